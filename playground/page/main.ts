@@ -1,6 +1,7 @@
 /** The playground's page: one run of a cluster, drawn at one moment of it. */
 
 import { byId, html, keyedList, setText } from '../../agent/console/browser/dom.ts';
+import { makeLegend, Picture } from '../../agent/console/browser/raft-picture.ts';
 import { leaderOf, type Scene } from '../scenes/scene.ts';
 import { SCENES } from '../scenes/scenes.ts';
 import type { Act } from '../world/interventions.ts';
@@ -11,7 +12,7 @@ import type { Start } from '../world/setting.ts';
 import { formatPlace, type Place, parsePlace } from './address.ts';
 import { Logs } from './logs.ts';
 import { Panel } from './panel.ts';
-import { makeLegend, Picture } from './picture.ts';
+import { HEIGHT, placesOf, WIDTH } from './places.ts';
 import { Player, type WorkerPort } from './player.ts';
 import { type PlantedLine, Story } from './story.ts';
 import { Transport } from './transport.ts';
@@ -112,8 +113,9 @@ function open(place: Place): void {
   const count = scene?.setting.servers ?? ((place.seed ?? 1) % 6 === 0 ? 6 : 4);
   const servers = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const picture = new Picture({
-    servers,
-    clients,
+    width: WIDTH,
+    height: HEIGHT,
+    places: placesOf(servers, clients),
     choose,
     pull: (from, to) => act(pullLink(player.record.glance(player.timeMs), from, to)),
   });
@@ -278,7 +280,7 @@ function draw(): void {
   const { record, timeMs } = player;
   const glance = record.glance(timeMs);
   const flights = record.underWay(timeMs).filter(({ kind }) => shownKinds.has(kind));
-  picture.draw(glance, flights, choice);
+  picture.draw(glance, flights, choice?.type === 'entry' ? null : choice);
   logs.draw(glance, record, choice);
   panel.draw(glance, record, choice, scene !== null);
   drawState(glance);

@@ -1,22 +1,14 @@
 /** Where servers and clients stand in the picture. Its size is fixed; the browser scales it to the page. */
 
-import type { Point } from '../../agent/console/browser/ring.ts';
+import { type Placed, SERVER_RADIUS } from '../../agent/console/browser/raft-view.ts';
 
 export const WIDTH = 800;
 export const HEIGHT = 408;
-export const SERVER_RADIUS = 43;
 export const CLIENT_RADIUS = 27;
 
 const RING = { x: 400, y: 152, across: 290, down: 92 };
 const CLIENTS_Y = 372;
 const CLIENTS_APART = 300;
-
-export interface Placed {
-  readonly name: string;
-  readonly isClient: boolean;
-  readonly center: Point;
-  readonly radius: number;
-}
 
 export function placesOf(
   servers: readonly string[],
@@ -32,16 +24,4 @@ export function placesOf(
     return { name, isClient: true, center: { x, y: CLIENTS_Y }, radius: CLIENT_RADIUS };
   });
   return new Map([...ring, ...row].map((placed) => [placed.name, placed]));
-}
-
-/** The way from one circle's edge to another's, moved to the right by `aside` as seen by what travels on it. */
-export function wayFrom(from: Placed, to: Placed, aside: number): readonly [Point, Point] {
-  const [dx, dy] = [to.center.x - from.center.x, to.center.y - from.center.y];
-  const length = Math.hypot(dx, dy) || 1;
-  const [ax, ay] = [dx / length, dy / length];
-  const at = (distance: number): Point => ({
-    x: from.center.x + ax * distance - ay * aside,
-    y: from.center.y + ay * distance + ax * aside,
-  });
-  return [at(from.radius), at(length - to.radius)];
 }

@@ -1,5 +1,9 @@
 /** What the page draws: the state of each server and client over time, and what is on its way between them. */
 
+import type { Flight } from '../../agent/console/browser/raft-view.ts';
+
+export type { Flight, MessageKind } from '../../agent/console/browser/raft-view.ts';
+
 export interface LogView {
   /** The index of the first entry in `terms`. The entries before it are in a snapshot, or too old to be shown. */
   readonly from: number;
@@ -57,22 +61,6 @@ export interface LocksView {
   /** The records of the log `file_0`, in its order, and the value of the key `x`. */
   readonly records: readonly string[];
   readonly value: string;
-}
-
-export type MessageKind = 'heartbeat' | 'hello' | 'vote' | 'entries' | 'client' | 'snapshot';
-
-/** A datagram on its way. */
-export interface Flight {
-  readonly from: string;
-  readonly to: string;
-  readonly at: number;
-  /** When it arrives. For a lost one: when it would have. */
-  readonly until: number;
-  readonly isLost: boolean;
-  readonly kind: MessageKind;
-  /** True for an answer. */
-  readonly isReply: boolean;
-  readonly words: string;
 }
 
 export type MomentKind = 'leader' | 'fault' | 'mended' | 'lock' | 'good' | 'bad';

@@ -1,18 +1,35 @@
-/** The picture of the cluster: servers in a ring, clients below them, and the messages on their way. */
+/**
+ * The picture of Raft at work, for the playground and for the console's replay: servers with their terms and votes,
+ * clients, and the messages on their way. Its style is in style/raft-picture.css.
+ */
 
-import { html, setAttributes, setText, svg } from '../../agent/console/browser/dom.ts';
-import { boxOf, type Point, pointOn, type Words, withRoom } from '../../agent/console/browser/ring.ts';
-import type { Choice } from '../world/offers.ts';
-import type { Glance } from '../world/record.ts';
-import type { ClientView, Flight, MessageKind, ServerView } from '../world/view.ts';
-import { HEIGHT, type Placed, placesOf, SERVER_RADIUS, WIDTH, wayFrom } from './places.ts';
+import { html, setAttributes, setText, svg } from './dom.ts';
+import { shortName } from './format.ts';
+import {
+  type Chosen,
+  type Flight,
+  type MessageKind,
+  type Pictured,
+  type PicturedClient,
+  type PicturedServer,
+  type Placed,
+  SERVER_RADIUS,
+  wayFrom,
+} from './raft-view.ts';
+import { boxOf, type Point, pointOn, type Words, withRoom } from './ring.ts';
 
 export interface PictureOptions {
-  readonly servers: readonly string[];
-  readonly clients: readonly string[];
-  readonly choose: (choice: Choice) => void;
+  /** The picture's size in its own units. The browser scales it to the page. */
+  readonly width: number;
+  readonly height: number;
+  /** Servers first. */
+  readonly places: ReadonlyMap<string, Placed>;
+  /** Absent: nothing in the picture can be chosen. */
+  readonly choose?: (choice: Chosen) => void;
   /** Called when a link was pulled until it tore. */
-  readonly pull: (from: string, to: string) => void;
+  readonly pull?: (from: string, to: string) => void;
+  /** Whether a server's vote stays beside it when the election is over. */
+  readonly keepsVotes?: boolean;
 }
 
 const TIMER_RADIUS = SERVER_RADIUS + 8;
@@ -30,6 +47,13 @@ const ROLES = {
   learner: 'learns',
   'pre-candidate': 'may I?',
   candidate: 'elect me!',
+} as const;
+const STATES = {
+  down: 'down',
+  paused: 'stands still',
+  starting: 'starts',
+  silent: 'no answer',
+  unknown: 'no record',
 } as const;
 
 interface Drawn {
@@ -56,18 +80,21 @@ export class Picture {
   readonly #labels = svg('g', { class: 'labels' });
 
   constructor(options: PictureOptions) {
-    const { servers, clients } = options;
+    const { places, width, height } = options;
+    const names = [...places.keys()];
     this.#options = options;
-    this.#places = placesOf(servers, clients);
+    this.#places = places;
     this.element = svg('svg', {
-      viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
+      viewBox: `0 0 ${width} ${height}`,
       role: 'group',
       'aria-label': 'Servers, clients and links',
     });
     const links = svg('g');
-    for (const [at, from] of servers.entries())
-      for (const to of [...servers.slice(at + 1), ...clients]) links.append(this.#link(from, to));
-    const hosts = [...servers, ...clients].map((name) => this.#host(name));
+    for (const [at, from] of names.entries()) {
+      if (places.get(from)?.isClient) continue;
+      for (const to of names.slice(at + 1)) links.append(this.#link(from, to));
+    }
+    const hosts = names.map((name) => this.#host(name));
     this.element.append(links, this.#flights, ...hosts, this.#labels);
   }
 
@@ -82,16 +109,27 @@ export class Picture {
     const bars = [svg('line', { class: 'bar' }), svg('line', { class: 'bar' })] as const;
     const group = svg(
       'g',
-      { class: `link ${to.isClient ? 'outer' : ''}`, role: 'button', tabindex: to.isClient ? -1 : 0 },
+      { class: `link ${to.isClient ? 'outer' : ''}`, role: 'img' },
       ...[svg('path', { class: 'reach', d: straight }), wire, ...bars],
     );
     const link = { from, to, group, wire, bars };
     this.#links.push(link);
     this.#placeBars(link);
-    const choose = (): void => this.#options.choose({ type: 'link', from: fromName, to: toName });
-    onPress(group, choose);
-    this.#listenToPull(link, straight);
+    this.#offer(group, { type: 'link', from: fromName, to: toName }, to.isClient ? -1 : 0);
+    if (this.#options.pull !== undefined) this.#listenToPull(link, straight);
     return group;
+  }
+
+  /** Makes a part of the picture a button, if anything can be chosen. */
+  #offer(group: SVGGElement, choice: Chosen, tabindex: number): void {
+    const { choose } = this.#options;
+    if (choose === undefined) return;
+    setAttributes(group, { role: 'button', tabindex });
+    onPress(group, () => choose(choice));
+  }
+
+  #pressed(isPressed: boolean): string | null {
+    return this.#options.choose === undefined ? null : String(isPressed);
   }
 
   /** A bar for each direction, on the side where its messages travel. */
@@ -131,7 +169,7 @@ export class Picture {
       begin = null;
       setAttributes(wire, { d: straight });
       group.classList.remove('tearing');
-      if (pulled > TEARS_AT) this.#options.pull(from.name, to.name);
+      if (pulled > TEARS_AT) this.#options.pull?.(from.name, to.name);
     };
     group.addEventListener('pointerup', letGo);
     group.addEventListener('pointercancel', letGo);
@@ -139,7 +177,8 @@ export class Picture {
 
   #pointOf({ clientX, clientY }: PointerEvent): Point {
     const box = this.element.getBoundingClientRect();
-    return { x: ((clientX - box.x) / box.width) * WIDTH, y: ((clientY - box.y) / box.height) * HEIGHT };
+    const { width, height } = this.#options;
+    return { x: ((clientX - box.x) / box.width) * width, y: ((clientY - box.y) / box.height) * height };
   }
 
   // --- servers and clients -------------------------------------------------------------------------------------------
@@ -171,17 +210,17 @@ export class Picture {
       : svg('circle', { class: 'body', cx: x, cy: y, r: radius });
     const group = svg(
       'g',
-      { class: isClient ? 'client' : 'server', role: 'button', tabindex: 0 },
+      { class: isClient ? 'client' : 'server', role: 'img' },
       ...(timer === null ? [] : [svg('circle', { class: 'track', cx: x, cy: y, r: TIMER_RADIUS }), timer]),
       ...[body, ...lines],
     );
     setText(lines[0] as SVGTextElement, name);
-    onPress(group, () => this.#options.choose({ type: 'host', name }));
+    this.#offer(group, { type: 'host', name }, 0);
     this.#hosts.set(name, { group, lines, timer });
     return group;
   }
 
-  draw(glance: Glance, flights: readonly Flight[], chosen: Choice | null): void {
+  draw(glance: Pictured, flights: readonly Flight[], chosen: Chosen | null): void {
     const isChosen = (name: string): boolean => chosen?.type === 'host' && chosen.name === name;
     for (const [name, view] of glance.servers) this.#drawServer(name, view, glance.at, isChosen(name));
     for (const [name, view] of glance.clients) {
@@ -199,45 +238,48 @@ export class Picture {
       const state =
         there && back ? 'cut' : there ? `cut from ${from.name}` : back ? `cut from ${to.name}` : 'open';
       setAttributes(group, {
-        'aria-pressed': String(isPressed),
+        'aria-pressed': this.#pressed(isPressed),
         'aria-label': `Link between ${from.name} and ${to.name}: ${state}`,
       });
     }
     this.#drawFlights(glance.at, flights);
   }
 
-  #drawServer(name: string, view: ServerView, at: number, isChosen: boolean): void {
+  #drawServer(name: string, view: PicturedServer, at: number, isChosen: boolean): void {
     const drawn = this.#hosts.get(name);
     if (drawn === undefined) return;
-    const { state } = view;
-    const role =
-      state === 'up' ? ROLES[view.role] : { down: 'down', paused: 'stands still', starting: 'starts' }[state];
-    const isVoting = state === 'up' && view.votedFor !== '' && view.role !== 'leader' && view.leader === '';
-    const texts = [
-      name,
-      role,
-      `term ${view.term}`,
-      isVoting ? `votes for ${view.votedFor}` : view.isDiskFull ? 'disk full' : '',
-    ];
-    for (const [index, line] of drawn.lines.entries()) setText(line, texts[index] as string);
+    const { state, timerFrom = 0, timerUntil = 0 } = view;
+    const role = state === 'up' ? ROLES[view.role] : STATES[state];
+    const term = state === 'unknown' ? '' : `term ${view.term}`;
+    const note = this.#noteOf(view);
+    for (const [index, words] of [shortName(name), role, term, note].entries())
+      setText(drawn.lines[index] as SVGTextElement, words);
     setAttributes(drawn.group, {
-      class: `server ${state} ${state === 'up' ? view.role : ''} ${view.isDiskFull ? 'full' : ''}`,
-      'aria-pressed': String(isChosen),
-      'aria-label': `${name}: ${role}, term ${view.term}${view.isDiskFull ? ', disk full' : ''}`,
+      class: `server ${state} ${state === 'up' ? view.role : ''} ${view.isDiskFull ? 'full' : ''} ${name.length > 5 ? 'long' : ''}`,
+      'aria-pressed': this.#pressed(isChosen),
+      'aria-label': `${name}: ${[role, term, note].filter((words) => words !== '').join(', ')}`,
     });
-    const whole = view.timerUntil - view.timerFrom;
-    const left =
-      whole <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (view.timerUntil - at) / whole));
+    const whole = timerUntil - timerFrom;
+    const left = whole <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (timerUntil - at) / whole));
     setAttributes(drawn.timer as SVGCircleElement, {
       'stroke-dasharray': `${(left * TIMER_LENGTH).toFixed(1)} ${TIMER_LENGTH}`,
     });
     drawn.timer?.classList.toggle('short', left < 0.35);
   }
 
+  /** The line below a server. */
+  #noteOf({ state, role, leader, votedFor, isDiskFull }: PicturedServer): string {
+    const isVoting = state === 'up' && votedFor !== '' && role !== 'leader' && leader === '';
+    if (isVoting) return `votes for ${shortName(votedFor)}`;
+    if (isDiskFull) return 'disk full';
+    if (this.#options.keepsVotes !== true || state === 'unknown') return '';
+    return votedFor === '' ? 'has not voted' : `voted for ${shortName(votedFor)}`;
+  }
+
   /** `isTrue`: the client holds the lock that it believes to hold. */
   #drawClient(
     name: string,
-    view: ClientView,
+    view: PicturedClient,
     { isChosen, isTrue }: { readonly isChosen: boolean; readonly isTrue: boolean },
   ): void {
     const drawn = this.#hosts.get(name);
@@ -294,7 +336,7 @@ export class Picture {
       },
     }));
     const shown = withRoom(placed, taken).filter(
-      (words) => boxOf(words).left > 0 && boxOf(words).right < WIDTH,
+      (words) => boxOf(words).left > 0 && boxOf(words).right < this.#options.width,
     );
     for (const [at, { lines, x, y, kind }] of shown.entries()) {
       const label = (this.#labels.children[at] ?? this.#labels.appendChild(svg('text'))) as SVGTextElement;
@@ -325,9 +367,14 @@ const KIND_WORDS: readonly (readonly [MessageKind, string])[] = [
 ];
 
 /** The legend of the messages. Each kind can be hidden. */
-export function makeLegend(parent: Element, changed: () => void): ReadonlySet<MessageKind> {
+export function makeLegend(
+  parent: Element,
+  changed: () => void,
+  offered: readonly MessageKind[] = KIND_WORDS.map(([kind]) => kind),
+): ReadonlySet<MessageKind> {
   const shown = new Set<MessageKind>(['vote', 'entries', 'client', 'heartbeat', 'snapshot']);
   for (const [kind, words] of KIND_WORDS) {
+    if (!offered.includes(kind)) continue;
     const box = html('input', { type: 'checkbox', checked: shown.has(kind) });
     box.addEventListener('change', () => {
       if (box.checked) shown.add(kind);
