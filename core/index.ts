@@ -59,6 +59,7 @@ export type { ClusterStatus, Pinged, ServerView, StatusOptions } from './client/
 export { KeyFileError } from './node/keys-file.ts';
 export type { KvChange, LockMode, LogInfo } from './state-machine/commands.ts';
 export type { KvEntry, LockIncident, LockInfo, MemberStatus, ServerStatus } from './wire/client-messages.ts';
+export type { RaftNote, RaftNotes } from './wire/raft-notes.ts';
 
 export interface ConnectOptions {
   /**

@@ -6,6 +6,7 @@ import type { RequestBody, ResponseBody } from '../wire/client-messages.ts';
 export const ANSWER_OF: Readonly<Record<RequestBody['type'], ResponseBody['type']>> = {
   ping: 'pong',
   status: 'status',
+  'raft-notes': 'raft-notes',
   'open-session': 'opened',
   'keep-alive': 'kept-alive',
   introduce: 'kept-alive',
@@ -33,6 +34,7 @@ export const ANSWER_OF: Readonly<Record<RequestBody['type'], ResponseBody['type'
 /** True if only the leader can do what the request asks for. */
 export function needsLeader(body: RequestBody): boolean {
   if (body.type === 'ping' || body.type === 'status' || body.type === 'lock-incidents') return false;
+  if (body.type === 'raft-notes') return false;
   return !body.type.startsWith('fault-') && !('stale' in body && body.stale === true);
 }
 

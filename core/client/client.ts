@@ -20,6 +20,7 @@ import { ANSWER_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { LockIncident, LockInfo } from '../wire/client-messages.ts';
+import type { RaftNotes } from '../wire/raft-notes.ts';
 import {
   AppendLogs,
   type CreateLogOptions,
@@ -47,6 +48,7 @@ import type { LogRecord } from './log-record.ts';
 import { Members } from './members.ts';
 import { followNames, type LookUp } from './names.ts';
 import type { OnceOptions } from './once.ts';
+import { fetchRaftNotes } from './raft-notes.ts';
 import { Reader } from './reader.ts';
 import { Sessions } from './sessions.ts';
 import { type ClusterStatus, type Pinged, pingAll, type StatusOptions, statusOfAll } from './status.ts';
@@ -186,6 +188,16 @@ export class Client {
    */
   status(options: StatusOptions = {}): Promise<ClusterStatus> {
     return statusOfAll(this.#channel, this.#timeoutMs, options);
+  }
+
+  /**
+   * What the first of the given servers has noted of its part in Raft in the last seconds, from its note `since` on:
+   * changes of role and term, votes, and samples of heartbeats and entries. The console replays elections from these.
+   *
+   * @throws RefusedError with reason malformed if the server is of an earlier release
+   */
+  raftNotes(since = 0): Promise<RaftNotes> {
+    return fetchRaftNotes(this.#channel, this.#timeoutMs, since);
   }
 
   /**

@@ -129,6 +129,11 @@ export class Raft {
     return this.#leader;
   }
 
+  /** The server that has this one's vote in this term, as `serverKey` names it; null if none has. */
+  get votedFor(): string | null {
+    return this.#votedFor;
+  }
+
   get commitIndex(): number {
     return this.#local.commitIndex;
   }

@@ -47,6 +47,7 @@ import {
   encodeLog,
   encodeOperation,
 } from './operation-codec.ts';
+import { decodeRaftNotes, encodeRaftNotes } from './raft-notes.ts';
 import { decodeRefusal, encodeRefusal } from './refusal-codec.ts';
 import { decodeLocks, decodeStatus, encodeLocks, encodeStatus } from './status-codec.ts';
 
@@ -56,6 +57,7 @@ export const MESSAGE_FAMILIES = { clientRequest: 1, clientResponse: 2, raft: 3, 
 export const REQUEST_TAGS = {
   ping: 1,
   status: 2,
+  'raft-notes': 40,
   'open-session': 3,
   'keep-alive': 4,
   operation: 5,
@@ -79,6 +81,7 @@ export const SLOT_OPERATION_TAG = 27;
 const RESPONSE_TAGS = {
   pong: 1,
   status: 2,
+  'raft-notes': 40,
   ack: 3,
   opened: 4,
   'kept-alive': 5,
@@ -145,6 +148,9 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'keep-alive':
     case 'fault-list':
       return;
+    case 'raft-notes':
+      writer.varint(body.since);
+      return;
     case 'open-session':
       writer.text(body.nonce);
       encodeProfile(writer, body.profile);
@@ -203,6 +209,8 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type: 'ping' };
     case REQUEST_TAGS.status:
       return { type: 'status' };
+    case REQUEST_TAGS['raft-notes']:
+      return { type: 'raft-notes', since: number() };
     case REQUEST_TAGS['keep-alive']:
       return { type: 'keep-alive' };
     case REQUEST_TAGS['open-session']:
@@ -278,6 +286,8 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
     case 'status':
       encodeStatus(writer, body.status);
       return;
+    case 'raft-notes':
+      return encodeRaftNotes(writer, body.page);
     case 'ack':
     case 'kept-alive':
     case 'changed':
@@ -354,6 +364,8 @@ function readResponseBody(reader: Reader): ResponseBody {
       return { type: 'pong', node: name() };
     case RESPONSE_TAGS.status:
       return { type: 'status', status: decodeStatus(reader) };
+    case RESPONSE_TAGS['raft-notes']:
+      return { type: 'raft-notes', page: decodeRaftNotes(reader) };
     case RESPONSE_TAGS.ack:
       return { type: 'ack' };
     case RESPONSE_TAGS['kept-alive']:

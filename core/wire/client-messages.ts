@@ -21,6 +21,7 @@ import type {
   SessionProfile,
   Waiter,
 } from '../state-machine/commands.ts';
+import type { RaftNotes } from './raft-notes.ts';
 
 /** What the holder of a lock calls itself: one owner of a session, or with owner 0 the whole session. */
 export interface ClientName {
@@ -45,6 +46,8 @@ export interface ClientRequest {
 export type RequestBody =
   | { readonly type: 'ping' }
   | { readonly type: 'status' }
+  /** Asks one server for its notes of Raft, from number `since` on. */
+  | { readonly type: 'raft-notes'; readonly since: number }
   /** `nonce`: 32 hexadecimal digits. */
   | { readonly type: 'open-session'; readonly nonce: string; readonly profile: SessionProfile }
   | { readonly type: 'keep-alive' }
@@ -195,6 +198,7 @@ export interface ServerStatus {
 export type ResponseBody =
   | { readonly type: 'pong'; readonly node: string }
   | { readonly type: 'status'; readonly status: ServerStatus }
+  | { readonly type: 'raft-notes'; readonly page: RaftNotes }
   /** Code 3: the request is under way, so the client can wait longer before it asks again. */
   | { readonly type: 'ack' }
   | { readonly type: 'opened'; readonly session: number; readonly hasTable?: true }

@@ -21,6 +21,7 @@ import type {
   RequestBody,
   ResponseBody,
 } from '#core/wire/client-messages.ts';
+import { NOTED_MESSAGES, type RaftNote, type RaftNotes } from '#core/wire/raft-notes.ts';
 
 /** 0, 1, the largest, and numbers of every length between. */
 function counter(prng: Prng): number {
@@ -196,6 +197,7 @@ export function answer(prng: Prng): Answer {
 export const REQUEST_TYPES: readonly RequestBody['type'][] = [
   'ping',
   'status',
+  'raft-notes',
   'open-session',
   'keep-alive',
   'operation',
@@ -289,6 +291,7 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
       };
     case 'introduce':
       return { type, names: list(prng, 5, () => ({ owner: counter(prng), name: text(prng) })) };
+    case 'raft-notes':
     case 'lock-incidents':
       return { type, since: counter(prng) };
     case 'log-list':
@@ -332,6 +335,7 @@ export const RESPONSE_TYPES: readonly ResponseBody['type'][] = [
   'changed',
   'backup-part',
   'faults',
+  'raft-notes',
   'lock-incidents',
 ];
 
@@ -348,6 +352,24 @@ function lockInfo(prng: Prng): LockInfo {
       remainingMs: measured(prng),
     })),
     waiters: list(prng, 5, () => ({ session: counter(prng), owner: counter(prng), mode: mode(prng) })),
+  };
+}
+
+function raftNotes(prng: Prng): RaftNotes {
+  const note = (): RaftNote => {
+    const head = { atMs: measured(prng), term: counter(prng) };
+    const role = prng.pick(['follower', 'pre-candidate', 'candidate', 'leader', 'learner'] as const);
+    if (prng.chance(0.3)) return { type: 'state', ...head, role, leader: text(prng), votedFor: text(prng) };
+    const brief = { message: prng.pick(NOTED_MESSAGES), first: counter(prng), last: counter(prng) };
+    return { type: prng.pick(['sent', 'received'] as const), ...head, peer: text(prng), ...brief };
+  };
+  const times = { startedAtMs: measured(prng), nowMs: measured(prng) };
+  return {
+    ...times,
+    next: counter(prng),
+    skipped: prng.chance(0.5),
+    more: prng.chance(0.5),
+    notes: list(prng, 5, note),
   };
 }
 
@@ -372,6 +394,8 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
           hits: counter(prng),
         })),
       };
+    case 'raft-notes':
+      return { type, page: raftNotes(prng) };
     case 'lock-incidents': {
       // A client without a name has none on the wire, either.
       const named = (): { client?: string } => (prng.chance(0.5) ? { client: `c${text(prng)}` } : {});

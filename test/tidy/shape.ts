@@ -16,6 +16,7 @@ const longFiles: Record<string, string> = {
   'agent/gateway/bramble.py': 'a client that programs in Python take along as one file',
   'core/raft/raft.ts':
     'terms, votes and roles, and what each message does to them, hold together (Raft, figure 2)',
+  'core/wire/client-codec.ts': 'one table of tags, and one case for each request and each response',
 };
 
 /** Files with a function that does not fit a screen, each with the reason why it is one list. */

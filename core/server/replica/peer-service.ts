@@ -18,6 +18,7 @@ import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
 import type { Patience } from '../patience.ts';
+import type { Notebook } from './notebook.ts';
 import type { Peers } from './peers.ts';
 import { type Policy, withMember } from './policy.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -42,6 +43,7 @@ export interface PeerServiceOptions {
   readonly peers: Peers;
   readonly policy: Policy;
   readonly snapshots: Snapshots;
+  readonly notebook: Notebook;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
   readonly patience: Patience;
@@ -74,16 +76,19 @@ export class PeerService {
   }
 
   #receiveRaft(remote: Remote, message: Uint8Array): void {
-    const { raft, peers, snapshots, clock, counters } = this.#options;
+    const { raft, peers, snapshots, notebook, clock, counters } = this.#options;
     const decoded = decodeRaftMessage(message);
     if (!decoded.ok) return counters.add('malformed');
     const { from, body } = decoded.value;
     peers.heard(from.node, remote);
     // While this server hears no leader, it must be able to answer a member that speaks from a new address.
     if (this.#isLost) this.#lookFor(from, remote);
+    const now = clock.now();
+    notebook.note('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
-    raft.step(decoded.value, clock.now());
+    raft.step(decoded.value, now);
+    notebook.look(now);
   }
 
   #receivePeer(remote: Remote, message: Uint8Array): void {

@@ -14,6 +14,7 @@ import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version
 import { SNAPSHOT_AFTER_ENTRIES } from '../../base/limits.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import { isEmpty } from '../../raft/interface.ts';
+import type { RaftMessage } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LogEntry, ServerId } from '../../raft/types.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
@@ -31,6 +32,7 @@ import { handOver } from './hand-over.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { recoveredRaft, snapshotMachine } from './initial-state.ts';
 import { Membership } from './membership.ts';
+import { Notebook } from './notebook.ts';
 import type { Replicated } from './offer.ts';
 import { Outbox } from './outbox.ts';
 import { PeerService } from './peer-service.ts';
@@ -69,6 +71,7 @@ export class Replica {
   readonly membership: Membership;
   readonly snapshots: Snapshots;
   readonly policy: Policy;
+  readonly notebook: Notebook;
   readonly #options: ReplicaOptions;
   readonly #self: ServerId;
   readonly #peerService: PeerService;
@@ -103,6 +106,7 @@ export class Replica {
       now: clock.now(),
     });
     this.raft = raft;
+    this.notebook = new Notebook(raft, clock.now());
     this.peers = new Peers({
       self,
       endpoint,
@@ -118,7 +122,7 @@ export class Replica {
     this.membership = new Membership({ self: node, raft, policy, clock, patience, logger });
     this.snapshots = this.#makeSnapshots();
     this.#peerService = this.#makePeerService();
-    this.#outbox = new Outbox(storage, (message) => peers.sendRaft(message));
+    this.#outbox = new Outbox(storage, (message) => this.#send(message));
     this.#proposals = new Proposals({ raft, policy, storage, telemetry, isStopping: () => this.#isStopping });
     this.#confirmations = new Confirmations(raft);
     this.#ticker = new Ticker(clock, { nextAt: () => raft.nextTickAt, tick: () => this.#tick() });
@@ -176,6 +180,7 @@ export class Replica {
       peers: this.peers,
       policy: this.policy,
       snapshots: this.snapshots,
+      notebook: this.notebook,
       endpoint: server.endpoint,
       clock: server.clock,
       patience,
@@ -231,7 +236,9 @@ export class Replica {
     if (this.#hasEnded) return;
     const { server, events } = this.#options;
     for (;;) {
-      const ready = this.raft.ready(server.clock.now());
+      const now = server.clock.now();
+      const ready = this.raft.ready(now);
+      this.notebook.look(now);
       this.#outbox.put(ready);
       for (const entry of ready.committed) if (!this.#hasEnded) this.#apply(entry);
       this.#confirmations.settle(ready);
@@ -242,6 +249,11 @@ export class Replica {
     server.endpoint.flush();
     this.#ticker.schedule();
     this.#repeats.look();
+  }
+
+  #send(message: RaftMessage): void {
+    this.notebook.note('sent', message, this.#options.server.clock.now());
+    this.peers.sendRaft(message);
   }
 
   #onDurable({ write, index, term: entryTerm }: Durable): void {

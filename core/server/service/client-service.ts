@@ -72,6 +72,7 @@ export interface ClientServiceOptions
   /** Calls back with null once the change is committed, or with the reason why it cannot be. */
   readonly membership: (change: ClusterChange, done: (refused: Reason | null) => void) => void;
   readonly status: () => ServerStatus;
+  readonly raftNotes: (since: number) => ResponseBody;
   readonly faults: Faults;
   readonly telemetry: Telemetry;
   /** The indexes of the log's last entry and of the last applied one. */
@@ -185,6 +186,7 @@ export class ClientService {
     if (body.type === 'ping') return this.#respond(caller, { type: 'pong', node: this.#options.node });
     if (body.type === 'status')
       return this.#respond(caller, { type: 'status', status: this.#options.status() });
+    if (body.type === 'raft-notes') return this.#respond(caller, this.#options.raftNotes(body.since));
     if (body.type === 'lock-incidents')
       return this.#respond(caller, { type: body.type, incidents: this.#options.incidents.since(body.since) });
     if (body.type === 'fault-add' || body.type === 'fault-clear' || body.type === 'fault-list') {

@@ -15,6 +15,7 @@ import type { RequestBody } from '../../wire/client-messages.ts';
 const OBSERVED: readonly RequestBody['type'][] = [
   'ping',
   'status',
+  'raft-notes',
   'lock-list',
   'lock-incidents',
   'log-list',

@@ -140,6 +140,7 @@ export class Service {
       send: (to, message) => this.#longAnswers.reply(to, message),
       membership: (request, done) => membership.request(request, done),
       status,
+      raftNotes: (since) => ({ type: 'raft-notes', page: replica.notebook.page(since, server.clock.now()) }),
       positions: () => ({ lastIndex: raft.log.lastIndex, appliedIndex: replica.appliedIndex }),
       leadership: () => this.serving.leadership,
     });

@@ -24,6 +24,7 @@ export function validateRequest(body: RequestBody): Reason | null {
   switch (body.type) {
     case 'ping':
     case 'status':
+    case 'raft-notes':
     case 'keep-alive':
     case 'fault-list':
     case 'raise-version':
