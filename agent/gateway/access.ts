@@ -37,8 +37,8 @@ export class Access {
     }
     if (right === null) return ANYBODY;
     const holder = this.#holderOf(head, tokens);
-    if (holder.may.includes(right)) return holder;
-    throw problem('not-allowed', `The token "${holder.name}" may ${holder.may.join(' and ')}, not ${right}`);
+    checkRight(holder, right);
+    return holder;
   }
 
   #holderOf({ headers }: Head, tokens: Pick<Tokens, 'find'>): Holder {
@@ -84,6 +84,12 @@ function otherHost(host: string): ReturnType<typeof problem> {
   const name = JSON.stringify(host.slice(0, 200));
   const words = `This gateway does not answer to the name ${name}; use its address, or start it with --host-names`;
   return problem('other-host', words);
+}
+
+/** Throws unless the holder has a right. `why` ends the message where the route alone does not explain it. */
+export function checkRight({ name, may }: Holder, right: Right, why = ''): void {
+  if (may.includes(right)) return;
+  throw problem('not-allowed', `The token "${name}" may ${may.join(' and ')}, not ${right}${why}`);
 }
 
 /** Throws unless the holder reaches a name, or every name that begins with it. */

@@ -2,7 +2,7 @@
 
 import { type LogRecord, RefusedError } from 'bramble';
 import { recordJson, recordLine } from 'bramble/cli';
-import { reaches } from './access.ts';
+import { checkRight, reaches } from './access.ts';
 import { eventText, withComments } from './events.ts';
 import { remembered } from './feed.ts';
 import { EVENTS, LAST_EVENT_ID, LINES, ONCE, onceOf, STALE, TOKEN, writeOptionsOf } from './parameters.ts';
@@ -43,7 +43,12 @@ async function create(call: Call): Promise<Reply> {
     if (!(error instanceof RefusedError) || error.reason !== 'log-exists') throw error;
     const there = (await call.client.logs.list()).find(({ name }) => name === log);
     if (there === undefined || there.guard !== guard) throw error;
-    if (keep !== undefined) await call.client.logs.keep(log, keep);
+    // Records count as new whenever a limit is set, so the same limit is not set again.
+    if (keep !== undefined && (there.keep?.bytes !== bytes || there.keep?.ageMs !== ageMs)) {
+      // A lower limit deletes records, as a trim does.
+      checkRight(call.holder, 'administer', `: log "${log}" exists, and keeps another amount`);
+      await call.client.logs.keep(log, keep);
+    }
     return json(200, { log, guard });
   }
 }
@@ -179,7 +184,7 @@ export const LOG_ROUTES: readonly Route[] = [
     path: '/v1/logs/{log}',
     summary: 'Create a log',
     details:
-      '201 if it is new, 200 if there is one with the same guard, and 409 if it has another. `keep-bytes` and `keep-age` also change what an existing log keeps.',
+      '201 if it is new, 200 if there is one with the same guard, and 409 if it has another. `keep-bytes` and `keep-age` also change what an existing log keeps, if the token may administer.',
     right: 'write',
     parameters: [
       {

@@ -1,7 +1,7 @@
 // Gateways of a cluster with a key: their tokens, their own key to the servers, and their certificate.
 
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import test from 'ava';
@@ -56,6 +56,34 @@ test('a gateway with tokens: each reaches its own prefix, and a new one counts w
   t.teardown(() => client.close());
   const refused = await t.throwsAsync(client.members.transferLeader('n1'), { instanceOf: RefusedError });
   t.is(refused?.reason, 'not-allowed-for-this-key');
+});
+
+test('a token that may not trim a log cannot change what the log keeps', async (t) => {
+  const server = await startServer(t);
+  const tokens = join(temporaryFolder(t), 'tokens.json');
+  const [writer, owner] = ['w'.repeat(16), 'o'.repeat(16)];
+  const entries = {
+    writer: { token: writer, may: ['read', 'write'] },
+    owner: { token: owner, may: ['read', 'write', 'administer'] },
+  };
+  writeFileSync(tokens, JSON.stringify(entries), { mode: 0o600 });
+  const gateway = await startGateway(t, [server.address], { flags: ['--insecure', '--tokens', tokens] });
+  const as = (token: string) => ({ authorization: `Bearer ${token}` });
+  const put = async (token: string, query: string): Promise<number> =>
+    (await gateway.ask(`/logs/readings${query}`, { method: 'PUT', headers: as(token) })).status;
+  const keeps = async (): Promise<unknown> => {
+    const logs = await jsonOf<{ log: string; keep: unknown }[]>(gateway.ask('/logs', { headers: as(owner) }));
+    return logs.find(({ log }) => log === 'readings')?.keep;
+  };
+
+  t.is(await put(writer, '?keep-age=1h'), 201);
+  t.is(await put(writer, '?keep-age=60m'), 200, 'the same again changes nothing');
+  t.is(await put(writer, ''), 200);
+  t.is(await put(writer, '?keep-age=1ms'), 403);
+  t.is(await put(writer, '?keep-age=1h&keep-bytes=1'), 403);
+  t.deepEqual(await keeps(), { ageMs: 3_600_000 });
+  t.is(await put(owner, '?keep-bytes=1000'), 200);
+  t.deepEqual(await keeps(), { bytes: 1_000 });
 });
 
 test('a gateway does not start without tokens, --open or --insecure', async (t) => {

@@ -102,6 +102,17 @@ test('a log: created once, appended to, read in every form, and followed', async
   t.is(await (await gateway().ask('/logs/jobs')).text(), 'five\n');
 });
 
+test('a log loses its old records, however often a program creates it again', async (t) => {
+  const create = async () => (await put('/logs/readings?keep-age=2s', '')).text();
+  await create();
+  t.is((await post('/logs/readings', 'old')).status, 201);
+  await eventually(async () => {
+    await create();
+    const logs = await jsonOf<{ log: string; start: number }[]>(gateway().ask('/logs'));
+    return logs.find(({ log }) => log === 'readings')?.start === 1;
+  }, 'the record goes');
+});
+
 test('a log that was made anew is not the one that its follower knows', async (t) => {
   await put('/logs/again', '');
   await post('/logs/again', 'old');
