@@ -52,6 +52,8 @@ test('log create --keep-size, log keep: on the command line', async (t) => {
   t.is(await run(['log', 'keep', 'readings']), 0);
   t.is(await keeps(), 'all');
   t.is(await run(['log', 'keep', 'none']), 4);
-  t.is(await run(['log', 'keep', 'readings', '--keep-size', '20 MB']), 2);
+  const wrong = await server.run(['log', 'keep', 'readings', '--keep-size', '20 MB']);
+  t.is(wrong.code, 2);
+  t.regex(wrong.stderr, /such as 500K, 20M or 1G, not "20 MB"/);
   t.is(await run(['log', 'keep', 'readings', '--keep-days', '0']), 2);
 });

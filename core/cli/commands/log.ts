@@ -72,12 +72,11 @@ function readKeep({ command, settings }: Context): KeepOptions | null {
   const [size, days] = [settings.text('keep-size'), settings.number('keep-days')];
   const [, digits = '0', unit = ''] = /^(\d{1,15})([KMG]?)$/.exec(size ?? '') ?? [];
   const bytes = Number(digits) * (SIZES[unit] as number);
-  const wrong =
-    size !== null && bytes === 0 ? `--keep-size is ${size}` : days === 0 ? '--keep-days is 0' : null;
-  if (wrong !== null)
-    throw wrongUsage(
-      `bramble ${command.words.join(' ')}: ${wrong}; give 20M or 30, and leave out what has no limit`,
-    );
+  const wrong = (words: string) =>
+    wrongUsage(`bramble ${command.words.join(' ')}: ${words}; for no limit, leave the flag out`);
+  if (size !== null && bytes === 0)
+    throw wrong(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
+  if (days === 0) throw wrong('--keep-days must be at least 1');
   if (size === null && days === null) return null;
   return { ...(size === null ? {} : { bytes }), ...(days === null ? {} : { ageMs: days * DAY_MS }) };
 }
