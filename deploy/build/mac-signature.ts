@@ -38,6 +38,11 @@ export function signForMacs(path: string): void {
 function fetchedTools(): string {
   const folder = join(CACHE, 'codesign');
   if (existsSync(folder)) return folder;
+  if (!canSign()) {
+    throw new Error(
+      'Cannot sign for macOS: micromamba, which fetches codesign from conda-forge, is not installed',
+    );
+  }
   const fresh = `${folder}.${process.pid}`;
   rmSync(fresh, { recursive: true, force: true });
   execFileSync(

@@ -72,7 +72,9 @@ test.serial(
       const program = readFileSync(await builtProgram(target, identity));
       t.is(program.readUInt32LE(4), processor);
       t.is(signatureProblem(program), null);
+      // The whole bundle, not a word of it: esbuild breaks long lines inside strings, too.
       const at = program.indexOf(bundle);
+      t.not(at, -1, `the binary for ${target} holds the program`);
       program.writeUInt8(program.readUInt8(at) ^ 1, at);
       t.regex(signatureProblem(program) ?? '', /^page \d+ has another hash$/);
     }
