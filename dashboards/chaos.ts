@@ -32,7 +32,8 @@ export const chaos = dashboard({
         }),
         stat({
           title: 'Requests that succeed',
-          description: "Of the scenario's clients, now. Below 90 % outside of an election is bad.",
+          description:
+            "The share of the scenario's requests that succeed now. Below 90 % outside of an election is bad.",
           unit: 'percentunit',
           width: 6,
           queries: [{ expression: ask.clientSuccess, legend: 'ok' }],
@@ -104,7 +105,7 @@ export const chaos = dashboard({
         lines({
           title: 'Delay: injected and measured',
           description:
-            'To the peer that is furthest away. Dashed: what faults add one way; both ways they add it twice to the round trip. Bad is a long round trip without a fault to explain it.',
+            'The round trip to the peer that is furthest away. Dashed: what faults add one way; both ways they add it twice to the round trip. Bad is a long round trip without a fault to explain it.',
           unit: 's',
           ...WHOLE_LINE,
           min: 0,
@@ -118,7 +119,7 @@ export const chaos = dashboard({
         lines({
           title: 'Loss: injected and measured',
           description:
-            'Of what a node sends, the mean of its ways. Dashed: the share that faults drop. Bad is measured loss without a fault to explain it.',
+            'The share of a node’s datagrams that got lost, as the mean over its peers. Dashed: the share that faults drop. Bad is measured loss without a fault to explain it.',
           unit: 'percentunit',
           ...WHOLE_LINE,
           min: 0,
@@ -143,7 +144,7 @@ export const chaos = dashboard({
         lines({
           title: 'Clients: requests by outcome',
           description:
-            'Of the scenario. Refused and unknown ones during a fault are honest answers; bad is when they go on after it.',
+            'What became of the scenario’s requests. Refused and unknown ones during a fault are honest answers; bad is when they go on after it.',
           unit: 'ops',
           ...WHOLE_LINE,
           height: 6,

@@ -22,7 +22,7 @@ export const cluster = dashboard({
           description:
             'The server that decides. "none" for more than two seconds is bad: no lock is granted, nothing is written.',
           unit: 'none',
-          width: 4,
+          width: 3,
           show: 'name',
           queries: [{ expression: ask.leader, legend: '{{node}}' }],
           nothing: ['no data', 'red'],
@@ -31,9 +31,9 @@ export const cluster = dashboard({
         stat({
           title: 'May still fail',
           description:
-            'As many servers more can fail, and the service still works. 0: the next one stops it. "stopped": it has no majority.',
+            'How many more servers can fail before the service stops. 0: the next one stops it. "stopped": it has no majority.',
           unit: 'none',
-          width: 4,
+          width: 3,
           queries: [{ expression: ask.tolerance, legend: 'may fail' }],
           thresholds: ['red', [0, 'orange'], [1, 'green']],
           words: { [-1]: ['stopped', 'red'] },
@@ -44,17 +44,28 @@ export const cluster = dashboard({
           description:
             'Servers or their agents that do not answer. Anything but 0 is bad; "Roles" below says which.',
           unit: 'none',
-          width: 4,
+          width: 3,
           queries: [{ expression: ask.nodesDown, legend: 'down' }],
           nothing: ['no data', 'red'],
           thresholds: ['green', [1, 'red']],
+        }),
+        stat({
+          title: 'Disks',
+          description:
+            'The worst of the servers’ disks. "full" is bad: that server refuses appends. "slow" is bad: one write in a hundred takes more than 500 ms.',
+          unit: 'none',
+          width: 3,
+          queries: [{ expression: ask.disks, legend: 'disks' }],
+          thresholds: ['green', [1, 'orange'], [2, 'red']],
+          words: { 0: ['fine', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
+          nothing: ['no data', 'red'],
         }),
         stat({
           title: 'Committed',
           description:
             'Log entries that a majority keeps, a second. A fall to 0 while clients work is bad; 0 with idle clients is not.',
           unit: 'ops',
-          width: 4,
+          width: 3,
           decimals: 0,
           queries: [{ expression: ask.commitRate, legend: 'entries' }],
           nothing: ['no data', 'red'],
@@ -72,11 +83,20 @@ export const cluster = dashboard({
           nothing: ['no data', 'red'],
         }),
         stat({
+          title: 'Alerts now',
+          description: 'Alerts that fire at this moment. Anything but 0 is bad; "Alerts" below names them.',
+          unit: 'none',
+          width: 2,
+          queries: [{ expression: ask.alertsNow, legend: 'alerts' }],
+          thresholds: ['green', [1, 'red']],
+          nothing: ['no data', 'red'],
+        }),
+        stat({
           title: 'Injected faults',
           description:
-            'Faults that somebody injected and that are in force. More than 0 is bad if nobody is testing: then clear them.',
+            'Injected faults that are in force. More than 0 is bad outside of a test: end them with "bramble fault clear".',
           unit: 'none',
-          width: 4,
+          width: 3,
           queries: [{ expression: ask.faults, legend: 'faults' }],
           nothing: ['no data', 'red'],
           thresholds: ['green', [1, 'orange']],
@@ -177,7 +197,7 @@ export const cluster = dashboard({
         lines({
           title: 'Locks and clients',
           description:
-            'Locks held, requests that wait for one, and open sessions. Waiting that only grows is bad: somebody holds a lock and does not let go.',
+            'Locks held, requests that wait for one, and open sessions. Waiting that only grows is bad: a client holds a lock and does not release it.',
           unit: 'short',
           width: 12,
           min: 0,

@@ -85,6 +85,8 @@ export function expressions({ matchers, window, period, interval }: Scope) {
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
   const knowsLeader = `(${byCluster('max', series('bramble_has_leader'))} or ${zero})`;
   const requestP99 = quantile(0.99, 'cluster', 'bramble_request_duration_seconds_bucket');
+  const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
+  const diskState = byCluster('max', series('bramble_disk_space_state'));
   const roundTrip = `max by (cluster, node, peer) (${series('bramble_peer_round_trip_seconds')})`;
 
   /**
@@ -125,6 +127,8 @@ export function expressions({ matchers, window, period, interval }: Scope) {
 
   return {
     alerts,
+    /** In a graph of a whole day, an alert that began a minute ago is thinner than a line. */
+    alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
     /** Includes a row that is 0 while no alert fires. */
     alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
 
@@ -168,7 +172,7 @@ export function expressions({ matchers, window, period, interval }: Scope) {
      */
     requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or ${zero} - 2`,
     locksHeld: byCluster('max', series('bramble_locks_held')),
-    lockWaiters: byCluster('max', series('bramble_lock_waiters')),
+    lockWaiters: byCluster('max', highest(series('bramble_lock_waiters'))),
     sessions: byCluster('max', series('bramble_sessions')),
     leaseExpiries: byCluster('max', rate('bramble_lease_expiries_total')),
     lateAppendsRefused: byCluster('max', rate('bramble_late_appends_refused_total')),
@@ -177,7 +181,7 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     /** Includes a cell that is -1 if no server reports a round trip. */
     roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "answers", "", "") - 1`,
     /** The round trip to the peer that is furthest away. */
-    roundTripMost: byNode('max', roundTrip),
+    roundTripMost: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
     loss: lossOfLinks,
     /**
      * The mean of a sender's directions. A node that is cut off stands out, although no other node reaches it
@@ -190,7 +194,9 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     datagramsRefused: byNode('sum', rate('bramble_datagrams_refused_total')),
 
     // --- the disk ----------------------------------------------------------------------------------------------------
-    fsyncP99: quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket'),
+    /** The worst of the cluster's disks: 2 full, 1 slow, 0 fine. */
+    disks: `0 * (${diskState} > 0) + 2 or 0 * (${byCluster('max', fsyncP99)} > 0.5) + 1 or 0 * ${diskState}`,
+    fsyncP99,
     /** How many took longer than 0.3 s. If little is written, a single one is more than a hundredth of all. */
     fsyncsSlow: `${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="+Inf"')}[${window}])`)} - ${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="0.3"')}[${window}])`)}`,
     fsyncBuckets: `sum by (le) (increase(${series('bramble_fsync_duration_seconds_bucket')}[${window}]))`,
@@ -227,7 +233,7 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     // Only small boards have this sensor. A laptop's sensors have other names, and 86 °C is usual there.
     boardTemperature: byNode('max', series('node_thermal_zone_temp', 'type="cpu-thermal"')),
     frequency: byNode('avg', series('node_cpu_scaling_frequency_hertz')),
-    throttled: `max by (cluster, node, condition) (${series('bramble_pi_throttled')})`,
+    throttled: `max by (cluster, node, condition) (${highest(series('bramble_pi_throttled'))})`,
     /** node_exporter shows this alarm as 0.001, so any value above 0 counts. */
     underVoltage: byNode(
       'max',
@@ -244,7 +250,7 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     pressureCpu: byNode('max', rate('node_pressure_cpu_waiting_seconds_total')),
     pressureIo: byNode('max', rate('node_pressure_io_waiting_seconds_total')),
     pressureMemory: byNode('max', rate('node_pressure_memory_waiting_seconds_total')),
-    loopLag: byNode('max', series('bramble_server_loop_lag_seconds')),
+    loopLag: byNode('max', highest(series('bramble_server_loop_lag_seconds'))),
     clockError: byNode('max', series('node_timex_maxerror_seconds')),
     clockSynchronised: byNode('max', series('node_timex_sync_status')),
 
@@ -261,8 +267,8 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     faultRows: `${fault} or label_replace(${zero} unless on (cluster) (${fault}), "kind", "No fault", "", "")`,
     faults: `${byCluster('sum', series('bramble_fault_active'))} or ${zero}`,
     faultExpires: `min by (cluster, node, kind, peer) (${series('bramble_fault_expires_seconds')})`,
-    injectedDelay: byNode('max', series('bramble_fault_delay_seconds')),
-    injectedLoss: byNode('max', series('bramble_fault_loss_ratio')),
+    injectedDelay: byNode('max', highest(series('bramble_fault_delay_seconds'))),
+    injectedLoss: byNode('max', highest(series('bramble_fault_loss_ratio'))),
     faultPackets: `sum by (cluster, node, kind) (${rate('bramble_fault_packets_total')})`,
     scenarioOperations: `sum by (cluster, outcome) (${rate('bramble_scenario_operations_total')})`,
     clientSuccess: `${byCluster('sum', rate('bramble_scenario_operations_total', 'outcome="ok"'))} / (${byCluster('sum', rate('bramble_scenario_operations_total'))} > 0)`,

@@ -50,7 +50,8 @@ export const node = dashboard({
         }),
         stat({
           title: 'Restarts',
-          description: 'Of the server, within the shown time. One that nobody made is bad: see its journal.',
+          description:
+            'How often the server started anew within the shown time. A restart that you did not ask for is bad: see its journal.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.restarts, legend: 'restarts' }],
@@ -142,7 +143,7 @@ export const node = dashboard({
       title: 'Machine',
       panels: [
         lines({
-          title: 'Somebody waits for',
+          title: 'Programs wait for',
           description:
             'Share of the time in which at least one program had to wait (pressure stall). Above 20 % for long is bad. The kernel of a Pi counts it only with psi=1 on its command line.',
           unit: 'percentunit',
@@ -173,7 +174,7 @@ export const node = dashboard({
         lines({
           title: 'Datagrams lost in the kernel',
           description:
-            'For want of socket buffer. Anything above 0 is bad: raise net.core.rmem_max, or see what keeps the server from reading.',
+            'The kernel drops datagrams when a socket’s buffer is full. Anything above 0 is bad: raise net.core.rmem_max, or see what keeps the server from reading.',
           unit: 'pps',
           width: 12,
           min: 0,
@@ -213,7 +214,7 @@ export const node = dashboard({
         lines({
           title: 'Connections to the gateway',
           description:
-            'Streams are locks and readers that follow. At 2,048 connections is bad: the gateway closes some of them.',
+            'Streams are locks and readers that follow. Reaching 2,048 connections is bad: the gateway then closes some.',
           unit: 'none',
           width: 12,
           min: 0,
@@ -232,7 +233,7 @@ export const node = dashboard({
         lines({
           title: 'Temperature',
           description:
-            'Of the processor. From 80 °C on it slows down, at 85 °C strongly: give it air or a heat sink.',
+            'The temperature of the processor. From 80 °C on it slows down, at 85 °C strongly: give it air or a heat sink.',
           unit: 'celsius',
           width: 12,
           min: 20,

@@ -1,4 +1,4 @@
-// What expressions say of series where a mistake would mislead somebody, by Prometheus' own tool.
+// What expressions say of series where a mistake would mislead the reader, by Prometheus' own tool.
 
 import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -106,7 +106,71 @@ for (const step of [5, 20, 900]) {
     await check(t, { series, expression: asked.alerts, expected: { [at]: { [alert]: 1 } } });
     await check(t, { series, expression: asked.role, expected: { [at]: { [`{${labels}}`]: 0 } } });
   });
+
+  test(`graphs: what a fault of 40 s did is there with ${step} s between two points`, async (t) => {
+    // Grafana's $__rate_interval, for a scrape every five seconds.
+    const window = `${Math.max(20, step + 5)}s`;
+    const asked = expressions({ ...ALERT_SCOPE, interval: `${step}s`, window });
+    const node = 'cluster="c",node="n1"';
+    const link = `${node},peer="n2"`;
+    const gauge = '0+0x19 1+0x7 0+0x170';
+    const whileInForce = '_x20 1+0x7 stale';
+    const counter = '0+0x19 10+10x7 80+0x170';
+    const series = {
+      [`bramble_fault_delay_seconds{${link}}`]: whileInForce,
+      [`bramble_fault_loss_ratio{${link}}`]: whileInForce,
+      [`bramble_fault_packets_total{${link},kind="loss"}`]: counter,
+      [`bramble_peer_round_trip_seconds{${link}}`]: gauge,
+      [`bramble_peer_datagrams_lost_total{${link}}`]: counter,
+      [`bramble_peer_datagrams_received_total{${link}}`]: '0+50x200',
+      [`bramble_lock_waiters{${node}}`]: gauge,
+      [`bramble_lease_expiries_total{${node}}`]: counter,
+      [`bramble_late_appends_refused_total{${node}}`]: counter,
+      [`bramble_socket_drops_total{${node}}`]: counter,
+      [`bramble_server_loop_lag_seconds{${node}}`]: gauge,
+      [`bramble_pi_throttled{${node},condition="under-voltage"}`]: gauge,
+      [`bramble_proposals_total{${node},outcome="lost"}`]: counter,
+      [`bramble_scenario_operations_total{${node},outcome="unknown"}`]: counter,
+    };
+    const names = [
+      'injectedDelay',
+      'injectedLoss',
+      'faultPackets',
+      'roundTripMost',
+      'lossOfSender',
+      'lockWaiters',
+      'leaseExpiries',
+      'lateAppendsRefused',
+      'socketDrops',
+      'loopLag',
+      'throttled',
+      'proposals',
+      'scenarioOperations',
+    ] as const;
+    // One query for all: each graph that rises above 0 gives a series with its name.
+    const expression = names
+      .map((name) => `label_replace(count((${asked[name]}) > 0), "graph", "${name}", "", "")`)
+      .join(' or ');
+    const risen = Object.fromEntries(names.map((name) => [`{graph="${name}"}`, 1]));
+    await check(t, { series, expression, expected: { [`${Math.ceil(105 / step) * step}s`]: risen } });
+  });
 }
+
+test('disks, alertsNow: the first screen tells of a full disk, a slow one and alerts at once', async (t) => {
+  const node = 'cluster="c",node="n1"';
+  const series = {
+    [`up{${node},job="bramble"}`]: '1+0x200',
+    [`bramble_disk_space_state{${node}}`]: '0+0x149 1+0x50',
+    [`bramble_fsync_duration_seconds_bucket{${node},le="0.3"}`]: '0+10x60 600+0x139',
+    [`bramble_fsync_duration_seconds_bucket{${node},le="1"}`]: '0+10x200',
+    [`bramble_fsync_duration_seconds_bucket{${node},le="+Inf"}`]: '0+10x200',
+    [`ALERTS{alertname="A",${node},alertstate="firing"}`]: '_x150 1+0x50',
+  };
+  const cluster = (value: number) => ({ '{cluster="c"}': value });
+  const disks = { '300s': cluster(0), '600s': cluster(1), '750s': cluster(2) };
+  await check(t, { series, expression: ask.disks, expected: disks });
+  await check(t, { series, expression: ask.alertsNow, expected: { '745s': cluster(0), '750s': cluster(1) } });
+});
 
 test('leaderless: one server that was cut off says nothing of the others, which had a leader', async (t) => {
   const series = (node: string, sum: string, count: string) => ({

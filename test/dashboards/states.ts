@@ -1,5 +1,5 @@
 // Made-up clusters in the states that a person may find one in, each with a day of history: what pictures of the first screen are
-// drawn from, since nobody can wait for a day. Each cluster is called as its state.
+// drawn from, since a test cannot wait for a day. Each cluster is called as its state.
 
 /** One cluster at one moment, node by node. */
 interface Moment {
@@ -10,7 +10,7 @@ interface Moment {
   readonly unheard: string | null;
   readonly fsyncSeconds: number;
   readonly isDiskFull: boolean;
-  /** Of the log. */
+  /** The log's last index. */
   readonly index: number;
 }
 
@@ -29,7 +29,7 @@ export interface State {
 
 const DAY_SECONDS = 86_400;
 const TROUBLE_SECONDS = 150;
-/** Six hours ago somebody has paused the leader for so long, which a picture of the day must show. */
+/** The leader was paused for this long six hours ago. A picture of the day must show it. */
 const PAUSE = { secondsAgo: 6 * 3_600, seconds: 45 } as const;
 const WELL: Moment = {
   down: [],
@@ -41,7 +41,12 @@ const WELL: Moment = {
 };
 
 const state = (name: string, more: Partial<State> = {}): State => ({
-  ...{ name, nodes: 3, knownForSeconds: DAY_SECONDS, trouble: {}, alerts: {}, fault: null },
+  name,
+  nodes: 3,
+  knownForSeconds: DAY_SECONDS,
+  trouble: {},
+  alerts: {},
+  fault: null,
   ...more,
 });
 
@@ -103,6 +108,7 @@ function putNode(
   for (const one of ['leader', 'follower', 'candidate', 'learner']) {
     put('bramble_server_role', Number(one === role), `,role="${one}"`);
   }
+  put('bramble_disk_space_state', Number(now.isDiskFull && isLeader));
   put('bramble_has_leader', Number(now.leader !== null));
   put('bramble_voters', all.length);
   if (isLeader) put('bramble_voters_reachable', all.length - now.down.length - Number(now.unheard !== null));
