@@ -116,7 +116,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
     const copied = `${logs.length} logs with ${records} records`;
     await output.line(`${path}: ${copied}, as of entry ${index} of term ${term}`);
     await output.line(
-      'This is what one server had. Of several, copy the one with the highest term, and of these the highest entry.',
+      'This is what one server had. If several servers are left, take the copy with the highest term. If terms are equal, take the one with the highest entry.',
     );
   }
   return EXIT.fine;

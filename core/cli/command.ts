@@ -44,6 +44,8 @@ export interface Command {
   /** The exit codes of this command besides 0, 2 and 78. */
   readonly exits?: readonly number[];
   readonly exitNotes?: readonly string[];
+  /** The help only names the client flags and the exit codes, so that it fits one screen. */
+  readonly isBrief?: boolean;
   readonly examples: readonly string[];
   /** For the program's own use: the command is not listed and has no help. */
   readonly hidden?: boolean;

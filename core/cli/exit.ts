@@ -29,18 +29,31 @@ export const EXIT = {
   signalBase: 128,
 } as const;
 
-export const EXIT_MEANINGS: readonly { readonly code: number; readonly meaning: string }[] = [
-  { code: EXIT.fine, meaning: 'fine' },
+export const EXIT_MEANINGS: readonly {
+  readonly code: number;
+  readonly brief: string;
+  readonly meaning: string;
+}[] = [
+  { code: EXIT.fine, brief: 'fine', meaning: 'fine' },
   {
     code: EXIT.no,
+    brief: 'not obtained',
     meaning: 'the answer is no: for example, the lock is held or the key does not exist',
   },
-  { code: EXIT.usage, meaning: 'wrong usage' },
-  { code: EXIT.unknown, meaning: 'unknown: no answer came in time; it may or may not have happened' },
-  { code: EXIT.refused, meaning: 'refused; stderr has the code and the reason' },
-  { code: EXIT.unreachable, meaning: 'no server or no leader can be reached; nothing has happened' },
-  { code: EXIT.lockLost, meaning: 'the lock was lost, and CMD was stopped' },
-  { code: EXIT.configuration, meaning: 'bad configuration' },
+  { code: EXIT.usage, brief: 'wrong usage', meaning: 'wrong usage' },
+  {
+    code: EXIT.unknown,
+    brief: 'outcome unknown',
+    meaning: 'unknown: no answer came in time; it may or may not have happened',
+  },
+  { code: EXIT.refused, brief: 'refused', meaning: 'refused; stderr has the code and the reason' },
+  {
+    code: EXIT.unreachable,
+    brief: 'unreachable',
+    meaning: 'no server or no leader can be reached; nothing has happened',
+  },
+  { code: EXIT.lockLost, brief: 'lock lost', meaning: 'the lock was lost' },
+  { code: EXIT.configuration, brief: 'bad configuration', meaning: 'bad configuration' },
 ];
 
 /** An error that ends a command with its own message: wrong usage, bad configuration, or a negative answer. */

@@ -3,10 +3,13 @@
 import { usageLine } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { EXIT, EXIT_MEANINGS } from './exit.ts';
+import { CLIENT_FLAGS } from './flags.ts';
 import { camelCase, variableName } from './settings.ts';
 
 /** The usual width of a terminal, in characters. */
 const WIDTH = 80;
+
+const HELP_FLAG: Flag = { name: 'help', type: 'switch', help: 'print this text (also -h)' };
 
 /** What `bramble` and `bramble help` print. */
 export function overview(commands: readonly Command[]): string {
@@ -39,31 +42,60 @@ export function groupOverview(commands: readonly Command[], word: string): strin
 export function commandHelp(command: Command): string {
   const lines = [`Usage: ${usageLine(command)}`, '', ...wrap(`${command.summary}.`, 0)];
   for (const paragraph of command.details ?? []) lines.push('', ...wrap(paragraph, 0));
-  const flags: readonly Flag[] = [
-    ...command.flags,
-    { name: 'help', type: 'switch', help: 'print this text (also -h)' },
-  ];
-  lines.push('', 'Flags:');
-  const column = Math.max(...flags.map((flag) => flagForm(flag).length)) + 4;
-  for (const flag of flags) lines.push(...row(flagForm(flag), flagText(flag), column));
-  if (command.flags.length > 0) lines.push('', ...wrap(elsewhere(command), 0));
-  lines.push('', 'Exit codes:');
-  const codes = new Set<number>([
-    EXIT.fine,
-    EXIT.usage,
-    ...(command.exits ?? []),
-    ...(command.flags.length > 0 ? [EXIT.configuration] : []),
-  ]);
-  const notes = command.exitNotes ?? [];
-  // If the command has its own note on exit code 1, the note takes the place of the general meaning.
-  if (notes.some((note) => /(^|· )1 /.test(note))) codes.delete(EXIT.no);
-  for (const { code, meaning } of EXIT_MEANINGS) {
-    if (codes.has(code)) lines.push(...row(String(code), meaning, 6));
-  }
-  for (const note of notes) lines.push(...wrap(note, 2));
+  lines.push('', 'Flags:', ...(command.isBrief === true ? briefFlags(command) : allFlags(command)));
+  lines.push('', 'Exit codes:', ...exitCodes(command));
   lines.push('', command.examples.length === 1 ? 'Example:' : 'Examples:');
   for (const example of command.examples) lines.push(`  ${example}`);
   return lines.join('\n');
+}
+
+function flagRows(flags: readonly Flag[]): string[] {
+  const column = Math.max(...flags.map((flag) => flagForm(flag).length)) + 4;
+  return flags.flatMap((flag) => row(flagForm(flag), flagText(flag), column));
+}
+
+function allFlags(command: Command): string[] {
+  const rows = flagRows([...command.flags, HELP_FLAG]);
+  return command.flags.length === 0 ? rows : [...rows, '', ...wrap(elsewhere(command), 0)];
+}
+
+/** Explains the command's own flags, and only names those that every client command has. */
+function briefFlags({ flags }: Command): string[] {
+  const shared = flags.filter((flag) => CLIENT_FLAGS.includes(flag));
+  return [
+    ...flagRows(flags.filter((flag) => !shared.includes(flag))),
+    `  ${shared.map(({ name }) => `--${name}`).join('  ')}`,
+    '    as for every client command: see bramble status --help',
+  ];
+}
+
+/** A note that begins with a code takes the place of that code's general meaning. Other notes follow the table. */
+function exitCodes({ exits = [], exitNotes = [], flags, isBrief }: Command): string[] {
+  const codes: number[] = [
+    EXIT.fine,
+    EXIT.usage,
+    ...exits,
+    ...(flags.length > 0 ? [EXIT.configuration] : []),
+  ];
+  const general = EXIT_MEANINGS.filter(({ code }) => codes.includes(code));
+  if (isBrief === true) {
+    const rows = [general.slice(0, 5), general.slice(5)].map((some) =>
+      some.map(({ code, brief }) => `${code} ${brief}`).join(' · '),
+    );
+    return [...rows, ...exitNotes].flatMap((text) => wrap(text, 2));
+  }
+  const meanings = new Map(general.map(({ code, meaning }) => [code, meaning]));
+  const others: string[] = [];
+  for (const note of exitNotes.flatMap((notes) => notes.split(' · '))) {
+    const [, code, meaning] = /^(\d+) (.*?)\.?$/.exec(note) ?? [];
+    if (meaning === undefined) others.push(note);
+    else meanings.set(Number(code), meaning);
+  }
+  const sorted = [...meanings].sort(([left], [right]) => left - right);
+  return [
+    ...sorted.flatMap(([code, meaning]) => row(String(code), meaning, 6)),
+    ...others.flatMap((note) => wrap(note, 2)),
+  ];
 }
 
 /** Says where else the user can set the command's flags. */

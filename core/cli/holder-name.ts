@@ -8,7 +8,7 @@ export const CLIENT_NAME: Flag = {
   name: 'client-name',
   type: 'text',
   placeholder: 'NAME',
-  help: 'who holds the lock, for others to see (default: CMD’s name, or yours)',
+  help: 'the name that others see; default CMD’s or yours',
 };
 
 export function holderName({ child, settings }: Pick<Context, 'child' | 'settings'>): string {

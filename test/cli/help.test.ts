@@ -22,6 +22,24 @@ for (const command of COMMANDS.filter((each) => each.hidden !== true)) {
   });
 }
 
+test('help: lock fits one screen, and the page that it points to explains the other flags', async (t) => {
+  const lines = (await say(['lock', '--help'], { commands: COMMANDS })).stdout.trimEnd().split('\n');
+  t.true(lines.length <= 30, `${lines.length} lines`);
+  t.true(lines.every((line) => line.length <= 80));
+  t.regex(
+    (await say(['status', '--help'], { commands: COMMANDS })).stdout,
+    /--key-file FILE +the client’s key/,
+  );
+});
+
+test('help: a command’s own meaning of an exit code takes the place of the general one', async (t) => {
+  const { stdout } = await say(['check', '--help'], { commands: COMMANDS });
+  t.regex(
+    stdout,
+    /\n {2}1 +not linearizable\n {2}2 +not a history\n {2}3 +the checker could not tell\n {2}78 /,
+  );
+});
+
 test('help: each command that a person or a script calls takes --json', (t) => {
   const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === 'json'));
   t.deepEqual(

@@ -9,10 +9,10 @@ import { JSON_FLAG } from '../flags.ts';
 export const CHECK: Command = {
   words: ['check'],
   family: 'local',
-  summary: 'Is this history linearizable? With the shortest offending part if not',
+  summary: 'Check whether a history is linearizable',
   details: [
-    'FILE holds one JSON object a line, as bramble lab and bramble chaos write them; - is stdin. Each register, and each lock with the logs that it guards, is judged by itself: is there an order of its operations in which each happened between its beginning and its end, and in which a register, lock or log could have given these answers?',
-    'If not, it prints why and the few operations that contradict each other. --html draws them. The work is bounded in time and memory; what could not be judged within them is said to be unknown.',
+    'FILE holds one JSON object a line, as bramble lab and bramble chaos write them; - is stdin. The checker judges each register by itself, and each lock together with the logs that it guards. It looks for an order of the operations that explains all answers. In that order, each operation must take effect between its beginning and its end.',
+    'If there is no such order, the checker prints the few operations that contradict each other; --html draws them. If it runs out of time or memory, it says "unknown".',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [
@@ -29,7 +29,7 @@ export const CHECK: Command = {
     JSON_FLAG,
   ],
   exits: [EXIT.no, EXIT.unknown],
-  exitNotes: ['0 linearizable · 1 not linearizable · 2 not a history · 3 could not tell'],
+  exitNotes: ['0 linearizable · 1 not linearizable · 2 not a history · 3 the checker could not tell'],
   examples: ['bramble check history.jsonl', 'bramble check history.jsonl --html offending.html'],
   async run(context) {
     return (await import('../check.ts')).check(context);

@@ -38,7 +38,7 @@ export const CLUSTER_VERSION_RAISE: Command = {
   family: 'client',
   summary: 'Let the cluster write what all its servers support, after an upgrade of all',
   details: [
-    'Before, each server can go back to the previous program; afterwards that program refuses to start, with 78. The command is refused while a member is silent or supports no higher version.',
+    'Until you raise the version, each server can go back to the previous program. Afterwards that program refuses to start, and exits with 78. The leader refuses the raise while a member is silent or supports no higher version.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,

@@ -30,7 +30,7 @@ export const DOCTOR: Command = {
   summary: 'Say what is wrong with this node and what to do',
   details: [
     `CONFIG is the server’s configuration file, ${INSTALLED.config} if it is there. Variables such as BRAMBLE_DATA count as they do for the server.`,
-    'Without CONFIG, where no server is installed or described by variables, BRAMBLE_SERVERS names the cluster to look at, with BRAMBLE_KEY_FILE or BRAMBLE_INSECURE as for the client commands.',
+    'On a machine without a server, doctor looks at the cluster that BRAMBLE_SERVERS names. Like a client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
     'Looks at the configuration, the keys, the disk (with a few small writes), the clock, the machine’s limits, the server and the other members. With --json a line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],

@@ -61,10 +61,7 @@ export const LEASE_RENEW: Command = {
   family: 'client',
   summary: 'Renew a lease for its full time',
   positionals: [{ name: 'LEASE' }],
-  flags: [
-    { ...CLIENT_NAME, help: 'who holds the lock, for others to see (default: as before)' },
-    ...CLIENT_FLAGS,
-  ],
+  flags: [{ ...CLIENT_NAME, help: 'the name that others see (default: as before)' }, ...CLIENT_FLAGS],
   exits: [EXIT.no, ...CONNECTION_EXITS],
   examples: ['bramble lease renew "$lease"'],
   async run(context) {

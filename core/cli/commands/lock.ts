@@ -18,7 +18,7 @@ export const TTL: Flag = {
   name: 'ttl',
   type: 'duration',
   placeholder: 'TIME',
-  help: 'how long the lock stays with a holder that is silent',
+  help: 'how long a silent holder keeps the lock',
   default: '2s',
 };
 
@@ -37,9 +37,6 @@ export function readSlots({ command, settings }: Context): number | null {
   return slots;
 }
 
-const WRAPPER_DETAILS =
-  'CMD runs in this terminal, as it would without bramble. It finds the lock’s name and token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example because the laptop slept, bramble ends CMD and all that it started. core/cli/README.md says more.';
-
 const CMD_EXITS: readonly string[] = [
   'With CMD: its own code; 128+n: signal n; 127: not found; 126: cannot be run.',
 ];
@@ -49,9 +46,9 @@ export const LOCK: Command = {
   family: 'client',
   summary: 'Run CMD while holding a lock, or hold the lock until Ctrl-C',
   details: [
-    'Clients get the lock in the order in which they asked. Without CMD, the fencing token is printed and the lock is held until Ctrl-C.',
-    WRAPPER_DETAILS,
+    'Clients get the lock in the order in which they asked. CMD finds the fencing token in BRAMBLE_TOKEN; without CMD, bramble prints it. If the lock is lost, for example because the laptop slept, bramble ends CMD and all that it started. core/cli/README.md says more.',
   ],
+  isBrief: true,
   positionals: [{ name: 'NAME' }],
   child: 'optional',
   flags: [
@@ -80,8 +77,6 @@ export const LOCK: Command = {
   examples: [
     'bramble lock files -- sh -c "date | bramble append file_7"',
     'bramble lock nightly --try --conflict-exit-code 0 -- ./backup.sh',
-    'bramble lock files --wait 10s',
-    'bramble lock transcode --slots 3 -- ./transcode.sh film.mkv',
   ],
   async run(context) {
     const { settings } = context;
@@ -112,10 +107,10 @@ export const LOCK: Command = {
 export const ELECT: Command = {
   words: ['elect'],
   family: 'client',
-  summary: 'Run CMD while leader of an election',
+  summary: 'Wait to win an election, and run CMD as its leader',
   details: [
     'An election is the lock NAME: its holder is the leader, and its fencing token is the term of office. The others wait, without a limit, in the order in which they asked.',
-    WRAPPER_DETAILS,
+    'CMD runs in this terminal, as it would without bramble. It finds the lock’s name and token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example because the laptop slept, bramble ends CMD and all that it started. core/cli/README.md says more.',
   ],
   positionals: [{ name: 'NAME' }],
   child: 'required',

@@ -86,7 +86,7 @@ export const LOG_KEEP: Command = {
   family: 'client',
   summary: 'Set how much a log keeps, by size and by age',
   details: [
-    'Without flags it keeps everything. A log that is too large loses its older half. Records that are there count as new.',
+    'Without flags the log keeps everything. A log that is too large loses its older half. For --keep-days, the age of the records that are already there begins now.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [...KEEP_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS],

@@ -15,8 +15,8 @@ export const SERVER: Command = {
   positionals: [],
   flags: [...SERVER_FLAGS, JSON_FLAG],
   exitNotes: [
-    '1 for a failure while running (a disk that fails, an address in use); stderr says which.',
-    '4 if the data directory is damaged and no other server has a copy. With --peers or --join the server moves the damage aside and gets everything from the others.',
+    '1 a failure while running (a disk that fails, an address in use); stderr says which.',
+    '4 the data directory is damaged and no other server has a copy. With --peers or --join the server moves the damage aside and gets everything from the others.',
   ],
   examples: [
     'bramble server --node n1 --listen 10.0.0.11:7700 --data /var/lib/bramble --key-file cluster.key',
