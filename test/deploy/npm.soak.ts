@@ -40,7 +40,7 @@ const USE = `
   await client.close();
   console.log(typeof LockLostError, typeof RpcConnection);`;
 
-/** Whoever writes `import` and whoever writes `require` get the same classes. */
+/** `import` and `require` give the same classes. */
 const PROGRAMS: Readonly<Record<string, string>> = {
   'use.mjs': `import * as library from 'bramble'; import { RpcConnection } from 'bramble/rpc';
     import { createRequire } from 'node:module';

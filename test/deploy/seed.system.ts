@@ -30,7 +30,7 @@ test('a seed: a node that boots with it has its name, address, user, key and tim
       await bed.on(node, `mkdir -p ${folder}; echo ${bytes} | base64 -d >${folder}/${name}`);
     }
   };
-  /** What whoever has the key finds there. */
+  /** What a user who logs in with the key finds there. */
   const visit = (user: string, place: TestNode, line: string): string => {
     const options = bed.sshOptions.map((option) => (option === bed.sshKey ? key : option));
     return execFileSync('ssh', [...options, `${user}@${place.address}`, line], {

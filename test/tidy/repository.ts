@@ -77,7 +77,7 @@ export function coreBreaches(manifest: Manifest): Breach[] {
   );
 }
 
-/** Whoever installs the root gets no package beside it, and nothing that runs then. */
+/** Installing the root brings no other package, and runs no script. */
 export function packageBreaches(manifest: Manifest): Breach[] {
   const { devDependencies: _, ...installed } = manifest;
   const scripts = ['preinstall', 'install', 'postinstall'].filter((name) => name in (manifest.scripts ?? {}));

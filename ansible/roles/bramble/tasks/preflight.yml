@@ -124,7 +124,7 @@
         otherwise: "{{ bramble_address }} is also the address of {{ bramble_twins | join(', ') }} in the inventory."
       - fine: "{{ bramble_found.key == '' or (bramble_keys ~ '/cluster.key') is file }}"
         otherwise: >-
-          The node has a cluster's key, but {{ bramble_keys }} has none, and a new one would shut everybody out. Copy that
+          The node has a cluster's key, but {{ bramble_keys }} has none, and a new one would shut all clients out. Copy that
           folder from the machine that set the cluster up; if that is lost: {{ bramble_fetch }}
       - fine: "{{ bramble_found.key in [''] + bramble_sums or (bramble_keys ~ '/cluster.key') is not file }}"
         otherwise: >-

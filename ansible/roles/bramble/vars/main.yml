@@ -14,7 +14,7 @@ bramble_servers: "{{ groups['bramble'] | map('extract', hostvars, 'bramble_at') 
 bramble_agents: >-
   {{ groups['bramble'] | map('extract', hostvars, 'bramble_at')
      | map('regex_replace', ':.*', ':' ~ bramble_agent_port) | join(',') }}
-# For `bramble` on a node, as root: a client's rights, and all servers, so that it finds the leader whoever that is.
+# For `bramble` on a node, as root: a client's rights, and all servers, so that it finds the leader on any node.
 bramble_client:
   BRAMBLE_SERVERS: "{{ bramble_servers }}"
   BRAMBLE_KEY_FILE: /etc/bramble/client.key
