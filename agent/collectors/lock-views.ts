@@ -17,13 +17,16 @@ export function lockViews(locks: readonly LockInfo[]): LockView[] {
       name: lock,
       mode: grants[0]?.mode ?? 'exclusive',
       holders: grants.map(({ session, token, remainingMs, address, client }) => ({
-        ...{ session, token, remainingMs },
+        session,
+        token,
+        remainingMs,
         ...(address === undefined ? {} : { address }),
         ...(client === undefined ? {} : { client }),
       })),
       waiters: waiters.length,
       queue: queue.map(({ session, mode, address, client }) => ({
-        ...{ session, mode },
+        session,
+        mode,
         ...(address === undefined ? {} : { address }),
         ...(client === undefined ? {} : { client }),
       })),

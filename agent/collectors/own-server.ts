@@ -115,7 +115,10 @@ export async function openOwnServer(options: {
 
 function incidentView({ number, type, lock, token, client, current }: LockIncident): IncidentView {
   return {
-    ...{ number, type, lock, token },
+    number,
+    type,
+    lock,
+    token,
     ...(client === undefined ? {} : { client }),
     currentToken: current?.token ?? null,
     ...(current?.client === undefined ? {} : { currentClient: current.client }),

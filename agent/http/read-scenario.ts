@@ -28,7 +28,12 @@ export function readScenario(body: unknown): ScenarioView {
     throw badRequest('"recoveredAfterMs" must be milliseconds or null');
   }
   return {
-    ...{ name, state, text, operations: { ok, refused, unknown }, violations, recoveredAfterMs },
+    name,
+    state,
+    text,
+    operations: { ok, refused, unknown },
+    violations,
+    recoveredAfterMs,
     ...readStandstill(given.standstill),
     ...readPausable(given),
   };

@@ -140,7 +140,8 @@ class DiskStorage implements Storage {
       counters,
       log: parts.log,
       onFatal,
-      ...{ snapshot: { index, term }, segmentBytes: options.segmentBytes ?? SEGMENT_BYTES },
+      snapshot: { index, term },
+      segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       onDurable: (durable) => this.#durableListener(durable),
     });
     this.#records = new RecordStore(

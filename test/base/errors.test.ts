@@ -12,7 +12,12 @@ import {
 } from '#core/base/errors.ts';
 
 const CLASSES = {
-  ...{ UsageError, UnavailableError, UnreachableError, RefusedError, UnknownOutcomeError, LockLostError },
+  UsageError,
+  UnavailableError,
+  UnreachableError,
+  RefusedError,
+  UnknownOutcomeError,
+  LockLostError,
 };
 
 const classesOf = (error: Error): string[] =>

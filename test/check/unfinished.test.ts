@@ -29,9 +29,14 @@ test('checkHistory: a right history is right up to each of its lines', (t) => {
     const written = asWritten(
       prng,
       rightHistory(prng, {
-        ...{ operations: 40, clients: prng.between(3, 9), registers: prng.between(0, 2) },
-        ...{ locks: prng.between(0, 2), logsPerLock: 1, freeLogs: 1 },
-        ...{ unknown: prng.pick([0, 0.05]), expiry: prng.pick([0, 0.05]) },
+        operations: 40,
+        clients: prng.between(3, 9),
+        registers: prng.between(0, 2),
+        locks: prng.between(0, 2),
+        logsPerLock: 1,
+        freeLogs: 1,
+        unknown: prng.pick([0, 0.05]),
+        expiry: prng.pick([0, 0.05]),
       }),
     );
     for (let end = 1; end <= written.length; end++) {

@@ -5,7 +5,9 @@ import type { LockInfo } from '#core/index.ts';
 
 test('lockRows: people see who holds and who is next; programs get the columns that they know', (t) => {
   const waiter = (session: number, client?: string) => ({
-    ...{ session, owner: 1, mode: 'exclusive' as const },
+    session,
+    owner: 1,
+    mode: 'exclusive' as const,
     ...(client === undefined ? {} : { client }),
   });
   const grant = { session: 8, owner: 1, token: 12, mode: 'exclusive', depth: 1, ttlMs: 2_000 } as const;

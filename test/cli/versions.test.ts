@@ -12,7 +12,8 @@ function cluster(supported: readonly (number | null)[]): ClusterStatus {
       { name: 'cluster_version_max', value: max },
     ];
     return {
-      ...{ address: `${at}`, problem: null },
+      address: `${at}`,
+      problem: null,
       status: { node: `n${at + 1}`, version: '1', health: 'ok', metrics },
     };
   });

@@ -28,8 +28,15 @@ function tasksOf(file: string, role = 'bramble'): readonly Task[] {
 }
 
 const FOUND = {
-  ...{ architecture: 'arm64', version: '0.1.0', build: 'b', previous: '', since: '', running: true },
-  ...{ key: createHash('sha256').update(KEY).digest('hex'), begun: true, config: {} },
+  architecture: 'arm64',
+  version: '0.1.0',
+  build: 'b',
+  previous: '',
+  since: '',
+  running: true,
+  key: createHash('sha256').update(KEY).digest('hex'),
+  begun: true,
+  config: {},
   outdated: { server: false, agent: false },
 };
 

@@ -11,7 +11,9 @@ test('AddressBook: a name leads where the resolver last said, and is looked up a
   let answer: readonly string[] | null = null;
   let asked = 0;
   const book = new AddressBook({
-    ...{ clock, isIPv6: false, logger: { log: (_level, message) => void told.push(message) } },
+    clock,
+    isIPv6: false,
+    logger: { log: (_level, message) => void told.push(message) },
     find: async () => {
       asked += 1;
       if (answer === null) throw Object.assign(new Error('unknown'), { code: 'ENOTFOUND' });

@@ -3,7 +3,10 @@ import { decodeConfiguration, encodeConfiguration } from '#core/raft/configurati
 
 const clusterName = 'pis';
 const members = ['-', '0', 'n1'].map((node) => ({
-  ...{ node, storageId: 'a'.repeat(32), address: '10.0.0.11:7700', voter: true },
+  node,
+  storageId: 'a'.repeat(32),
+  address: '10.0.0.11:7700',
+  voter: true,
 }));
 
 test('decodeConfiguration: one without a version, as the first programs wrote it, is of version 1', (t) => {

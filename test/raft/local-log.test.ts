@@ -4,7 +4,10 @@ import { RaftLog } from '#core/raft/log.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 
 const entry = (index: number, term: number): LogEntry => ({
-  ...{ index, term, type: 'command', data: new Uint8Array() },
+  index,
+  term,
+  type: 'command',
+  data: new Uint8Array(),
 });
 
 const configuration = { clusterId: '', clusterName: '', version: 1, members: [] };

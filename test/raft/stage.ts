@@ -73,8 +73,15 @@ export class Stage {
 
   #raft(self: ServerId, disk: Pick<Actor, 'hardState' | 'entries'>): Raft {
     return new Raft({
-      ...{ self, versionMax: 1, snapshotIndex: 0, snapshotTerm: 0, timing: TIMING, now: this.now },
-      ...{ hardState: disk.hardState, entries: [...disk.entries], entropy: { fraction: () => 0 } },
+      self,
+      versionMax: 1,
+      snapshotIndex: 0,
+      snapshotTerm: 0,
+      timing: TIMING,
+      now: this.now,
+      hardState: disk.hardState,
+      entries: [...disk.entries],
+      entropy: { fraction: () => 0 },
       configuration: { ...this.#configuration, members: [] },
     });
   }

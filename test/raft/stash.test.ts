@@ -4,7 +4,10 @@ import { Stash } from '#core/raft/stash.ts';
 
 const append = (previousIndex: number, count: number) => {
   const entries = Array.from({ length: count }, (_, at) => ({
-    ...{ index: previousIndex + 1 + at, term: 1, type: 'command' as const, data: new Uint8Array(9) },
+    index: previousIndex + 1 + at,
+    term: 1,
+    type: 'command' as const,
+    data: new Uint8Array(9),
   }));
   return { type: 'append', previousIndex, previousTerm: 1, commitIndex: 0, entries } as const;
 };

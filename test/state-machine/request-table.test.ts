@@ -10,7 +10,9 @@ const put = (value: string): Operation => ({ type: 'kv-put', key: 'k', value });
 /** A session with a table, and a way to ask in it. */
 function withTable(driver = new Driver()) {
   const { opened } = driver.apply({
-    ...{ type: 'open-session', nonce: nonce(99), profile: 'default' },
+    type: 'open-session',
+    nonce: nonce(99),
+    profile: 'default',
     hasTable: true,
   });
   const session = opened?.session ?? 0;

@@ -274,7 +274,9 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
   const proved = { segment: 1, offset: offsets[0] as number };
   const writer = new Writer();
   writeRecord(writer, head.header, {
-    ...{ type: 'batch', proved, hardState: { term: 99, votedFor: null, commitIndex: 0 } },
+    type: 'batch',
+    proved,
+    hardState: { term: 99, votedFor: null, commitIndex: 0 },
     entries: [entry(1, 'forged', 99)],
   });
   const forged = writer.finish();

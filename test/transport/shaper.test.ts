@@ -54,7 +54,11 @@ function bench(...faults: Partial<ServerFault>[]) {
     return bytes;
   };
   return {
-    ...{ clock, shaper, sent, received, rules },
+    clock,
+    shaper,
+    sent,
+    received,
+    rules,
     out: (count: number, to = N2, size = 100) => {
       for (let number = 0; number < count; number++) shaper.send(datagram(number, size), to);
     },

@@ -108,7 +108,10 @@ class Work {
     );
     board.audit = this.#audit;
     this.#holderPause = new HolderPause({
-      ...{ access: lab.access, entry: lab.entry, signal: stop, name: `${TITLE} ${CLIENTS + 1}` },
+      access: lab.access,
+      entry: lab.entry,
+      signal: stop,
+      name: `${TITLE} ${CLIENTS + 1}`,
       onChange: () => {
         this.#audit.disturbed(performance.now());
         void this.#report();

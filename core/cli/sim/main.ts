@@ -85,8 +85,12 @@ function seedOfCommit(): number {
 function parse() {
   const { values } = parseArgs({
     options: {
-      ...{ seeds: { type: 'string' }, for: { type: 'string' }, seed: { type: 'string' } },
-      ...{ faults: { type: 'string' }, jobs: { type: 'string' }, json: { type: 'boolean' } },
+      seeds: { type: 'string' },
+      for: { type: 'string' },
+      seed: { type: 'string' },
+      faults: { type: 'string' },
+      jobs: { type: 'string' },
+      json: { type: 'boolean' },
       ...{
         'no-shrink': { type: 'boolean' },
         log: { type: 'boolean' },

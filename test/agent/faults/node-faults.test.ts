@@ -220,7 +220,10 @@ test('NodeFaults: no process here is killed for a server elsewhere, and none tha
       .filter(([name], index) => name !== 'supervised' || index === 0)
       .map(([name, value]) => ({ name, value }));
     const server = {
-      ...{ silenced() {}, answers: true, address, status: { members: [], metrics: [] } },
+      silenced() {},
+      answers: true,
+      address,
+      status: { members: [], metrics: [] },
       // It may have been started again since the last look, under another process id.
       poll: async () => void Object.assign(server, { status: { members: [], metrics } }),
       client: { faults: { list: async () => [] } },

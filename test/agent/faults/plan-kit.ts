@@ -10,7 +10,12 @@ export const devicesTo = (peers: Readonly<Record<string, string>>): Record<strin
 
 export function networkFault(fault: Partial<NetworkFault> & Pick<NetworkFault, 'kind'>): NetworkFault {
   return {
-    ...{ id: `n1-${fault.kind}`, node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', endsAt: 60_000 },
+    id: `n1-${fault.kind}`,
+    node: 'n1',
+    peer: 'n2',
+    direction: 'out',
+    hand: 'tc',
+    endsAt: 60_000,
     target: { type: 'network', port: 7_700, peers: PEERS, devices: devicesTo(PEERS) },
     ...fault,
   };

@@ -6,7 +6,11 @@ import { type Fault, readFault } from '../../../agent/faults/plan/request.ts';
 
 test('readFault: what is left out takes its default', (t) => {
   t.deepEqual(readFault({ kind: 'partition' }, 'n1'), {
-    ...{ kind: 'partition', node: 'n1', peer: null, direction: 'both', ttlSeconds: 60 },
+    kind: 'partition',
+    node: 'n1',
+    peer: null,
+    direction: 'both',
+    ttlSeconds: 60,
   });
   const delay = {
     kind: 'delay',

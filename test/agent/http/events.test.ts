@@ -13,7 +13,9 @@ test('Events: a client with many streams gives way to others, and no other clien
   const read = (from: string): void => {
     let close = (): void => {};
     const response = {
-      ...{ writeHead() {}, write() {}, writableLength: 0 },
+      writeHead() {},
+      write() {},
+      writableLength: 0,
       on: (_: 'close', listener: () => void) => {
         close = listener;
       },
@@ -41,7 +43,9 @@ test('Events: a reader that has not caught up for 20 s is cut off, and one that 
     const listeners = new Map<string, () => void>();
     const reader = { isOpen: true, drains: () => listeners.get('drain')?.() };
     const response = {
-      ...{ writeHead() {}, write: () => false, writableLength: 0 },
+      writeHead() {},
+      write: () => false,
+      writableLength: 0,
       on: (name: string, listener: () => void) => listeners.set(name, listener),
       destroy() {
         reader.isOpen = false;

@@ -5,8 +5,15 @@ import type { FaultView } from '../../../agent/api.ts';
 import { FaultValues } from '../../../agent/metrics/fault-values.ts';
 
 const fault = (change: Partial<FaultView> = {}): FaultView => ({
-  ...{ id: 'n1-aaaaa', kind: 'delay', node: 'n1', peer: 'n2', direction: 'out', delayMs: 40, hand: 'tc' },
-  ...{ expiresInMs: 5_000, packets: 3 },
+  id: 'n1-aaaaa',
+  kind: 'delay',
+  node: 'n1',
+  peer: 'n2',
+  direction: 'out',
+  delayMs: 40,
+  hand: 'tc',
+  expiresInMs: 5_000,
+  packets: 3,
   ...change,
 });
 

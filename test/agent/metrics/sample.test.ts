@@ -7,18 +7,33 @@ import { NO_PI } from '../../../agent/collectors/pi.ts';
 import { sampleOf } from '../../../agent/metrics/sample.ts';
 
 const NUMBERS = {
-  ...{ loop_lag_ms: 20, disk_stalled_ms: 1_500, commit_index: 9, 'proposals.committed': 4 },
-  ...{ 'datagrams_refused.forged': 2, 'datagrams_refused.replayed': 3 },
-  ...{ 'fsync_ms.count': 7, 'fsync_ms.sum': 50, 'fsync_ms.le.1': 2, 'fsync_ms.le.10': 6 },
-  ...{ 'peer_silent_ms.n2': 100, 'peer_round_trip_ms.n2': 4, 'peer_sent.n2': 11 },
-  ...{ 'peer_silent_ms.n3': 5_000, 'peer_round_trip_ms.n3': 4 },
+  loop_lag_ms: 20,
+  disk_stalled_ms: 1_500,
+  commit_index: 9,
+  'proposals.committed': 4,
+  'datagrams_refused.forged': 2,
+  'datagrams_refused.replayed': 3,
+  'fsync_ms.count': 7,
+  'fsync_ms.sum': 50,
+  'fsync_ms.le.1': 2,
+  'fsync_ms.le.10': 6,
+  'peer_silent_ms.n2': 100,
+  'peer_round_trip_ms.n2': 4,
+  'peer_sent.n2': 11,
+  'peer_silent_ms.n3': 5_000,
+  'peer_round_trip_ms.n3': 4,
 };
 
 /** By name and labels, as Prometheus writes them. */
 function told(change: Partial<ServerStatus> = {}, answers = true): Record<string, number> {
   const member = { address: '', role: 'follower', voter: true, commitIndex: 9, reachable: true };
   const status = {
-    ...{ node: 'n1', leader: 'n1', term: 3, uptimeMs: 60_000, version: '1', insecure: false },
+    node: 'n1',
+    leader: 'n1',
+    term: 3,
+    uptimeMs: 60_000,
+    version: '1',
+    insecure: false,
     members: [
       { ...member, id: 'n1', role: 'leader' },
       { ...member, id: 'n2' },
@@ -40,12 +55,25 @@ function told(change: Partial<ServerStatus> = {}, answers = true): Record<string
 
 test('sampleOf: in seconds and bytes, whatever the server counts in; buckets are passed on as they are', (t) => {
   t.like(told(), {
-    ...{ server_up: 1, server_uptime_seconds: 60, server_loop_lag_seconds: 0.02, disk_stalled_seconds: 1.5 },
-    ...{ 'server_role leader': 1, 'server_role follower': 0, has_leader: 1, term: 3, commit_index: 9 },
-    ...{ 'proposals_total committed': 4, lease_expiries_total: 0, datagrams_refused_total: 5 },
-    ...{ 'fsync_duration_seconds bucket 0.001': 2, 'fsync_duration_seconds bucket 0.01': 6 },
-    ...{ 'fsync_duration_seconds bucket +Inf': 7, 'fsync_duration_seconds sum': 0.05 },
-    ...{ 'peer_reachable n2': 1, 'peer_round_trip_seconds n2': 0.004, 'peer_datagrams_sent_total n2': 11 },
+    server_up: 1,
+    server_uptime_seconds: 60,
+    server_loop_lag_seconds: 0.02,
+    disk_stalled_seconds: 1.5,
+    'server_role leader': 1,
+    'server_role follower': 0,
+    has_leader: 1,
+    term: 3,
+    commit_index: 9,
+    'proposals_total committed': 4,
+    lease_expiries_total: 0,
+    datagrams_refused_total: 5,
+    'fsync_duration_seconds bucket 0.001': 2,
+    'fsync_duration_seconds bucket 0.01': 6,
+    'fsync_duration_seconds bucket +Inf': 7,
+    'fsync_duration_seconds sum': 0.05,
+    'peer_reachable n2': 1,
+    'peer_round_trip_seconds n2': 0.004,
+    'peer_datagrams_sent_total n2': 11,
   });
 });
 

@@ -10,8 +10,15 @@ const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 function put(startMs: number, from: number, to: number, code: number | null = 0): Operation {
   const ns = (at: number): string => String(Math.round((startMs + at) * 1e6));
   return {
-    ...{ client: 1, op: 'put', key: 'k', arg: 'v', result: null, code, definite: code !== null },
-    ...{ invokeNs: ns(from), completeNs: code === null ? null : ns(to) },
+    client: 1,
+    op: 'put',
+    key: 'k',
+    arg: 'v',
+    result: null,
+    code,
+    definite: code !== null,
+    invokeNs: ns(from),
+    completeNs: code === null ? null : ns(to),
   };
 }
 

@@ -6,8 +6,17 @@ import { Watcher } from '../../../../agent/experiments/clients/watch.ts';
 
 function status(node: string, leader: string | null, term: number): ServerStatus {
   return {
-    ...{ node, leader, term, version: '', cluster: 'bramble', clusterId: '', members: [], health: 'ok' },
-    ...{ insecure: false, uptimeMs: 0, metrics: [] },
+    node,
+    leader,
+    term,
+    version: '',
+    cluster: 'bramble',
+    clusterId: '',
+    members: [],
+    health: 'ok',
+    insecure: false,
+    uptimeMs: 0,
+    metrics: [],
   };
 }
 

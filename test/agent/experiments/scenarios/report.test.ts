@@ -38,8 +38,15 @@ function resultOf(lines: readonly Operation[], problems: readonly string[] = [])
     stillMs: 340,
   });
   return {
-    ...{ scenario: scenarioNamed('leader-killed'), seed: 5, verdict, problems, tally, chronicle },
-    ...{ nodes: ['n1', 'n2', 'n3'], clients: 2, tookMs: 1_000 },
+    scenario: scenarioNamed('leader-killed'),
+    seed: 5,
+    verdict,
+    problems,
+    tally,
+    chronicle,
+    nodes: ['n1', 'n2', 'n3'],
+    clients: 2,
+    tookMs: 1_000,
     passed: verdict.verdict === 'linearizable' && problems.length === 0,
   };
 }

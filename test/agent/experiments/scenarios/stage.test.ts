@@ -52,8 +52,14 @@ async function agent(t: ExecutionContext, injectMs: number) {
 function stageWith(agents: Agents, signal: AbortSignal): { stage: Stage; chronicle: Chronicle } {
   const chronicle = new Chronicle();
   const options: Partial<StageOptions> = {
-    ...{ agents, signal, chronicle, nodes: ['n1', 'n2', 'n3'], durationMs: 0 },
-    ...{ tally: new Tally(), random: new Prng(1), say: () => {} },
+    agents,
+    signal,
+    chronicle,
+    nodes: ['n1', 'n2', 'n3'],
+    durationMs: 0,
+    tally: new Tally(),
+    random: new Prng(1),
+    say: () => {},
   };
   // What only clients and servers are needed for is not touched here.
   return { chronicle, stage: new Stage(options as StageOptions) };
