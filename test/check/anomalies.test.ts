@@ -128,7 +128,7 @@ const anomalies: readonly Planted[] = [
     says: /found nothing in register x, although client 1001 put "a"/,
   },
   {
-    name: 'a value that nobody wrote',
+    name: 'a value that no client wrote',
     around: [line(1001, ['put', 'x', 'a'], [4, 5])],
     anomaly: [line(1003, ['get', 'x', null], [12, 14], { result: 'b' })],
     says: /no client ever wrote "b"/,

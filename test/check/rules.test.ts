@@ -116,7 +116,7 @@ const rules: readonly Rule[] = [
     wrong: line(2, guarded('y', 1), [6, 7], offset(0)),
   },
   {
-    name: 'whoever knows of its grant by a re-entry counts on the lock as well',
+    name: 'a client that knows of its grant by a re-entry counts on the lock as well',
     right: [
       line(1, acquire('a'), [0, null]),
       line(2, acquire('a', { depth: 2 }), [2, 3], token(1)),
@@ -154,7 +154,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, release(1), [2, 3], { code: 2 }),
   },
   {
-    name: 'a release that somebody else asked for does not say how long the holder counted on its lock',
+    name: 'a release that another client asked for does not say how long the holder counted on its lock',
     right: [
       line(1, acquire('a'), [0, 1], token(1)),
       line(2, acquire('b'), [2, 3], token(2)),

@@ -96,13 +96,15 @@ const onlyBan: Ban = {
   instead: 'let the others run too',
 };
 
+export const hiddenActor: Ban = {
+  name: 'a word that hides who acts',
+  pattern: new RegExp(`\\b${['who', '(?:m)?ever'].join('')}\\b`, 'gi'),
+  instead: 'name the client, the leader or the holder',
+};
+
 /** Sentences that hide who acts. They are searched for in comments and messages, too. */
 const wordingBans: Ban[] = [
-  {
-    name: 'a word that hides who acts',
-    pattern: new RegExp(`\\b${['who', '(?:m)?ever'].join('')}\\b`, 'gi'),
-    instead: 'name the client, the leader or the holder',
-  },
+  hiddenActor,
   {
     name: 'a comment that begins with its end',
     pattern: /(?:\/\*\*?|(?<!\/\/.*\n\s*)\/\/)\s+(?:Of|Who)\b(?!.*\?)/g,

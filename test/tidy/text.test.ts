@@ -32,6 +32,12 @@ test('textBreaches: marks of something unfinished, blanks at a line’s end, tab
   t.is(count('\ta\n', 'a.go'), 0);
 });
 
+test('textBreaches: pages, playbooks and scripts name who acts, too', (t) => {
+  const text = `Who${'ever'} has the key may write.\n`;
+  for (const path of ['README.md', 'ansible/site.yml', 'deploy/package/postinst'])
+    t.is(textBreaches({ path, text }).length, 1, path);
+});
+
 test('scriptBreaches: a script says what it is under its first line', (t) => {
   const count = (text: string): number => scriptBreaches({ path: 'a.sh', text }).length;
   t.is(count('#!/bin/sh\n# What it is.\n'), 0);

@@ -1,7 +1,7 @@
 // Rules for texts of ours that are no TypeScript: playbooks, scripts, pages, styles, settings and what people read.
 
 import { posix } from 'node:path';
-import { found, unfinished } from './bans.ts';
+import { found, hiddenActor, unfinished } from './bans.ts';
 import { type Breach, lineAt, type Source } from './source.ts';
 
 /** Written by programs, or by others. */
@@ -14,7 +14,7 @@ export function isOwnText(path: string): boolean {
 }
 
 const blanks: readonly { readonly pattern: RegExp; readonly advice: string }[] = [
-  { pattern: /[ \t\r]+$/gm, advice: 'ends in blanks that nobody sees: take them away' },
+  { pattern: /[ \t\r]+$/gm, advice: 'ends in blanks that are not seen: take them away' },
   { pattern: /^ *\t/gm, advice: 'is indented by a tab: use spaces' },
   { pattern: /[^\n](?![\s\S])/g, advice: 'is the last one and has no end: add a newline' },
 ];
@@ -25,6 +25,7 @@ export function textBreaches(source: Source): Breach[] {
   const isGo = path.endsWith('.go') || path.endsWith('go.mod');
   return [
     ...found(source, text, unfinished),
+    ...(path.startsWith('test/') ? [] : found(source, text, hiddenActor)),
     ...blanks.flatMap(({ pattern, advice }) =>
       isGo && advice.includes('tab')
         ? []
