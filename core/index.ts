@@ -52,6 +52,7 @@ export type { FenceOptions, WriteOptions } from './client/fence.ts';
 export type { KeyValues } from './client/kv.ts';
 export type { HolderOptions, Lease, LeaseOptions, Leases } from './client/leases.ts';
 export type { LockHandle } from './client/lock.ts';
+export type { ReleaseOptions } from './client/lock-handle.ts';
 export type { LockOptions } from './client/locks.ts';
 export { LogRecord } from './client/log-record.ts';
 export type { OnceOptions } from './client/once.ts';

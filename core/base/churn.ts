@@ -69,6 +69,10 @@ export class ChurnSet<Item> {
     return this.#items.size;
   }
 
+  has(item: Item): boolean {
+    return this.#items.has(item);
+  }
+
   add(item: Item): this {
     this.#items.set(item, true);
     return this;

@@ -60,6 +60,15 @@ export const SLOTS_MAX = 1_000;
  * stays as long as its session lives, even after a restart.
  */
 export const HOLDERS_MAX = 500_000;
+/** A leader writes a release that it has acknowledged early with the next entry, and after this time at the latest. */
+export const EARLY_RELEASE_KEPT_MS = 5_000;
+/** How many such releases a leader keeps. They all go into one batch of the log, ahead of a request that waits for it. */
+export const EARLY_RELEASES_MAX = 256;
+/**
+ * How often a client repeats such a release, so that it notices a new leader. That costs no more than to hold a lock
+ * with the default lease.
+ */
+export const EARLY_RELEASE_REPEAT_MS = 500;
 /**
  * How many names of clients a leader remembers. Each takes up to half a kilobyte. Without a name a client is shown by
  * its session.

@@ -150,7 +150,8 @@ export async function holdFor(
 
 /**
  * Releases the lock. In an outage this takes as long as a server may take to answer (--timeout). Another signal ends
- * the wait earlier, and so does the end of `patienceMs`.
+ * the wait earlier, and so does the end of `patienceMs`. The release must be durable, since this process ends and cannot
+ * repeat it.
  */
 function leave(lock: LockHandle, signals: Signals, patienceMs: number | null = null): Promise<void> {
   const tired = new Promise<never>((_resolve, giveUp) => {
@@ -164,7 +165,7 @@ function leave(lock: LockHandle, signals: Signals, patienceMs: number | null = n
       setTimeout(() => giveUp(error), RELEASE_GRACE_MS).unref();
     });
   });
-  return Promise.race([lock.release(), tired]);
+  return Promise.race([lock.release({ durable: true }), tired]);
 }
 
 function whenLost(lock: LockHandle, tell: () => void): void {

@@ -8,7 +8,7 @@
  * Invariants:
  *
  * - Every transmission is an attempt with its own number, from 1.
- * - The outcome is settled once.
+ * - The outcome is settled once. Only an early release has its outcome before that, and goes on until it is answered.
  * - A refusal with code 5 is final only if no other attempt is in doubt, because a server speaks for itself alone. If
  *   n2 refuses the second attempt, the first may be in n1's log or still on its way.
  */
@@ -18,6 +18,7 @@ import { CODES, type Reason } from '../base/codes.ts';
 import {
   ANSWER_SILENT_MS,
   DATAGRAM_BYTES_MAX,
+  EARLY_RELEASE_REPEAT_MS,
   RESEND_CEILING_MS,
   RESEND_INITIAL_MS,
   ROTATE_AFTER_SILENT,
@@ -41,8 +42,8 @@ export interface ExchangeOptions {
   readonly body: RequestBody;
   readonly session?: number;
   readonly sequence?: number;
-  /** Called at every transmission, because the number grows. */
-  readonly answeredBelow?: () => number;
+  /** Called at every transmission, because the number changes. */
+  readonly answeredBelow?: (attempt: number) => number;
   readonly pace: Pace;
   /**
    * How long to wait for the answer, in milliseconds, before the exchange gives up. With Infinity only the pace's tries
@@ -58,6 +59,8 @@ export interface ExchangeOptions {
   readonly pinned?: Address;
   /** Called at every ACK: a server has the request and works on it. */
   readonly onAck?: () => void;
+  /** For a release that may be acknowledged early. Called each time a leader does so. */
+  readonly onEarly?: ((term: number) => void) | undefined;
   /** Called once, before the code that awaits `outcome` goes on. */
   readonly onSettled?: (outcome: Outcome, sequence: number) => void;
 }
@@ -182,6 +185,11 @@ export class Exchange {
     this.#transmit();
   }
 
+  /** Sends the request again now. */
+  repeat(): void {
+    if (!this.#settled) this.#transmit();
+  }
+
   /** Ends the exchange from this side: the client sends nothing more and ignores later answers. */
   withdraw(): void {
     if (!this.#settled) this.#settle({ type: 'withdrawn', inDoubt: this.#inDoubt });
@@ -207,7 +215,7 @@ export class Exchange {
       attempt,
       session,
       sequence,
-      answeredBelow: answeredBelow?.() ?? 1,
+      answeredBelow: answeredBelow?.(attempt) ?? 1,
       body,
     });
     const small = message.length < DATAGRAM_BYTES_MAX / 2;
@@ -351,8 +359,9 @@ export class Exchange {
     const { attempt, body } = response;
     if (this.#settled || attempt < 1 || attempt > this.#attempt) return false;
     const expected = ANSWER_OF[this.#options.body.type];
-    if (body.type !== 'ack' && body.type !== 'refused' && body.type !== expected) return false;
-    const isAboutRequest = body.type === 'ack' || body.type === 'refused';
+    const isEarly = body.type === 'released-early' && this.#options.onEarly !== undefined;
+    const isAboutRequest = body.type === 'ack' || body.type === 'refused' || isEarly;
+    if (!isAboutRequest && body.type !== expected) return false;
     if (isAboutRequest || answersAtOnce(this.#options.body)) this.#measure(attempt);
     const { tracker } = this.#ports;
     const from = this.#sent.get(attempt)?.to;
@@ -369,6 +378,10 @@ export class Exchange {
         break;
       case 'refused':
         this.#onRefused(attempt, body);
+        break;
+      case 'released-early':
+        this.#onEarly(body.term);
+        this.#resolve({ type: 'response', body, attempt });
         break;
       case 'answer':
         // An ended session executes nothing. But an earlier attempt may have been executed before the session ended.
@@ -403,6 +416,15 @@ export class Exchange {
     const pauseMs = this.#pace.afterAck(tracker.timeoutMs(this.#to));
     this.#arm(pauseMs);
     this.#options.onAck?.();
+  }
+
+  #onEarly(term: number): void {
+    this.#begun = true;
+    this.#refusals = 0;
+    this.#redirects = 0;
+    this.#giveUpAt = Number.POSITIVE_INFINITY;
+    this.#arm(EARLY_RELEASE_REPEAT_MS);
+    this.#options.onEarly?.(term);
   }
 
   #onRefused(attempt: number, body: Extract<ResponseBody, { type: 'refused' }>): void {

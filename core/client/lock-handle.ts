@@ -9,6 +9,14 @@ export interface ReenterOptions {
   readonly shared?: boolean | undefined;
 }
 
+export interface ReleaseOptions {
+  /**
+   * True: the call waits until a majority of the servers has the release on disk. From then on every leader refuses the
+   * token, also to another client that was given it.
+   */
+  readonly durable?: boolean | undefined;
+}
+
 /** A lock that this client holds, or has held. */
 export interface LockHandle {
   readonly name: string;
@@ -56,11 +64,14 @@ export interface LockHandle {
    * Releases one entry. The last release waits until this handle's appends are answered, and then passes the lock on.
    * Does nothing if the lock was released already or its client is closed.
    *
+   * If no client waits for the lock, the leader acknowledges the release before it writes it. If that leader dies, the
+   * client repeats the release to the next one.
+   *
    * @throws LockLostError if the lock was lost before the release: the work under it was not protected to the end
    * @throws UnknownOutcomeError if no answer came in time. The client repeats the release until a server answers or the
    *   lease ends
    */
-  release(): Promise<void>;
+  release(options?: ReleaseOptions): Promise<void>;
   /**
    * The same as `release`, but it does not throw a loss that a call of this library or `signal.throwIfAborted()` has
    * thrown before.

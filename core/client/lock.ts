@@ -34,10 +34,10 @@ import { checkFunction, checkMode, checkOptions } from './arguments.ts';
 import { callBack, telling } from './callbacks.ts';
 import type { Channel } from './channel.ts';
 import type { Exchange } from './exchange.ts';
-import type { LockHandle, ReenterOptions } from './lock-handle.ts';
+import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
 import { type About, refusal } from './outcome.ts';
 import type { Session } from './session.ts';
-import type { Sessions } from './sessions.ts';
+import type { PerformOptions, Sessions } from './sessions.ts';
 import { afterOrAwake } from './wake.ts';
 
 export type { LockHandle };
@@ -307,11 +307,10 @@ export class HeldLock implements LockHandle {
   }
 
   /** Sends one release. */
-  #sendRelease(token = this.token, onLate?: (answer: Answer | null) => void): Promise<Answer> {
+  #sendRelease(token = this.token, how: Pick<PerformOptions, 'onLate' | 'mayBeEarly'> = {}): Promise<Answer> {
     const { owner, sessions } = this.#options;
     const operation = { type: 'release', lock: this.name, owner, token } as const;
-    const late = onLate === undefined ? {} : { onLate };
-    const options = { session: this.session, need: 'ending', ...late } as const;
+    const options = { session: this.session, need: 'ending', ...how } as const;
     return sessions.perform(this.#about, operation, options);
   }
 
@@ -327,15 +326,15 @@ export class HeldLock implements LockHandle {
    * A release without an answer is repeated until a server answers. Otherwise the other clients would have to wait for
    * the end of the lease, which may last an hour.
    */
-  async #sendLast(): Promise<Answer> {
+  async #sendLast(mayBeEarly = false): Promise<Answer> {
     const onLate = (answer: Answer | null): void => {
       if (answer?.code === CODES.done && answer.value > 0) void this.#giveBack();
       else this.#letGo();
     };
-    const first = await this.#sendRelease(this.token, onLate);
+    const first = await this.#sendRelease(this.token, { onLate, mayBeEarly });
     try {
       for (let last = first; last.code === CODES.done && last.value > 0; )
-        last = await this.#sendRelease(this.token, onLate);
+        last = await this.#sendRelease(this.token, { onLate });
     } catch (error) {
       // The client was closed in the meantime, and the end of its session releases everything.
       if (!(error instanceof UsageError)) throw error;
@@ -386,13 +385,13 @@ export class HeldLock implements LockHandle {
    */
   #entered(entry: Answer | null): void {
     if (entry?.code === CODES.done && entry.value !== this.token)
-      this.#sendRelease(entry.value, () => {}).catch(() => {});
+      this.#sendRelease(entry.value, { onLate: () => {} }).catch(() => {});
     else if (this.#isLeft) this.session.leave(this.#options.owner);
   }
 
-  release(): Promise<void> {
+  release(options?: ReleaseOptions): Promise<void> {
     if (this.#leaving !== null && this.#state !== 'held') return this.#leaving;
-    const leaving = this.#release().finally(() => {
+    const leaving = this.#release(options?.durable !== true).finally(() => {
       if (this.#leaving === leaving) this.#leaving = null;
     });
     this.#leaving = leaving;
@@ -400,7 +399,7 @@ export class HeldLock implements LockHandle {
     return this.#state === 'held' ? this.track(leaving) : leaving;
   }
 
-  async #release(): Promise<void> {
+  async #release(mayBeEarly: boolean): Promise<void> {
     if (this.#state === 'released') return;
     this.assertHeld(this.#about.action);
     this.#depth--;
@@ -413,7 +412,7 @@ export class HeldLock implements LockHandle {
     // The client was closed in the meantime, which releases every lock once its appends are answered.
     if (this.#is('released')) return;
     if (last) this.#end('released');
-    const answer = await (last ? this.#sendLast() : this.#sendRelease());
+    const answer = await (last ? this.#sendLast(mayBeEarly) : this.#sendRelease());
     if (last) this.#letGo();
     if (answer.code === CODES.done) return;
     const about = { ...this.#about, currentToken: answer.value };

@@ -22,7 +22,7 @@ export interface RequestNumber {
 }
 
 export interface RequestNumbers {
-  /** The client has the answers of all requests with lower numbers. Always 1 in a table, where the slots say it. */
+  /** The client has the answers of all requests with lower numbers. 1 in a table, where the slots say it. */
   readonly answeredBelow: number;
   /** True if no request is under way and no room is kept for a lock that is held. */
   readonly idle: boolean;
@@ -34,7 +34,7 @@ export interface RequestNumbers {
    */
   willHaveRoom(need: Need): boolean;
   begin(operation: Operation): RequestNumber;
-  /** A server has put the request into a lock's queue, and answers when its turn comes. */
+  /** The answer may take long: the request waits in a lock's queue, or is a release that was acknowledged early. */
   queued(sequence: number): void;
   /**
    * The answer has come. `answer` is null if the client gave the request up and will never send it again. `isInDoubt`:
@@ -58,7 +58,7 @@ export class TableNumbers implements RequestNumbers {
     number,
     { readonly slot: number; readonly mayWait: boolean; isQueued: boolean }
   >();
-  /** How many open requests do not wait in a lock's queue. */
+  /** How many open requests are not `queued`. */
   #underWay = 0;
 
   get idle(): boolean {

@@ -15,8 +15,10 @@ import { KEEP_ALIVE_MS, LEARN_AFTER_MS } from '../base/limits.ts';
 import type { Entropy, Timer } from '../base/ports.ts';
 import type { Answer, Operation } from '../state-machine/commands.ts';
 import type { RequestBody } from '../wire/client-messages.ts';
+import { WILL_REPEAT } from '../wire/early-release.ts';
 import { adaptivePace, type Pace } from './backoff.ts';
 import type { Channel } from './channel.ts';
+import { EarlyReleases } from './early-releases.ts';
 import type { Exchange, ExchangeOptions, Outcome } from './exchange.ts';
 import { type Need, type RequestNumber, type RequestNumbers, TableNumbers } from './request-numbers.ts';
 import { type Acquire, TableTakingBack, type TakingBack } from './take-back.ts';
@@ -36,7 +38,11 @@ export interface BeginOptions {
   readonly onAck?: () => void;
   /** True: the caller finishes the request itself, because it may have to ask for the answer once more. */
   readonly keep?: boolean;
+  /** True for a kept release that the leader may acknowledge early. If it does, the session finishes the request. */
+  readonly mayBeEarly?: boolean;
 }
+
+type Hooks = Partial<Pick<ExchangeOptions, 'answeredBelow' | 'onEarly' | 'onSettled'>>;
 
 export interface SessionOptions {
   readonly timeoutMs: number;
@@ -58,6 +64,7 @@ export class Session {
   readonly #channel: Channel;
   readonly #options: SessionOptions;
   readonly #numbers: RequestNumbers;
+  readonly #early = new EarlyReleases();
   #ended = false;
   #sentAt: number;
   /** True until a server has said whether the session still lives. */
@@ -106,6 +113,13 @@ export class Session {
   begin(operation: Operation, options: BeginOptions): Begun {
     const { sequence, slot } = this.#numbers.begin(operation);
     const body = { type: 'operation', operation, ...(slot === undefined ? {} : { slot }) } as const;
+    if (options.mayBeEarly === true && this.hasTable && operation.type === 'release')
+      return {
+        session: this,
+        sequence,
+        slot,
+        exchange: this.#release(body, operation.lock, sequence, options),
+      };
     const onSettled = options.keep === true ? this.#whenSettled : this.#whenFinished;
     const onAck = (): void => {
       this.#numbers.queued(sequence);
@@ -113,8 +127,26 @@ export class Session {
       if (this.hasTable) this.#options.onRoom();
     };
     const waits = options.patient === true ? { ...options, onAck } : options;
-    const exchange = this.#start(body, sequence, waits, onSettled);
+    const answeredBelow = this.#early.conditionFor(operation) ?? this.#answeredBelow;
+    const exchange = this.#start(body, sequence, waits, { onSettled, answeredBelow });
     return { session: this, sequence, slot, exchange };
+  }
+
+  /** Sends a release that the leader may acknowledge before it writes it. */
+  #release(body: RequestBody, lock: string, sequence: number, options: BeginOptions): Exchange {
+    const exchange: Exchange = this.#start(body, sequence, options, {
+      answeredBelow: willRepeat,
+      onEarly: (term) => {
+        this.#early.acknowledged(lock, { sequence, exchange, term });
+        this.#numbers.queued(sequence);
+        this.#options.onRoom();
+      },
+      onSettled: (outcome) => {
+        if (this.#early.settled(lock, sequence)) this.finish(sequence, answerOf(outcome));
+        this.#whenSettled(outcome);
+      },
+    });
+    return exchange;
   }
 
   /** Sends a kept request again, under the same number, after its first exchange was given up. */
@@ -174,7 +206,7 @@ export class Session {
     body: RequestBody,
     sequence: number,
     options: BeginOptions,
-    onSettled = this.#whenSettled as NonNullable<ExchangeOptions['onSettled']>,
+    { onSettled = this.#whenSettled, answeredBelow = this.#answeredBelow, onEarly }: Hooks = {},
   ): Exchange {
     assert(!this.#ended, () => `session ${this.id} has ended`);
     this.#noteStandstill(0);
@@ -183,11 +215,12 @@ export class Session {
       body,
       session: this.id,
       sequence,
-      answeredBelow: this.#answeredBelow,
+      answeredBelow,
       pace: options.pace,
       timeoutMs: options.timeoutMs,
       patient: options.patient ?? false,
       onSettled,
+      onEarly,
       ...(options.onAck === undefined ? {} : { onAck: options.onAck }),
     });
   }
@@ -246,6 +279,8 @@ export class Session {
     });
   }
 }
+
+const willRepeat = (): number => WILL_REPEAT;
 
 function answerOf(outcome: Outcome): Answer | null {
   return outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;

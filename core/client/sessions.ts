@@ -23,6 +23,7 @@ import {
   SESSION_WINDOW,
 } from '../base/limits.ts';
 import type { Timer } from '../base/ports.ts';
+import { done } from '../state-machine/answers.ts';
 import type { Answer, Operation, SessionProfile } from '../state-machine/commands.ts';
 import { adaptivePace, type Pace } from './backoff.ts';
 import type { Channel } from './channel.ts';
@@ -74,7 +75,12 @@ export interface PerformOptions {
    * until a server has answered it. The answer is null if the request was refused or its session has ended.
    */
   readonly onLate?: (answer: Answer | null) => void;
+  /** For a release, beside `onLate`: the leader's early acknowledgement counts as the answer. */
+  readonly mayBeEarly?: boolean;
 }
+
+const isEarly = (outcome: Outcome): boolean =>
+  outcome.type === 'response' && outcome.body.type === 'released-early';
 
 export class Sessions {
   readonly #channel: Channel;
@@ -147,6 +153,7 @@ export class Sessions {
       for (;;) {
         const outcome = await this.#performOnce(about, operation, { ...options, since, bytes });
         if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
+        if (isEarly(outcome)) return done();
         if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
         const mayRepeat =
           outcome.type === 'refused' &&
@@ -163,7 +170,7 @@ export class Sessions {
     operation: Operation,
     options: PerformOptions & { readonly since: number; readonly bytes: number },
   ): Promise<Outcome> {
-    const { need = 'ordinary', session = null, onStart, onLate, since, bytes } = options;
+    const { need = 'ordinary', session = null, onStart, onLate, mayBeEarly = false, since, bytes } = options;
     // Only some large records are sent at once: more would only wait for the servers' disks.
     const large = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
     const job = { need, session, about, large };
@@ -171,7 +178,7 @@ export class Sessions {
       onStart?.();
       this.#largeSent += large;
       const keep = onLate !== undefined;
-      return placed.begin(operation, { pace: this.#pace, timeoutMs: this.#leftMs(since), keep });
+      return placed.begin(operation, { pace: this.#pace, timeoutMs: this.#leftMs(since), keep, mayBeEarly });
     };
     const begun = this.placeNow(job, start) ?? (await this.place(job, start));
     const outcome = await begun.exchange.outcome;
@@ -179,7 +186,7 @@ export class Sessions {
       this.#largeSent -= large;
       this.#pump();
     }
-    if (onLate === undefined) return outcome;
+    if (onLate === undefined || isEarly(outcome)) return outcome;
     const isLate = outcome.type === 'silent' && !begun.session.ended;
     const answer = outcome.type === 'response' && outcome.body.type === 'answer' ? outcome.body.answer : null;
     if (isLate) void begun.session.insist(begun, operation).then(onLate);

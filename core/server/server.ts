@@ -52,6 +52,7 @@ export class Server {
         onLeading: (index) => this.#service.begin(index),
         onApplied: (index, term, command, effects) => this.#service.applied(index, term, command, effects),
         onPassed: () => this.#service.reads.applied(null),
+        onLeaving: () => void this.#service.early.write(),
         onStepped: () => this.#service.serving.follow(replica.machine.index > 0),
       },
     });

@@ -25,6 +25,8 @@ export interface RunOptions {
   readonly faults?: readonly number[] | null;
   /** The kinds of faults that the schedule is drawn from; null: the seed chooses them. */
   readonly kinds?: readonly Fault['kind'][] | null;
+  /** True: the run has no other work and no other faults than those of lost-release.ts, and is many times as quick. */
+  readonly releasesOnly?: boolean;
   /** Receives what the servers log and which faults strike. It helps to find out why a run failed. */
   readonly log?: (line: string) => void;
 }

@@ -24,6 +24,7 @@ import { drawFaults, type Fault, type FaultKind, SPARE_FAULTS } from './faults.t
 import { drawHabits } from './habits.ts';
 import { Invariants } from './invariants.ts';
 import { leaveOneServer } from './last-server.ts';
+import { loseReleases } from './lost-release.ts';
 import { Loyalty } from './loyalty.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
@@ -221,16 +222,7 @@ export class Simulation {
     const faults = this.#faults;
     try {
       yield* this.#found();
-      const startedAt = this.#events.now;
-      const prepared = faults.map((fault) => ({ ...fault, atMs: fault.atMs + startedAt }));
-      const chosen = this.#options.faults;
-      this.#begin(prepared.filter((_, index) => chosen == null || chosen.includes(index)));
-      yield* this.#work(startedAt);
-      yield* this.#goHome();
-      yield* this.#serveOneMore();
-      yield* this.#eavesdropper.replay(this.#quiet);
-      yield* afterwards(this.#options.seed, this.#quiet);
-      yield* this.#tryMore(yield* this.#agree());
+      yield* this.#options.releasesOnly === true ? this.#loseReleases() : this.#runAll();
     } catch (error) {
       if (error instanceof Stop) this.#fail(error.message);
       else this.#fail((error as Error).stack ?? String(error));
@@ -251,6 +243,27 @@ export class Simulation {
       schedule: faults,
       history: this.#recorder.lines,
     };
+  }
+
+  *#runAll(): Steps {
+    const startedAt = this.#events.now;
+    const prepared = this.#faults.map((fault) => ({ ...fault, atMs: fault.atMs + startedAt }));
+    const chosen = this.#options.faults;
+    this.#prepare(prepared.filter((_, index) => chosen == null || chosen.includes(index)));
+    for (const client of this.#clients) client.start();
+    this.#extras.begin();
+    yield* this.#work(startedAt);
+    yield* this.#goHome();
+    yield* this.#serveOneMore();
+    yield* this.#eavesdropper.replay(this.#quiet);
+    yield* afterwards(this.#options.seed, this.#quiet);
+    yield* this.#tryMore(yield* this.#agree());
+  }
+
+  *#loseReleases(): Steps {
+    this.#prepare([]);
+    yield* loseReleases(this.#options.seed, this.#quiet);
+    yield* this.#agree();
   }
 
   #met(): ReadonlyMap<FaultKind, number> {
@@ -313,7 +326,7 @@ export class Simulation {
     });
   }
 
-  #begin(faults: readonly Fault[]): void {
+  #prepare(faults: readonly Fault[]): void {
     this.#nemesis = new Nemesis(
       {
         world: this.#world,
@@ -328,8 +341,6 @@ export class Simulation {
       },
       faults,
     );
-    for (const client of this.#clients) client.start();
-    this.#extras.begin();
   }
 
   /** Lets the clients work until the faults are over and there is enough to judge. */

@@ -60,6 +60,11 @@ export class Kv {
     return this.#boundTo.keys();
   }
 
+  /** Whether a key is bound to this grant. */
+  hasBound(token: number): boolean {
+    return this.#boundTo.has(token);
+  }
+
   get(key: string): KvEntryImage | null {
     return this.#entries.get(key) ?? null;
   }

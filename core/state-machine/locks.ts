@@ -239,8 +239,12 @@ export class Locks {
   }
 
   /** Returns the locks after `name`, in the order of their names. */
-  *after(name: string): Generator<LockState> {
-    for (const next of this.#names.after(name)) yield this.one(next) as LockState;
+  *after(name: string, isGone: (token: number) => boolean = () => false): Generator<LockState> {
+    for (const next of this.#names.after(name)) {
+      const state = this.one(next) as LockState;
+      const grants = state.grants.filter(({ token }) => !isGone(token));
+      if (grants.length > 0) yield { ...state, grants };
+    }
   }
 
   ofSession(session: number): { grants: Grant[]; waiters: Waiter[] } {

@@ -210,8 +210,13 @@ export class Machine {
     return this.#locks.grantsOf(session);
   }
 
-  locksAfter(name: string, limit: number): { locks: LockState[]; more: boolean } {
-    const { items, more } = page(this.#locks.after(name), limit);
+  /** Leaves out the grants for which `isGone` is true, and the locks that have no others. */
+  locksAfter(
+    name: string,
+    limit: number,
+    isGone?: (token: number) => boolean,
+  ): { locks: LockState[]; more: boolean } {
+    const { items, more } = page(this.#locks.after(name, isGone), limit);
     return { locks: items, more };
   }
 
@@ -246,7 +251,10 @@ export class Machine {
   }
 
   /** Read access to the keys and values. */
-  get kv(): Pick<Kv, 'get' | 'list' | 'changesSince' | 'revision' | 'size' | 'bytes' | 'boundTokens'> {
+  get kv(): Pick<
+    Kv,
+    'get' | 'list' | 'changesSince' | 'revision' | 'size' | 'bytes' | 'boundTokens' | 'hasBound'
+  > {
     return this.#kv;
   }
 

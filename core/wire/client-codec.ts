@@ -99,6 +99,7 @@ const RESPONSE_TAGS = {
   faults: 24,
   leased: 25,
   'lock-incidents': 26,
+  'released-early': 27,
 } as const satisfies Record<ResponseBody['type'], number>;
 
 // --- requests --------------------------------------------------------------------------------------------------------
@@ -304,6 +305,9 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       encodeAnswer(writer, body.answer);
       writer.varint(body.grantAttempt);
       return;
+    case 'released-early':
+      writer.varint(body.term);
+      return;
     case 'renewed':
       writer.varint(body.ttlMs).varint(body.confirmedAttempt);
       return;
@@ -396,6 +400,8 @@ function readResponseBody(reader: Reader): ResponseBody {
       };
     case RESPONSE_TAGS.answer:
       return { type: 'answer', answer: decodeAnswer(reader), grantAttempt: number() };
+    case RESPONSE_TAGS['released-early']:
+      return { type: 'released-early', term: number() };
     case RESPONSE_TAGS.renewed:
       return { type: 'renewed', ttlMs: number(), confirmedAttempt: number() };
     case RESPONSE_TAGS.records:

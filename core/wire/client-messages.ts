@@ -37,7 +37,8 @@ export interface ClientRequest {
   readonly sequence: number;
   /**
    * In a session with a window, the client has the answers of all requests below this number. With open-session, 0 asks
-   * for a table of open requests; servers without such tables ignore that.
+   * for a table of open requests; servers without such tables ignore that. For a session with a table, see
+   * early-release.ts.
    */
   readonly answeredBelow: number;
   readonly body: RequestBody;
@@ -210,6 +211,11 @@ export type ResponseBody =
    * granted the lock. 0 means unknown.
    */
   | { readonly type: 'answer'; readonly answer: Answer; readonly grantAttempt: number }
+  /**
+   * The leader of `term` will write this release, unless it loses the leadership first. The `answer` follows when it has.
+   * Only a client that has said that it repeats the release gets this.
+   */
+  | { readonly type: 'released-early'; readonly term: number }
   /** `confirmedAttempt` is the last attempt that came before the leader began the round that confirmed the renewal. */
   | { readonly type: 'renewed'; readonly ttlMs: number; readonly confirmedAttempt: number }
   /** `token` 0: the lease still waits for the lock. `confirmedAttempt` as for `renewed`. */

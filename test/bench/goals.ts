@@ -29,7 +29,6 @@ function goal(title: string, row: string, metric: Metric, rest: Partial<Goal>): 
 const rate = (title: string, row: string, atLeast: number, profile: string): Goal =>
   goal(title, row, 'perSecond', { atLeast, profile });
 
-const SHARED_RECORD = 'a release that shares the record of the next entry';
 const FEWER_SYNCS = 'entries that leave while a sync is under way, so that each waits for fewer of them';
 
 const SMALLER_HEAP =
@@ -43,13 +42,12 @@ const GOALS: readonly Goal[] = [
   ...SLOW_WORKS.map(({ id, title }) =>
     goal(`${title}: cycles a second`, id, 'perSecond', {
       atLeast: id === 'lock-1-slow' ? 2.5 : 5,
-      next: id === 'lock-1-slow' ? SHARED_RECORD : FEWER_SYNCS,
+      next: FEWER_SYNCS,
     }),
   ),
   goal('bytes that a member writes for a lock cycle of one client', 'lock-1', 'bytesWritten', {
     theirs: null,
     atMost: 4_400,
-    next: SHARED_RECORD,
   }),
   rate('append 100 B, one client: a second', 'append-1', 2, 'append-1'),
   rate('append 100 B, 64 clients: a second', 'append-64', 5, 'append-64'),

@@ -2,7 +2,7 @@
 // address. mistakes.ts says what they are for.
 
 import type { Mistake } from './mistakes.ts';
-import { TRAVELLER, WATCHER } from './which-seeds.ts';
+import { LOST_RELEASES, TRAVELLER, WATCHER } from './which-seeds.ts';
 
 export const MISTAKES_OF_CLIENTS: readonly Mistake[] = [
   {
@@ -53,5 +53,28 @@ export const MISTAKES_OF_CLIENTS: readonly Mistake[] = [
     to: '',
     within: 20,
     ...TRAVELLER,
+  },
+  {
+    title: 'an early release that its client does not repeat',
+    file: 'core/client/exchange.ts',
+    from: 'this.#arm(EARLY_RELEASE_REPEAT_MS);',
+    to: 'this.#timer?.cancel();',
+    within: 40,
+    ...LOST_RELEASES,
+  },
+  {
+    title: 'a client that asks another leader before it has repeated its release',
+    file: 'core/client/session.ts',
+    from: 'this.#early.conditionFor(operation) ?? this.#answeredBelow',
+    to: 'this.#answeredBelow',
+    within: 40,
+    ...LOST_RELEASES,
+  },
+  {
+    title: 'an entry that overtakes an early release',
+    file: 'core/server/service/early-releases.ts',
+    from: 'const refused = this.write();\n    if (refused !== null) return { refused };',
+    to: '',
+    within: 40,
   },
 ];

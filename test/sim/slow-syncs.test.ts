@@ -29,10 +29,10 @@ function cyclesPerSecond(callers: number): number {
 }
 
 for (const callers of [1, 64]) {
-  test(`lock and release: ${callers} at once wait for little more than their own two syncs`, async (t) => {
+  test(`lock and release: ${callers} at once wait for little more than one sync`, async (t) => {
     const rate = await simulated(() => cyclesPerSecond(callers));
     const syncs = (callers * 1_000) / rate / SYNC_MS;
     t.log(`${rate.toFixed(0)} cycles a second, ${syncs.toFixed(2)} syncs each`);
-    t.true(syncs < 2.4);
+    t.true(syncs < 1.4);
   });
 }

@@ -10,5 +10,6 @@ export const UPGRADE = { first: 5, step: 8 };
 export const LAST_SERVER = { first: 6, step: 8 };
 export const CROWD = { first: 7, step: 8 };
 export const TRAVELLER = { first: 9, step: 9 };
+export const LOST_RELEASES = { first: 11, step: 11 };
 export const LONG = { first: 35, step: 35 };
 export const TEN_MINUTES = { first: 105, step: 105 };

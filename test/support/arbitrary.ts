@@ -337,6 +337,7 @@ export const RESPONSE_TYPES: readonly ResponseBody['type'][] = [
   'faults',
   'raft-notes',
   'lock-incidents',
+  'released-early',
 ];
 
 function lockInfo(prng: Prng): LockInfo {
@@ -384,6 +385,8 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
     case 'kept-alive':
     case 'changed':
       return { type };
+    case 'released-early':
+      return { type, term: counter(prng) };
     case 'faults':
       return {
         type,

@@ -25,6 +25,7 @@ chooses, and checks Raft's invariants at every step and the clients' history at 
   --for TIME     as many seeds as fit
   --seed S       the first one; by default it follows from the commit, so that each commit tries others
   --faults 2,5   only these faults of the seed's schedule: what a shrunk failure prints
+  --releases     only leaders that are killed, paused and cut off before they write a release that they acknowledged
   --jobs J       processes that work side by side (1)
   --json         one object a seed
   --log          say on stderr what the servers log and which faults strike
@@ -40,19 +41,21 @@ interface Plan {
   readonly step: number;
   readonly untilMs: number;
   readonly faults: readonly number[] | null;
+  readonly releasesOnly: boolean;
   readonly shrinks: boolean;
   readonly logs: boolean;
 }
 
 async function* work(plan: Plan): AsyncGenerator<SeedReport> {
-  const { first, count, step, untilMs, faults, shrinks, logs } = plan;
+  const { first, count, step, untilMs, faults, releasesOnly, shrinks, logs } = plan;
   const log = (line: string): void => {
     if (logs) process.stderr.write(`${line}\n`);
   };
   for (let number = 0; number < count && performance.now() < untilMs; number += step) {
     const seed = first + number;
-    const run = await runSeed(seed, { faults, log });
+    const run = await runSeed(seed, { faults, releasesOnly, log });
     if (run.failure === null) yield reportOf(run, null);
+    else if (releasesOnly) yield reportOf(run, `${replayOf(seed, null)} --releases`);
     else if (!shrinks || faults !== null) yield reportOf(run, replayOf(seed, faults));
     else {
       const shrunk = await shrink(run, (fewer) => runSeed(seed, { faults: fewer }));
@@ -93,6 +96,7 @@ function parse() {
       json: { type: 'boolean' },
       ...{
         'no-shrink': { type: 'boolean' },
+        releases: { type: 'boolean' },
         log: { type: 'boolean' },
         help: { type: 'boolean', short: 'h' },
         step: { type: 'string' },
@@ -134,7 +138,8 @@ async function main(): Promise<number> {
   const shrinks = values['no-shrink'] !== true;
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
   const logs = values.log === true;
-  const summary = new Summary();
+  const releasesOnly = values.releases === true;
+  const summary = new Summary({ hasMinimums: !releasesOnly });
   const show = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -148,11 +153,12 @@ async function main(): Promise<number> {
     for await (const report of reports) show(report);
   };
   const step = values.step === undefined ? 1 : whole(values.step, 'step');
-  if (jobs === 1) await drain(work({ first, count, step, untilMs, faults, shrinks, logs }));
+  if (jobs === 1) await drain(work({ first, count, step, untilMs, faults, releasesOnly, shrinks, logs }));
   else {
     const shared = [
       ...['--json', '--step', String(jobs), ...(shrinks ? [] : ['--no-shrink'])],
       ...(values.for === undefined ? [] : ['--for', values.for]),
+      ...(releasesOnly ? ['--releases'] : []),
     ];
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
@@ -170,6 +176,7 @@ async function main(): Promise<number> {
 
 /** Says where to watch a failing run, event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
+  if (replay?.endsWith('--releases') === true) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
   const address = addressOf(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;

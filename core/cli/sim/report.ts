@@ -48,6 +48,13 @@ export class Summary {
   #kindsMin = Number.POSITIVE_INFINITY;
   readonly #faults = new Map<string, number>();
 
+  readonly #hasMinimums: boolean;
+
+  /** `hasMinimums`: each run had a schedule of faults, and must reach some numbers to prove anything. */
+  constructor({ hasMinimums } = { hasMinimums: true }) {
+    this.#hasMinimums = hasMinimums;
+  }
+
   add(report: SeedReport): void {
     const { leaders, entries, faults } = report;
     this.seeds += 1;
@@ -77,10 +84,13 @@ export class Summary {
     const faults = [...this.#faults].sort((a, b) => b[1] - a[1]).map(([kind, count]) => `${kind} ${count}`);
     const least = (value: number, needed: number): string =>
       `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} a seed, wanted ${needed}`;
-    return [
-      `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
+    const reached = [
       `${this.#leaders} leaders (${least(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${least(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
       `faults by kind (${least(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
+    ];
+    return [
+      `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
+      ...(this.#hasMinimums ? reached : [`${this.#leaders} leaders, ${this.#entries} entries committed`]),
       ...(this.#unjudged > 0 ? [`${this.#unjudged} histories were too tangled for the checker to tell`] : []),
       seeds === 0
         ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'

@@ -37,6 +37,8 @@ export interface PolicyOptions {
   readonly patience: Patience;
   readonly logger: Logger;
   readonly stallLimitMs?: number;
+  /** Called before the leader hands over, unless its disk is stalled. */
+  readonly onLeaving?: () => void;
 }
 
 export class Policy {
@@ -116,6 +118,7 @@ export class Policy {
     this.#transferAt = now;
     const because = stalled ? `disk stalled for ${Math.round(stalledMs)} ms` : `disk ${storage.space}`;
     logger.log('warn', `handing leadership to ${best}`, { because });
+    if (!stalled) this.#options.onLeaving?.();
     raft.transferTo(best, now, { atOnce: stalled });
     if (stalled) this.#steppingDownAt = now + 500;
   }
@@ -132,6 +135,7 @@ export class Policy {
     const successor = raft.role === 'leader' ? this.bestSuccessor({ needsRoom: true }) : null;
     const advice = 'restore this node from its peers or a backup';
     logger.log('error', problem, { handsOverTo: successor, do: advice });
+    if (successor !== null) this.#options.onLeaving?.();
     if (successor !== null) raft.transferTo(successor, now, { atOnce: false });
   }
 

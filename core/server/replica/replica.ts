@@ -51,6 +51,8 @@ export interface ReplicaEvents {
   readonly onPassed: () => void;
   /** Raft has stepped, so another server may lead now. */
   readonly onStepped: () => void;
+  /** This server is about to hand over or to stop: the last chance to propose a command. */
+  readonly onLeaving: () => void;
 }
 
 export interface ReplicaOptions {
@@ -116,8 +118,9 @@ export class Replica {
       home: server.home ?? (() => null),
     });
     const { stallLimitMs } = server;
+    const { onLeaving } = options.events;
     const limit = stallLimitMs === undefined ? {} : { stallLimitMs };
-    this.policy = new Policy({ self, raft, storage, clock, patience, logger, ...limit });
+    this.policy = new Policy({ self, raft, storage, clock, patience, logger, onLeaving, ...limit });
     const { policy, peers } = this;
     this.membership = new Membership({ self: node, raft, policy, clock, patience, logger });
     this.snapshots = this.#makeSnapshots();
@@ -321,7 +324,10 @@ export class Replica {
   /** Hands the leadership over, and from then on admits no commands. */
   async resign(): Promise<void> {
     const { raft, policy } = this;
-    await handOver({ raft, policy, clock: this.#options.server.clock, pump: () => this.pump() });
+    const { server, events } = this.#options;
+    events.onLeaving();
+    await handOver({ raft, policy, clock: server.clock, pump: () => this.pump() });
+    events.onLeaving();
     this.#isStopping = true;
     this.pump();
   }

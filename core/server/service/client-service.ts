@@ -31,6 +31,7 @@ import type {
   ResponseBody,
   ServerStatus,
 } from '../../wire/client-messages.ts';
+import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/early-release.ts';
 import { contentOf } from '../../wire/operation-codec.ts';
 import type { Crypto } from '../../wire/seal.ts';
 import type { Counters } from '../counters.ts';
@@ -40,13 +41,14 @@ import type { Telemetry } from '../telemetry.ts';
 import { Administration } from './administration.ts';
 import type { Backups } from './backups.ts';
 import type { ClientNames } from './client-names.ts';
+import type { EarlyReleases } from './early-releases.ts';
 import type { Faults } from './faults.ts';
 import type { Incidents } from './incidents.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { NamedLeases } from './named-leases.ts';
 import { Openings } from './openings.ts';
 import { mayRequest } from './permissions.ts';
-import type { Reads } from './reads.ts';
+import type { ReadBody, Reads } from './reads.ts';
 import type { Leadership } from './serving.ts';
 import type { SessionMemory } from './session-memory.ts';
 import type { TimeWithLeaders } from './time-with-leaders.ts';
@@ -62,6 +64,8 @@ export interface ClientServiceOptions
   readonly names: ClientNames;
   readonly incidents: Incidents;
   readonly keeper: LeaseKeeper;
+  readonly early: EarlyReleases;
+  readonly term: () => number;
   readonly reads: Reads;
   readonly backups: Backups;
   readonly counters: Counters;
@@ -182,7 +186,6 @@ export class ClientService {
 
   #dispatch(caller: Caller, request: ClientRequest): void {
     const { body } = request;
-    const { remote } = caller;
     if (body.type === 'ping') return this.#respond(caller, { type: 'pong', node: this.#options.node });
     if (body.type === 'status')
       return this.#respond(caller, { type: 'status', status: this.#options.status() });
@@ -217,18 +220,39 @@ export class ClientService {
       case 'member-remove':
       case 'transfer-leader':
       case 'raise-version':
+        this.#options.early.write();
         return this.#confirmed(caller, () => this.#administration.change(caller, body));
       case 'backup':
       case 'backup-records':
-        return this.#options.backups.serve(`${remote.boot} ${request.request}`, body, (result) => {
-          if (typeof result === 'string') this.#refuse(caller, CODES.trimmed, result);
-          else this.#respond(caller, result);
-        });
+        if (body.index > 0) return this.#backup(caller, body);
+        return this.#afterReleases(caller, () => this.#backup(caller, body));
       default:
-        // An observer has no session, and must not keep another client's session alive.
-        if (remote.keyClass !== 'observer') this.#touch(request.session, caller);
-        this.#options.reads.serve(caller, body, (response) => this.#respond(caller, response));
+        return this.#read(caller, request.session, body);
     }
+  }
+
+  #backup(caller: Caller, body: Extract<RequestBody, { type: 'backup' | 'backup-records' }>): void {
+    this.#options.backups.serve(`${caller.remote.boot} ${caller.request}`, body, (result) => {
+      if (typeof result === 'string') this.#refuse(caller, CODES.trimmed, result);
+      else this.#respond(caller, result);
+    });
+  }
+
+  #read(caller: Caller, session: number, body: ReadBody): void {
+    const serve = (): void =>
+      this.#options.reads.serve(caller, body, (response) => this.#respond(caller, response));
+    // An observer has no session, and must not keep another client's session alive. Nor may it cause a write: an agent
+    // lists the locks every second.
+    if (caller.remote.keyClass === 'observer') return serve();
+    this.#touch(session, caller);
+    if (body.type === 'lock-list') this.#afterReleases(caller, serve);
+    else serve();
+  }
+
+  /** Calls `run` once the state has all releases that were acknowledged early. */
+  #afterReleases(caller: Caller, run: () => void): void {
+    const refused = this.#options.early.whenApplied(run);
+    if (refused !== null) this.#refuse(caller, CODES.unavailable, refused);
   }
 
   #introduce(session: number, names: readonly ClientName[]): void {
@@ -290,8 +314,11 @@ export class ClientService {
     if (memory.pending(session, sequence) !== null) {
       counters.add('repeated.pending');
       this.#note(caller, request, slot);
-      return this.#respond(caller, { type: 'ack' });
+      return this.#acknowledge(caller, request, operation);
     }
+    // An earlier leader has acknowledged this client's release of the lock. The client repeats that release first.
+    if (slot !== undefined && !mayBeginIn(this.#options.term(), answeredBelow))
+      return this.#refuse(caller, CODES.unavailable, 'queue-full');
     // The session's end is in the log, and nothing behind it is executed. The client's next attempt learns why.
     if (memory.isEnding(session)) return this.#refuse(caller, CODES.unavailable, 'queue-full');
     // The holder seems to be gone, and this client does not wait. Its next attempt may find the lock free.
@@ -304,10 +331,21 @@ export class ClientService {
     else if (refused !== null) this.#refuse(caller, CODES.unavailable, refused);
   }
 
-  /** Appends a request to the log. Returns null, or the reason why it was refused. */
+  /** Tells a client that its request is under way. */
+  #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
+    const { early, term } = this.#options;
+    if (operation.type === 'release' && early.isKept(operation, request)) {
+      if (request.answeredBelow === WILL_REPEAT)
+        return this.#respond(caller, { type: 'released-early', term: term() });
+      if (early.write() !== null) return;
+    }
+    this.#respond(caller, { type: 'ack' });
+  }
+
+  /** Appends a request to the log, or keeps it if it is an early release. Returns null, or the reason why it was refused. */
   #propose(caller: Caller, request: ClientRequest, { operation, slot }: OperationBody): Reason | null {
     const machine = this.#options.machine();
-    const { keeper, propose } = this.#options;
+    const { keeper, early, propose } = this.#options;
     const { session, sequence, answeredBelow } = request;
     const completed = this.#completed(session, operation);
     const silent = keeper.silentWaiters(this.#passesOn(session, operation));
@@ -317,12 +355,21 @@ export class ClientService {
       type: 'request',
       session,
       sequence,
-      answeredBelow,
+      answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
       ...(slot === undefined ? {} : { slot }),
       operation: completed,
       silent,
       ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
     };
+    const willRepeat = slot !== undefined && answeredBelow === WILL_REPEAT;
+    const mayBeEarly = willRepeat && operation.type === 'release' && keeper.isUnthreatened(operation.token);
+    if (mayBeEarly && early.mayKeep(session, operation)) {
+      early.keep(operation.token, command);
+      keeper.noteEnding(operation.token, 1);
+      this.#options.counters.add('releases.early');
+      this.#acknowledge(caller, request, operation);
+      return null;
+    }
     const proposed = propose(command, isGrowing(operation));
     if ('refused' in proposed) {
       this.#options.memory.withdraw(session, sequence);
@@ -416,7 +463,12 @@ export class ClientService {
 
   /** A command was applied at `index`: sends its answers to the clients that wait for them here. */
   applied(index: number, command: Command, effects: Effects): void {
-    const { memory, keeper, counters, telemetry, clock } = this.#options;
+    const { memory, keeper, early, counters, telemetry, clock } = this.#options;
+    // The client of an early release has not waited for this moment.
+    const isEarly =
+      command.type === 'request' &&
+      command.operation.type === 'release' &&
+      early.isAcknowledged(command.operation.token);
     if (command.type === 'open-session') this.#openings.applied(command.nonce, effects);
     for (const { session, sequence, answer } of effects.answers) {
       const waiting = memory.answered({ session, sequence }, index);
@@ -428,7 +480,7 @@ export class ClientService {
       if (isOwn && command.operation.type === 'administer')
         this.#administration.applied(`${session}/${sequence}`, pending, command.operation.change);
       else this.#respond(pending, { type: 'answer', answer: asTold(answer, pending.slot), grantAttempt });
-      if (isOwn) telemetry.answered(clock.now() - pending.arrivedAt);
+      if (isOwn && !isEarly) telemetry.answered(clock.now() - pending.arrivedAt);
     }
     if (command.type === 'request' && command.operation.type === 'release')
       keeper.noteReleased(command.operation.token);

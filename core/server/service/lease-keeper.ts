@@ -171,6 +171,12 @@ export class LeaseKeeper {
     return this.#ending.get(token) ?? 0;
   }
 
+  /** Whether a grant's lease still runs, and no entry in the log will end the grant. */
+  isUnthreatened(token: number): boolean {
+    const now = this.#options.patience.now();
+    return (this.leases.get(token)?.expiresAt ?? now) > now && !this.#ending.has(token);
+  }
+
   isSilent(waiter: Waiter, now: number): boolean {
     return now > this.#silentAfter(waiter);
   }

@@ -26,15 +26,17 @@ type Page = Extract<ResponseBody, { type: 'locks' }>;
 export interface LockListOptions {
   readonly machine: Machine;
   readonly leases: LeaseTable;
+  /** Whether the leader has acknowledged the release of a grant that the state still has. */
+  readonly isReleased: (token: number) => boolean;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
   readonly clock: Clock;
 }
 
 export function listLocks(options: LockListOptions, asked: Asked): Page {
-  const { machine, leases, clock } = options;
+  const { machine, leases, isReleased, clock } = options;
   const now = clock.now();
-  const page = machine.locksAfter(asked.after, Math.min(asked.limit, LOCKS_MAX));
+  const page = machine.locksAfter(asked.after, Math.min(asked.limit, LOCKS_MAX), isReleased);
   const details = new Details(options, asked);
   const locks: LockInfo[] = [];
   let sizeBytes = 0;

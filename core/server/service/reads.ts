@@ -71,6 +71,7 @@ export interface ReadsOptions extends Pick<Replicated, 'machine' | 'appliedIndex
   /** Called with a text that says which log cannot be read, and why. */
   readonly onDamage: (problem: string) => void;
   readonly leases: LeaseTable;
+  readonly isReleased: (token: number) => boolean;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
   readonly clock: Clock;

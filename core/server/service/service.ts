@@ -1,7 +1,8 @@
 /**
  * All that answers clients, from what the replica has applied: requests, sessions, reads, and locks' leases.
  *
- * Invariant: an answer to a request that changes something leaves only after the request's entry was applied.
+ * Invariant: an answer to a request that changes something leaves only after the request's entry was applied. Only the
+ * acknowledgement of an early release comes before.
  */
 
 import type { Command, Effects } from '../../state-machine/commands.ts';
@@ -9,12 +10,14 @@ import type { Remote } from '../../transport/interface.ts';
 import type { ServerStatus } from '../../wire/client-messages.ts';
 import type { Counters } from '../counters.ts';
 import type { Patience } from '../patience.ts';
+import type { Replicated } from '../replica/offer.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { Backups } from './backups.ts';
 import { ClientNames } from './client-names.ts';
 import { ClientService } from './client-service.ts';
+import { EarlyReleases } from './early-releases.ts';
 import { Faults } from './faults.ts';
 import { Incidents } from './incidents.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
@@ -39,7 +42,10 @@ export class Service {
   readonly keeper: LeaseKeeper;
   readonly reads: Reads;
   readonly serving: Serving;
+  readonly early: EarlyReleases;
   readonly #options: ServiceOptions;
+  /** What the replica offers, but with early releases ahead of every command. */
+  readonly #offer: Replicated;
   readonly #memory = new SessionMemory();
   readonly #names = new ClientNames();
   readonly #incidents: Incidents;
@@ -57,6 +63,9 @@ export class Service {
     const { raft } = replica;
     const memory = this.#memory;
     this.#time = new TimeWithLeaders(patience);
+    const early = new EarlyReleases({ ...replica.offer, clock: patience });
+    this.early = early;
+    this.#offer = { ...replica.offer, propose: (command, growing) => early.propose(command, growing) };
     this.keeper = this.#makeKeeper();
     const { machine } = replica.offer;
     this.#incidents = new Incidents({ machine, names: this.#names, clock: patience });
@@ -66,6 +75,7 @@ export class Service {
       clusterId: server.clusterId,
       onDamage: (problem) => replica.policy.handOverDamaged(problem),
       leases: this.keeper.leases,
+      isReleased: (token) => early.isAcknowledged(token),
       memory,
       names: this.#names,
       clock: patience,
@@ -76,7 +86,7 @@ export class Service {
     this.#faults = new Faults({ hands, clock, logger, self: node, configuration: () => raft.configuration });
     this.#longAnswers = new LongAnswers(endpoint, counters);
     this.#requests = this.#makeRequests();
-    this.#trimmer = new Trimmer({ ...replica.offer, storage, clock: patience, time: this.#time });
+    this.#trimmer = new Trimmer({ ...this.#offer, storage, clock: patience, time: this.#time });
     this.serving = new Serving({
       self: node,
       raft,
@@ -85,7 +95,7 @@ export class Service {
       memory,
       clock: patience,
       logger,
-      parts: [this.reads, this.#requests, this.#trimmer, replica.membership, replica.snapshots],
+      parts: [early, this.reads, this.#requests, this.#trimmer, replica.membership, replica.snapshots],
       telemetry,
       isStopping: () => replica.isStopping,
     });
@@ -100,7 +110,7 @@ export class Service {
 
   #makeKeeper(): LeaseKeeper {
     const { replica, patience } = this.#options;
-    const { machine, version, propose } = replica.offer;
+    const { machine, version, propose } = this.#offer;
     return new LeaseKeeper({
       machine,
       version,
@@ -116,7 +126,8 @@ export class Service {
 
   #makeRequests(): ClientService {
     const { server, replica, counters, telemetry, patience, status } = this.#options;
-    const { raft, offer, membership, snapshots } = replica;
+    const { raft, membership, snapshots } = replica;
+    const offer = this.#offer;
     return new ClientService({
       ...offer,
       node: server.node,
@@ -124,6 +135,8 @@ export class Service {
       names: this.#names,
       incidents: this.#incidents,
       keeper: this.keeper,
+      early: this.early,
+      term: () => raft.term,
       reads: this.reads,
       faults: this.#faults,
       counters,
@@ -170,6 +183,7 @@ export class Service {
       this.#names.applied(effects);
       this.#requests.applied(index, command, effects);
       this.keeper.applied(effects);
+      this.early.applied(index, command);
       for (const { lock, token, cause } of effects.ended)
         if (cause === 'forced') server.logger.log('warn', `lock "${lock}" was taken by force`, { token });
     }
@@ -178,6 +192,7 @@ export class Service {
 
   stop(): void {
     this.keeper.stopServing();
+    this.early.stopServing();
     this.reads.stopServing();
     this.#trimmer.stopServing();
     this.#faults.stop();

@@ -1,0 +1,23 @@
+/** Which lock an operation depends on. */
+
+import type { Operation } from './commands.ts';
+
+/** The lock that the operation asks for, gives up or writes under; null if it names none. */
+export function lockOf(operation: Operation): string | null {
+  switch (operation.type) {
+    case 'acquire':
+    case 'cancel':
+    case 'take-back':
+    case 'release':
+    case 'force-release':
+      return operation.lock;
+    case 'append':
+    case 'batch':
+    case 'fenced':
+      return operation.fence?.lock ?? null;
+    case 'once':
+      return lockOf(operation.operation);
+    default:
+      return null;
+  }
+}
