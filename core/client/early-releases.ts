@@ -9,8 +9,8 @@
 
 import { ChurnMap } from '../base/churn.ts';
 import type { Operation } from '../state-machine/commands.ts';
-import { lockOf } from '../state-machine/lock-of.ts';
 import { NOTHING_SAID, onlyInTerm } from '../wire/early-release.ts';
+import { lockOf } from '../wire/lock-of.ts';
 import type { Exchange } from './exchange.ts';
 
 interface Open {

@@ -23,7 +23,6 @@ import {
   SESSION_WINDOW,
 } from '../base/limits.ts';
 import type { Timer } from '../base/ports.ts';
-import { done } from '../state-machine/answers.ts';
 import type { Answer, Operation, SessionProfile } from '../state-machine/commands.ts';
 import { adaptivePace, type Pace } from './backoff.ts';
 import type { Channel } from './channel.ts';
@@ -78,6 +77,9 @@ export interface PerformOptions {
   /** For a release, beside `onLate`: the leader's early acknowledgement counts as the answer. */
   readonly mayBeEarly?: boolean;
 }
+
+/** The answer that follows an early acknowledgement. */
+const RELEASED: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
 
 const isEarly = (outcome: Outcome): boolean =>
   outcome.type === 'response' && outcome.body.type === 'released-early';
@@ -153,7 +155,7 @@ export class Sessions {
       for (;;) {
         const outcome = await this.#performOnce(about, operation, { ...options, since, bytes });
         if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
-        if (isEarly(outcome)) return done();
+        if (isEarly(outcome)) return RELEASED;
         if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
         const mayRepeat =
           outcome.type === 'refused' &&

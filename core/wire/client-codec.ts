@@ -32,7 +32,9 @@ import { decodeProfile, encodeProfile } from './command-codec.ts';
 import { decodeFault, decodeStandingFault, encodeFault, encodeStandingFault } from './fault-codec.ts';
 import {
   decodeIncidents,
+  decodeLeased,
   decodeLockRequest,
+  encodeHolderAnswer,
   encodeIncidents,
   encodeLockRequest,
   LOCK_TAGS,
@@ -306,15 +308,9 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       writer.varint(body.grantAttempt);
       return;
     case 'released-early':
-      writer.varint(body.term);
-      return;
     case 'renewed':
-      writer.varint(body.ttlMs).varint(body.confirmedAttempt);
-      return;
     case 'leased':
-      writer.varint(body.session).text(body.lock).varint(body.token);
-      writer.varint(body.ttlMs).varint(body.confirmedAttempt);
-      return;
+      return encodeHolderAnswer(writer, body);
     case 'records':
       writer.varint(body.from).varint(body.count);
       writer.list(body.records, (record) => writer.bytes(record));
@@ -390,14 +386,7 @@ function readResponseBody(reader: Reader): ResponseBody {
         ...(reader.remaining > 0 && reader.bool() ? { hasTable: true } : {}),
       };
     case RESPONSE_TAGS.leased:
-      return {
-        type: 'leased',
-        session: number(),
-        lock: name(),
-        token: number(),
-        ttlMs: number(),
-        confirmedAttempt: number(),
-      };
+      return decodeLeased(reader);
     case RESPONSE_TAGS.answer:
       return { type: 'answer', answer: decodeAnswer(reader), grantAttempt: number() };
     case RESPONSE_TAGS['released-early']:

@@ -1,8 +1,8 @@
-/** The part of client-codec.ts about who holds locks and who waits: the requests, and incidents. */
+/** The part of client-codec.ts about who holds locks and who waits: the requests, answers to holders, and incidents. */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX, NAMES_PER_MESSAGE_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
-import type { LockIncident, RequestBody } from './client-messages.ts';
+import type { LockIncident, RequestBody, ResponseBody } from './client-messages.ts';
 import { readFloat, writeFloat } from './status-codec.ts';
 
 export const LOCK_TAGS = { 'lock-list': 11, introduce: 29, 'lock-incidents': 30 } as const;
@@ -74,4 +74,23 @@ export function decodeIncidents(reader: Reader): LockIncident[] {
     current: reader.optional(() => ({ token: reader.varint(), ...client() })),
     msAgo: readFloat(reader),
   }));
+}
+
+type HolderAnswer = Extract<ResponseBody, { type: 'released-early' | 'renewed' | 'leased' }>;
+
+export function encodeHolderAnswer(writer: Writer, body: HolderAnswer): void {
+  if (body.type === 'leased') writer.varint(body.session).text(body.lock).varint(body.token);
+  if (body.type === 'released-early') writer.varint(body.term);
+  else writer.varint(body.ttlMs).varint(body.confirmedAttempt);
+}
+
+export function decodeLeased(reader: Reader): HolderAnswer {
+  return {
+    type: 'leased',
+    session: reader.varint(),
+    lock: reader.text(DECODED_NAME_BYTES_MAX),
+    token: reader.varint(),
+    ttlMs: reader.varint(),
+    confirmedAttempt: reader.varint(),
+  };
 }

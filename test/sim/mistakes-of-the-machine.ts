@@ -57,9 +57,9 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
   },
   {
     title: 'a request denied by a leader that was paused while another led',
-    file: 'core/server/service/client-service.ts',
-    from: 'if (isConfirmed) this.#refuse(caller, CODES.badRequest, reason);',
-    to: "if (isConfirmed || reason !== 'none') this.#refuse(caller, CODES.badRequest, reason);",
+    file: 'core/server/service/operations.ts',
+    from: 'if (isConfirmed) this.#options.refuse(caller, CODES.badRequest, reason);',
+    to: "if (isConfirmed || reason !== 'none') this.#options.refuse(caller, CODES.badRequest, reason);",
     within: 4_000,
     first: 655,
   },

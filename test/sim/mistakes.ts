@@ -402,11 +402,11 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     title: 'a change of members that is carried out again when its request is repeated',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/operations.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
-    from: 'this.#administration.repeated(`${session}/${sequence}`, caller)',
+    from: 'this.#options.administration.repeated(`${session}/${sequence}`, caller)',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
-    to: '(this.#administration.applied(`${session}/${sequence}`, caller, operation.change), true)',
+    to: '(this.#options.administration.applied(`${session}/${sequence}`, caller, operation.change), true)',
     within: 100,
     ...UPGRADE,
   },
@@ -485,7 +485,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     title: 'a request that was refused, and is called under way ever after',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/operations.ts',
     from: '      this.#options.memory.withdraw(session, sequence);\n      return proposed',
     to: '      return proposed',
     within: 1_000,
@@ -661,7 +661,7 @@ export const MISTAKES: readonly Mistake[] = [
   },
   {
     title: 'a lock refused to whoever does not wait, though its holder is gone',
-    file: 'core/server/service/client-service.ts',
+    file: 'core/server/service/operations.ts',
     from: "if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn",
     to: "if (operation.type === 'acquire' && operation.wait && keeper.mayPassOn",
     within: 100,

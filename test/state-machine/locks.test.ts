@@ -394,6 +394,8 @@ test('Machine.locksAfter: in the order of code units, by pages', (t) => {
   t.deepEqual([first.locks.map(({ lock }) => lock), first.more], [['Z', 'a'], true]);
   const second = driver.machine.locksAfter('a', 3);
   t.deepEqual([second.locks.map(({ lock }) => lock), second.more], [['b', 'file_10', 'file_2'], false]);
+  const left = driver.machine.locksAfter('', 2, (token) => token === driver.machine.holderOf('Z')?.token);
+  t.deepEqual([left.locks.map(({ lock }) => lock), left.more], [['a', 'b'], true]);
 });
 
 test('Locks: a session holds and waits for at most GRANTS_PER_SESSION_MAX, and the next is refused by name', (t) => {

@@ -1,27 +1,15 @@
 /**
- * What the server does with a client's message. The session table says whether a request is new, repeated, in progress
- * or old. A new request goes into the log, and its answer back to the client.
+ * What the server does with a client's message: it checks the message, and hands it to the part that serves its kind.
  *
- * Invariants: while a numbered request is under way, this leader proposes it at most once; code 5 is sent only for what
- * was never appended; only a leader that serves confirms a renewal, and never one behind an end that is in the log;
- * before a leader denies a request because of the state, a majority confirms that it still leads. Otherwise n1, which
- * was paused while n2 led, would deny what n2 has done, and call live sessions ended.
+ * Invariants: only a leader that serves confirms a renewal, and never one behind an end that is in the log; before a
+ * leader calls a session or a grant over, a majority confirms that it still leads. Otherwise n1, which was paused while
+ * n2 led, would deny what n2 has done, and call live sessions ended.
  */
 
 import { assert } from '../../base/assert.ts';
-import { hex } from '../../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
-import { COURSEWORK_TTL_MS, DIGEST_BYTES, HOLDERS_MAX, TTL_MIN_MS } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
-import type {
-  ClusterChange,
-  Command,
-  Effects,
-  Grant,
-  Holder,
-  Operation,
-} from '../../state-machine/commands.ts';
-import type { Machine } from '../../state-machine/machine.ts';
+import type { ClusterChange, Command, Effects, Grant } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { decodeRequest, encodeResponse } from '../../wire/client-codec.ts';
 import type {
@@ -31,11 +19,8 @@ import type {
   ResponseBody,
   ServerStatus,
 } from '../../wire/client-messages.ts';
-import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/early-release.ts';
-import { contentOf } from '../../wire/operation-codec.ts';
 import type { Crypto } from '../../wire/seal.ts';
 import type { Counters } from '../counters.ts';
-import { isGrowing } from '../replica/admission.ts';
 import type { Replicated } from '../replica/offer.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { Administration } from './administration.ts';
@@ -47,15 +32,13 @@ import type { Incidents } from './incidents.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import { NamedLeases } from './named-leases.ts';
 import { Openings } from './openings.ts';
+import { Operations } from './operations.ts';
 import { mayRequest } from './permissions.ts';
 import type { ReadBody, Reads } from './reads.ts';
 import type { Leadership } from './serving.ts';
 import type { SessionMemory } from './session-memory.ts';
 import type { TimeWithLeaders } from './time-with-leaders.ts';
-import { asTold } from './told.ts';
 import { validateRequest } from './validation.ts';
-
-type OperationBody = Extract<RequestBody, { type: 'operation' }>;
 
 export interface ClientServiceOptions
   extends Pick<Replicated, 'machine' | 'propose' | 'confirm' | 'version'> {
@@ -91,37 +74,12 @@ export interface Caller {
   readonly attempt: number;
 }
 
-/** Whether there is no room for another holder. A holder that enters its lock once more is not another one. */
-function isOneTooMany(machine: Machine, holder: Holder & { readonly lock: string }): boolean {
-  const { grants, waiters } = machine.counts;
-  if (grants + waiters < HOLDERS_MAX) return false;
-  const { session, owner, lock } = holder;
-  return ![...machine.grants(lock)].some((grant) => grant.session === session && grant.owner === owner);
-}
-
-/** Whether what replicas make of an operation depends on how long the cluster has had leaders. */
-function needsTime(operation: Operation, machine: Machine): boolean {
-  const isAged = (log: string): boolean => machine.keeps.get(log).ageMs !== undefined;
-  switch (operation.type) {
-    case 'once':
-      return true;
-    case 'create-log':
-    case 'keep-log':
-      return operation.keep?.ageMs !== undefined;
-    case 'append':
-      return isAged(operation.log);
-    case 'batch':
-      return operation.writes.some((write) => write.type === 'append' && isAged(write.log));
-    default:
-      return false;
-  }
-}
-
 export class ClientService {
   readonly #options: ClientServiceOptions;
   readonly #openings: Openings;
   readonly #administration: Administration;
   readonly #leases: NamedLeases;
+  readonly #operations: Operations;
 
   constructor(options: ClientServiceOptions) {
     this.#options = options;
@@ -129,6 +87,15 @@ export class ClientService {
     const respond = (to: Caller, body: ResponseBody): void => this.#respond(to, body);
     const refuse = (to: Caller, code: Code, reason: Reason): void => this.#refuse(to, code, reason);
     this.#administration = new Administration({ membership, respond, refuse });
+    this.#operations = new Operations({
+      ...options,
+      administration: this.#administration,
+      respond,
+      refuse,
+      refuseSession: (caller, session) => this.#refuseSession(caller, session),
+      confirmed: (caller, run) => this.#confirmed(caller, run),
+      touch: (session, caller) => void this.#touch(session, caller),
+    });
     this.#leases = new NamedLeases({
       machine,
       memory,
@@ -211,7 +178,7 @@ export class ClientService {
         this.#introduce(request.session, body.names);
         return this.#respond(caller, { type: 'kept-alive' });
       case 'operation':
-        return this.#operation(caller, request, body);
+        return this.#operations.receive(caller, request, body);
       case 'renew':
         return this.#renew(caller, request, body);
       case 'lease':
@@ -269,160 +236,6 @@ export class ClientService {
     return true;
   }
 
-  /** `isConfirmed`: a majority has just confirmed that this server leads, so it may deny what the state forbids. */
-  #operation(caller: Caller, request: ClientRequest, body: OperationBody, isConfirmed = false): void {
-    const { operation, slot } = body;
-    const machine = this.#options.machine();
-    const { memory, counters, keeper } = this.#options;
-    const { session, sequence, answeredBelow } = request;
-    const state = machine.requestState(session, sequence, answeredBelow, slot);
-    if (state.type === 'no-session') return this.#refuseSession(caller, session);
-    const deny = (reason: Reason): void => {
-      if (isConfirmed) this.#refuse(caller, CODES.badRequest, reason);
-      else this.#confirmed(caller, () => this.#operation(caller, request, body, true));
-    };
-    this.#touch(session, caller);
-    if (slot === undefined) memory.forgetBelow(session, answeredBelow);
-    switch (state.type) {
-      case 'below':
-        counters.add('dropped.below-window');
-        return;
-      case 'above':
-        return deny('above-window');
-      case 'answered': {
-        counters.add('repeated.answered');
-        if (
-          operation.type === 'administer' &&
-          this.#administration.repeated(`${session}/${sequence}`, caller)
-        )
-          return;
-        const grantAttempt = memory.grantAttempt(session, sequence, slot);
-        return this.#respond(caller, { type: 'answer', answer: asTold(state.answer, slot), grantAttempt });
-      }
-      case 'pending':
-        counters.add('repeated.pending');
-        this.#note(caller, request, slot);
-        return this.#respond(caller, { type: 'ack' });
-      case 'unseen':
-        break;
-    }
-    // While a majority was asked, the state came to allow this append, but its bytes were returned. So the client has to
-    // send them again.
-    if (isConfirmed && operation.type === 'append')
-      return this.#refuse(caller, CODES.unavailable, 'queue-full');
-    // The state machine has not seen the request, but it may be in the log and not applied yet.
-    if (memory.pending(session, sequence) !== null) {
-      counters.add('repeated.pending');
-      this.#note(caller, request, slot);
-      return this.#acknowledge(caller, request, operation);
-    }
-    // An earlier leader has acknowledged this client's release of the lock. The client repeats that release first.
-    if (slot !== undefined && !mayBeginIn(this.#options.term(), answeredBelow))
-      return this.#refuse(caller, CODES.unavailable, 'queue-full');
-    // The session's end is in the log, and nothing behind it is executed. The client's next attempt learns why.
-    if (memory.isEnding(session)) return this.#refuse(caller, CODES.unavailable, 'queue-full');
-    // The holder seems to be gone, and this client does not wait. Its next attempt may find the lock free.
-    if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn({ session, ...operation }))
-      return this.#refuse(caller, CODES.unavailable, 'queue-full');
-    if (operation.type === 'acquire' && isOneTooMany(machine, { session, ...operation }))
-      return deny('too-many-grants');
-    const refused = this.#propose(caller, request, body);
-    if (refused === 'version-too-low') deny(refused);
-    else if (refused !== null) this.#refuse(caller, CODES.unavailable, refused);
-  }
-
-  /** Tells a client that its request is under way. */
-  #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
-    const { early, term } = this.#options;
-    if (operation.type === 'release' && early.isKept(operation, request)) {
-      if (request.answeredBelow === WILL_REPEAT)
-        return this.#respond(caller, { type: 'released-early', term: term() });
-      if (early.write() !== null) return;
-    }
-    this.#respond(caller, { type: 'ack' });
-  }
-
-  /** Appends a request to the log, or keeps it if it is an early release. Returns null, or the reason why it was refused. */
-  #propose(caller: Caller, request: ClientRequest, { operation, slot }: OperationBody): Reason | null {
-    const machine = this.#options.machine();
-    const { keeper, early, propose } = this.#options;
-    const { session, sequence, answeredBelow } = request;
-    const completed = this.#completed(session, operation);
-    const silent = keeper.silentWaiters(this.#passesOn(session, operation));
-    // This attempt is noted first, since it came before the entry that may grant it.
-    this.#note(caller, request, slot);
-    const command: Command = {
-      type: 'request',
-      session,
-      sequence,
-      answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
-      ...(slot === undefined ? {} : { slot }),
-      operation: completed,
-      silent,
-      ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
-    };
-    const willRepeat = slot !== undefined && answeredBelow === WILL_REPEAT;
-    const mayBeEarly = willRepeat && operation.type === 'release' && keeper.isUnthreatened(operation.token);
-    if (mayBeEarly && early.mayKeep(session, operation)) {
-      early.keep(operation.token, command);
-      keeper.noteEnding(operation.token, 1);
-      this.#options.counters.add('releases.early');
-      this.#acknowledge(caller, request, operation);
-      return null;
-    }
-    const proposed = propose(command, isGrowing(operation));
-    if ('refused' in proposed) {
-      this.#options.memory.withdraw(session, sequence);
-      return proposed.refused;
-    }
-    if (operation.type === 'release') keeper.noteEnding(operation.token, 1);
-    if (operation.type === 'force-release') {
-      for (const grant of machine.grants(operation.lock))
-        keeper.noteEnding(grant.token, Number.POSITIVE_INFINITY);
-    }
-    if (operation.type === 'close-session') {
-      this.#options.memory.markEnding(session);
-      for (const grant of machine.grantsOf(session)) keeper.noteEnding(grant.token, Number.POSITIVE_INFINITY);
-    }
-    return null;
-  }
-
-  /**
-   * Adds what the leader decides. It raises a short ttl to one that survives a failover; sessions of the coursework may
-   * have theirs shorter. It computes the digest that goes with an idempotency key.
-   */
-  #completed(session: number, operation: Operation): Operation {
-    if (operation.type === 'once') {
-      const digest = this.#options.crypto.digest(contentOf(operation.operation));
-      return { ...operation, digest: hex(digest.subarray(0, DIGEST_BYTES)) };
-    }
-    if (operation.type !== 'acquire') return operation;
-    const { ttlMs } = operation;
-    const isExact = this.#options.machine().profileOf(session) === 'coursework';
-    const floor = isExact ? COURSEWORK_TTL_MS : TTL_MIN_MS;
-    return ttlMs >= floor ? operation : { ...operation, ttlMs: floor };
-  }
-
-  /** The locks that an operation may pass on to a waiter. */
-  #passesOn(session: number, operation: Operation): Iterable<string> {
-    switch (operation.type) {
-      case 'release':
-      case 'force-release':
-      case 'cancel':
-      case 'take-back':
-        return [operation.lock];
-      case 'close-session':
-        return new Set([...this.#options.machine().grantsOf(session)].map((grant) => grant.lock));
-      default:
-        return [];
-    }
-  }
-
-  #note(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
-    const { memory, clock, positions } = this.#options;
-    memory.received({ session, sequence, slot }, caller, { now: clock.now(), ...positions() });
-  }
-
   /** Tells the client that its session has ended. If the session exists after all, the client asks again. */
   #refuseSession(caller: Caller, session: number): void {
     this.#confirmed(caller, () => {
@@ -463,49 +276,8 @@ export class ClientService {
 
   /** A command was applied at `index`: sends its answers to the clients that wait for them here. */
   applied(index: number, command: Command, effects: Effects): void {
-    const { memory, keeper, early, counters, telemetry, clock } = this.#options;
-    // The client of an early release has not waited for this moment.
-    const isEarly =
-      command.type === 'request' &&
-      command.operation.type === 'release' &&
-      early.isAcknowledged(command.operation.token);
     if (command.type === 'open-session') this.#openings.applied(command.nonce, effects);
-    for (const { session, sequence, answer } of effects.answers) {
-      const waiting = memory.answered({ session, sequence }, index);
-      if (waiting === null) continue;
-      const { pending, grantAttempt } = waiting;
-      // A request that another one's command answers has waited for a lock, so its time is not measured.
-      const isOwn =
-        command.type === 'request' && command.session === session && command.sequence === sequence;
-      if (isOwn && command.operation.type === 'administer')
-        this.#administration.applied(`${session}/${sequence}`, pending, command.operation.change);
-      else this.#respond(pending, { type: 'answer', answer: asTold(answer, pending.slot), grantAttempt });
-      if (isOwn && !isEarly) telemetry.answered(clock.now() - pending.arrivedAt);
-    }
-    if (command.type === 'request' && command.operation.type === 'release')
-      keeper.noteReleased(command.operation.token);
-    if (effects.refusedLate) counters.add('append.refused');
-    for (const { cause } of effects.ended) counters.addKind('grant', cause);
-    counters.add('grant.given', effects.granted.length);
-    // Its session may have ended meanwhile, or its client may have closed it. One that waits for a lock is still noted.
-    if (command.type === 'request' && !effects.executed) this.#notExecuted(command);
-    for (const session of effects.endedSessions) this.#sessionEnded(session);
-  }
-
-  #notExecuted({ session, sequence, answeredBelow, slot }: Extract<Command, { type: 'request' }>): void {
-    const { memory, machine } = this.#options;
-    const pending = memory.pending(session, sequence);
-    const { type } = machine().requestState(session, sequence, answeredBelow, slot);
-    if (pending === null || type === 'pending') return;
-    memory.withdraw(session, sequence);
-    if (type === 'no-session') this.#refuse(pending, CODES.sessionEnded, 'session-unknown');
-  }
-
-  #sessionEnded(session: number): void {
-    this.#options.counters.add('sessions.ended');
-    for (const pending of this.#options.memory.allPending(session))
-      this.#refuse(pending, CODES.sessionEnded, 'session-unknown');
-    this.#options.memory.end(session);
+    this.#operations.applied(index, command, effects);
   }
 
   /** This server no longer leads: no client waits here any more. */

@@ -15,7 +15,7 @@ import type { Reason } from '../../base/codes.ts';
 import { EARLY_RELEASE_KEPT_MS, EARLY_RELEASES_MAX, HOLDERS_MAX } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Command, Operation } from '../../state-machine/commands.ts';
-import { lockOf } from '../../state-machine/lock-of.ts';
+import { lockOf } from '../../wire/lock-of.ts';
 import type { Replicated } from '../replica/offer.ts';
 import type { Proposed } from '../replica/proposals.ts';
 

@@ -34,6 +34,7 @@ function leader() {
   });
   const service = new ClientService({
     ...{ ...parts, keeper, counters: new Counters(), telemetry: { answered: () => {} } },
+    early: { isAcknowledged: () => false },
     positions: () => ({ lastIndex: log.length, appliedIndex: machine.index }),
     propose: (command: Command) =>
       state.isBusy ? { refused: 'disk-stalled' } : { index: log.push(command) },

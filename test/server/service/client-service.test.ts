@@ -174,7 +174,7 @@ test('ClientService: an append that is allowed while a majority is asked is sent
   t.deepEqual(answers, ['queue-full']);
 });
 
-test('ClientService: an observer that names a session does not keep it alive', (t) => {
+test('ClientService: an observer that names a session does not keep it alive, nor has releases written', (t) => {
   const machine = new Machine();
   machine.apply({
     ...{ index: 1, term: 1 },
@@ -182,9 +182,16 @@ test('ClientService: an observer that names a session does not keep it alive', (
   });
   const clock = new ManualClock();
   const memory = new SessionMemory();
+  let writes = 0;
   const options = {
     ...{ machine: () => machine, clock, memory, counters: new Counters() },
     reads: { serve: () => {} },
+    early: {
+      whenApplied: () => {
+        writes++;
+        return null;
+      },
+    },
     leadership: () => ({ serving: true, leader: '', reason: 'none' }),
   } as unknown as ClientServiceOptions;
   const service = new ClientService(options);
@@ -196,9 +203,9 @@ test('ClientService: an observer that names a session does not keep it alive', (
     );
   clock.advance(1_000);
   ask('observer');
-  t.is(memory.heardAt(1), 0);
+  t.deepEqual([memory.heardAt(1), writes], [0, 0]);
   ask('client');
-  t.is(memory.heardAt(1), clock.now());
+  t.deepEqual([memory.heardAt(1), writes], [clock.now(), 1]);
 });
 
 test('ClientService: what is held and waited for is bounded over all sessions, and releases go on', (t) => {

@@ -1,6 +1,6 @@
 /** Which lock an operation depends on. */
 
-import type { Operation } from './commands.ts';
+import type { Operation } from '../state-machine/commands.ts';
 
 /** The lock that the operation asks for, gives up or writes under; null if it names none. */
 export function lockOf(operation: Operation): string | null {
