@@ -12,12 +12,14 @@ interface Size {
 
 /**
  * Groups the paths by the size that they carry, the smallest size first. Servers that do not report it are left out.
+ * So are the paths to a member that the leader does not reach: their sizes were measured before it fell silent.
  */
 export function pathSizes(status: ClusterStatus): readonly Size[] {
   const sizes = new Map<string, Size>();
   for (const { status: view } of status.servers) {
     const numbers = new Map(view?.metrics.map(({ name, value }) => [name, value]));
-    for (const { id } of status.members) {
+    for (const { id, reachable } of status.members) {
+      if (status.leader !== null && !reachable) continue;
       const bytes = numbers.get(`peer_datagram_bytes.${id}`);
       if (view === null || bytes === undefined) continue;
       const lostBytes = numbers.get(`peer_datagram_lost_bytes.${id}`) ?? 0;

@@ -172,7 +172,7 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   }
   const keyFile = settings.text('key-file');
   const previousKeyFile = settings.text('previous-key-file');
-  const insecure = readInsecure(settings);
+  const insecure = readInsecure(settings, KEY_OF_SERVERS);
   if (previousKeyFile !== null && insecure) {
     throw badConfiguration(`--previous-key-file is ${previousKeyFile}, but an insecure server has no keys`);
   }
@@ -192,12 +192,16 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   };
 }
 
+const KEY_OF_SERVERS = 'bramble key new makes one';
+/** A client with a new key would get no answer from the servers. */
+const KEY_OF_OTHERS = 'bramble key derive makes one from the cluster’s';
+
 /**
  * Whether the user wants no key. A flag beats a variable, and a variable beats the file. So `--insecure` on the command
  * line wins over BRAMBLE_KEY_FILE. If both have the same rank, they contradict each other, and that is bad
  * configuration.
  */
-export function readInsecure(settings: Settings): boolean {
+export function readInsecure(settings: Settings, keySource = KEY_OF_OTHERS): boolean {
   const insecure = settings.switch('insecure');
   const keyFile = settings.text('key-file');
   if (insecure && keyFile !== null) {
@@ -211,7 +215,7 @@ export function readInsecure(settings: Settings): boolean {
   }
   if (!insecure && keyFile === null) {
     throw badConfiguration(
-      'There is no key: give --key-file FILE (BRAMBLE_KEY_FILE; bramble key new makes one), ' +
+      `There is no key: give --key-file FILE (BRAMBLE_KEY_FILE; ${keySource}), ` +
         'or --insecure (BRAMBLE_INSECURE=1) to do without on a network that you trust',
     );
   }

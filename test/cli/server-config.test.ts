@@ -104,7 +104,7 @@ for (const [flags, message] of wrong) {
 test('readServerConfig: neither key nor --insecure is exit 78', async (t) => {
   const said = await read([]);
   t.is(said.exit, 78);
-  t.regex(said.stderr, /There is no key: give --key-file FILE/);
+  t.regex(said.stderr, /There is no key: give --key-file FILE .*bramble key new/);
 });
 
 test('readServerConfig: --insecure as a flag beats BRAMBLE_KEY_FILE, and the other way round', async (t) => {

@@ -90,7 +90,7 @@ const cases: readonly {
     args: ['ping'],
     options: { environment: { BRAMBLE_INSECURE: '0' } },
     exit: 78,
-    stderr: /There is no key/,
+    stderr: /There is no key: .*bramble key derive/,
   },
   {
     what: 'a key file that is not there',
