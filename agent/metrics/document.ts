@@ -1,5 +1,5 @@
-// Makes the table of metrics in agent/README.md from the code. `node agent/metrics/document.ts` updates the
-// document; a test compares the two.
+// Makes the table of metrics in agent/README.md from the code. A test compares the two, and
+// `node_modules/.bin/node agent/metrics/document.ts` updates the document.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { METRICS, type Metric } from './table.ts';

@@ -7,21 +7,29 @@
  * - A fault never touches the clients' datagrams.
  */
 
-const NETWORK_FAULT_KINDS = [
-  'delay',
-  'loss',
-  'duplicate',
-  'reorder',
-  'corrupt',
-  'rate',
-  'partition',
-] as const;
-const DISK_FAULT_KINDS = ['slow-disk', 'full-disk'] as const;
-export const SERVER_FAULT_KINDS = [...NETWORK_FAULT_KINDS, ...DISK_FAULT_KINDS] as const;
+/**
+ * Where each kind acts, and which of a fault's values it needs. A datagram names a kind by its place in this table, so
+ * a new kind goes to the end.
+ */
+const KINDS = {
+  delay: { place: 'network', needs: 'delayMs' },
+  loss: { place: 'network', needs: 'percent' },
+  duplicate: { place: 'network', needs: 'percent' },
+  reorder: { place: 'network', needs: 'percent' },
+  corrupt: { place: 'network', needs: 'percent' },
+  rate: { place: 'network', needs: 'kilobitsPerSecond' },
+  partition: { place: 'network', needs: null },
+  'slow-disk': { place: 'disk', needs: 'delayMs' },
+  'full-disk': { place: 'disk', needs: null },
+} as const;
 
-export type NetworkFaultKind = (typeof NETWORK_FAULT_KINDS)[number];
-export type DiskFaultKind = (typeof DISK_FAULT_KINDS)[number];
-type ServerFaultKind = (typeof SERVER_FAULT_KINDS)[number];
+type ServerFaultKind = keyof typeof KINDS;
+export type DiskFaultKind = {
+  [Kind in ServerFaultKind]: (typeof KINDS)[Kind]['place'] extends 'disk' ? Kind : never;
+}[ServerFaultKind];
+export type NetworkFaultKind = Exclude<ServerFaultKind, DiskFaultKind>;
+
+export const SERVER_FAULT_KINDS = Object.keys(KINDS) as readonly ServerFaultKind[];
 
 export const FAULT_DIRECTIONS = ['in', 'out', 'both'] as const;
 type FaultDirection = (typeof FAULT_DIRECTIONS)[number];
@@ -60,29 +68,31 @@ export const FAULT_ID_PATTERN = /^[a-z0-9-]{1,64}$/;
 /** With reorder, all other datagrams wait this long, so that the picked ones overtake them. */
 export const REORDER_DELAY_MS = 10;
 
-const PERCENT_KINDS: readonly ServerFaultKind[] = ['loss', 'duplicate', 'reorder', 'corrupt'];
-
 export function isDiskFault(kind: string): kind is DiskFaultKind {
-  return (DISK_FAULT_KINDS as readonly string[]).includes(kind);
+  return SERVER_FAULT_KINDS.some((one) => one === kind && KINDS[one].place === 'disk');
 }
 
 export function isNetworkFault(kind: string): kind is NetworkFaultKind {
-  return (NETWORK_FAULT_KINDS as readonly string[]).includes(kind);
+  return SERVER_FAULT_KINDS.some((one) => one === kind && KINDS[one].place === 'network');
 }
 
 /** Returns in words what is wrong with a fault's values, or null if they are valid. */
 export function faultProblem(fault: ServerFault): string | null {
   const { kind, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
-  if (PERCENT_KINDS.includes(kind) && !(percent > 0 && percent <= 100)) {
+  const { needs } = KINDS[kind];
+  if (needs === 'percent' && !(percent > 0 && percent <= 100)) {
     return `${kind} needs a percent above 0 and up to 100, not ${percent}`;
   }
-  if ((kind === 'delay' || kind === 'slow-disk') && !(delayMs > 0 && delayMs <= FAULT_DELAY_MS_MAX)) {
+  if (needs === 'delayMs' && !(delayMs > 0 && delayMs <= FAULT_DELAY_MS_MAX)) {
     return `${kind} needs a delay above 0 and up to ${FAULT_DELAY_MS_MAX} ms, not ${delayMs}`;
   }
   if (kind === 'delay' && !(jitterMs >= 0 && jitterMs <= delayMs)) {
     return `a jitter of ${jitterMs} ms is not between 0 and the delay of ${delayMs} ms`;
   }
-  if (kind === 'rate' && !(kilobitsPerSecond >= 1 && kilobitsPerSecond <= FAULT_RATE_KILOBITS_MAX)) {
+  if (
+    needs === 'kilobitsPerSecond' &&
+    !(kilobitsPerSecond >= 1 && kilobitsPerSecond <= FAULT_RATE_KILOBITS_MAX)
+  ) {
     return `rate needs 1 to ${FAULT_RATE_KILOBITS_MAX} kilobits a second, not ${kilobitsPerSecond}`;
   }
   return null;

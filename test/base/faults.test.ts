@@ -1,0 +1,13 @@
+// The kinds of faults that a server injects into itself.
+
+import test from 'ava';
+import { isDiskFault, isNetworkFault, SERVER_FAULT_KINDS } from '#core/base/faults.ts';
+
+test('SERVER_FAULT_KINDS: keep the places by which released programs name them in datagrams', (t) => {
+  const network = ['delay', 'loss', 'duplicate', 'reorder', 'corrupt', 'rate', 'partition'];
+  const disk = ['slow-disk', 'full-disk'];
+  t.deepEqual<readonly string[], string[]>(SERVER_FAULT_KINDS.slice(0, 9), [...network, ...disk]);
+  t.true(network.every((kind) => isNetworkFault(kind) && !isDiskFault(kind)));
+  t.true(disk.every((kind) => isDiskFault(kind) && !isNetworkFault(kind)));
+  t.false(['pause', 'toString'].some((kind) => isDiskFault(kind) || isNetworkFault(kind)));
+});
