@@ -61,8 +61,9 @@ async function holdWhileThere(handle: LockHandle, lines: Lines, outlet: Outlet):
       await lines.turn('lost', { problem: problemOf(signal.reason).body });
     }
   } finally {
-    // A lost lock cannot be released, and its client knows already.
-    await handle.release().catch(() => {});
+    // A lost lock cannot be released, and its client knows already. The release is durable, since any gateway may be
+    // given the token.
+    await handle.release({ durable: true }).catch(() => {});
   }
 }
 

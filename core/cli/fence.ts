@@ -92,7 +92,8 @@ export async function underFence<T>(
     return await write({ ...once, lock });
   } finally {
     // A release that fails does not change the result of the write. The lock then ends with its lease.
-    await lock[Symbol.asyncDispose]().catch((error: Error) =>
+    const released = lock.held ? lock.release({ durable: true }) : lock[Symbol.asyncDispose]();
+    await released.catch((error: Error) =>
       context.output.message(`The lock was not released: ${error.message}`),
     );
   }

@@ -39,7 +39,7 @@ export async function holdOpen(context: Context, options: HoldOptions): Promise<
       context,
       async (client) => {
         const lock = await obtain({ context, client, options, signals });
-        const released = context.onEnd(() => lock.release());
+        const released = context.onEnd(() => lock.release({ durable: true }));
         const interrupted = new Promise<'interrupted'>((done) => signals.take(() => done('interrupted')));
         const lost = new Promise<'lost'>((done) => whenLost(lock, () => done('lost')));
         const runsOn = keepRunning(context, options.name);

@@ -38,7 +38,7 @@ import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.t
 import { type About, refusal } from './outcome.ts';
 import type { Session } from './session.ts';
 import type { PerformOptions, Sessions } from './sessions.ts';
-import { afterOrAwake } from './wake.ts';
+import { afterOrAwake, hasSleptSince } from './wake.ts';
 
 export type { LockHandle };
 
@@ -86,6 +86,9 @@ export class HeldLock implements LockHandle {
   #lossTold = false;
   #leaving: Promise<void> | null = null;
   #isLeft = false;
+  #isReentered = false;
+  /** What the clock said of its machine's sleep when the lock was granted. */
+  readonly #sleptMs: number;
 
   constructor(options: HeldLockOptions) {
     this.name = options.name;
@@ -94,6 +97,7 @@ export class HeldLock implements LockHandle {
     this.ttlMs = options.ttlMs;
     this.session = options.session;
     this.#options = options;
+    this.#sleptMs = options.channel.clock.sleptMs?.() ?? 0;
   }
 
   get signal(): AbortSignal {
@@ -365,6 +369,7 @@ export class HeldLock implements LockHandle {
     const resendMs = Math.round(ttlMs * RENEW_FRACTION);
     const operation = { type: 'acquire', lock, owner, mode, ttlMs, resendMs, wait: false } as const;
     const onLate = (late: Answer | null): void => this.#entered(late);
+    this.#isReentered = true;
     const entering = { session: this.session, need: 're-enter', onLate } as const;
     const answer = await sessions.perform(about, operation, entering);
     this.#entered(answer);
@@ -391,12 +396,20 @@ export class HeldLock implements LockHandle {
 
   release(options?: ReleaseOptions): Promise<void> {
     if (this.#leaving !== null && this.#state !== 'held') return this.#leaving;
-    const leaving = this.#release(options?.durable !== true).finally(() => {
+    const leaving = this.#release(options?.durable !== true && this.#isAnswerCertain).finally(() => {
       if (this.#leaving === leaving) this.#leaving = null;
     });
     this.#leaving = leaving;
     // The last release waits for this one. If it came first, this one would find the lock gone.
     return this.#state === 'held' ? this.track(leaving) : leaving;
+  }
+
+  /**
+   * Whether this client needs no more from its release than an acknowledgement. It does if a re-entry may still be on
+   * its way, since the answer then asks for another release. And if its machine has slept, the lock may be lost.
+   */
+  get #isAnswerCertain(): boolean {
+    return !this.#isReentered && !hasSleptSince(this.#options.channel.clock, this.#sleptMs);
   }
 
   async #release(mayBeEarly: boolean): Promise<void> {

@@ -10,6 +10,10 @@ const LOOK_MS = 1_000;
 /** A shorter difference may come from rounding by the system's clocks. */
 const SLEPT_MS_MIN = 2_000;
 
+/** Whether the machine has slept since `clock.sleptMs` returned `before`. */
+export const hasSleptSince = (clock: Clock, before: number): boolean =>
+  (clock.sleptMs?.() ?? before) - before > SLEPT_MS_MIN;
+
 /** Calls back once: after `delayMs`, or about a second after the machine woke from a sleep. */
 export function afterOrAwake(clock: Clock, delayMs: number, callback: () => void): Timer {
   if (delayMs <= LOOK_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
@@ -20,8 +24,7 @@ export function afterOrAwake(clock: Clock, delayMs: number, callback: () => void
     timer = clock.after(Math.min(LOOK_MS, due - clock.now()), look);
   };
   const look = (): void => {
-    const hasSlept = (clock.sleptMs?.() ?? before) - before > SLEPT_MS_MIN;
-    if (hasSlept || clock.now() >= due) callback();
+    if (hasSleptSince(clock, before) || clock.now() >= due) callback();
     else wait();
   };
   wait();

@@ -38,7 +38,8 @@ function profileText({ parts }: Profile): string {
 /** Work in which one thing waits for another: messages on the way and synced writes that each operation waits for in turn. */
 const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: number }>> = {
   'append-1': { trips: 2, writes: 1 },
-  'lock-1': { trips: 4, writes: 2 },
+  // A release is one round trip, and shares the write of the next acquire.
+  'lock-1': { trips: 3, writes: 1 },
   // The entry that releases a lock also grants it to the next.
   'lock-shared': { trips: 2, writes: 1 },
 };

@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import { EARLY_RELEASE_KEPT_MS } from '#core/base/limits.ts';
 import { runSeed } from '#core/cli/sim/run-seed.ts';
 import type { Client } from '#core/client/client.ts';
+import type { Life } from '#core/sim/events.ts';
 import type { ServerProcess } from '#core/sim/server-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
@@ -180,6 +181,34 @@ inBed('still tells of a lock that was taken by force', (t, bed) => {
     return error?.name;
   });
   t.is(name, 'LockLostError');
+});
+
+inBed('tells of a lock that was taken by force while the leader was paused', (t, bed) => {
+  const { cluster, leader: old } = bed;
+  const lock = bed.run((client) => client.lock('a', { ttlMs: TTL_MS }));
+  const life = old.life as Life;
+  cluster.isolate(old.node);
+  life.paused = true;
+  cluster.pass(() => cluster.leader !== null);
+  bed.run((client) => client.locks.forceRelease('a'));
+  cluster.events.resume(life);
+  t.is(bed.run(() => lock.release().catch((error: Error) => error))?.name, 'LockLostError');
+});
+
+inBed('ends a re-entry, too, that only the next leader gets', (t, bed) => {
+  const { cluster, leader: old } = bed;
+  const running = cluster.client(async (client) => {
+    const lock = await client.lock('a', { ttlMs: TTL_MS });
+    cluster.network.cut('client-1', old.node, 1);
+    lock.reenter().catch(() => {});
+    await new Promise<void>((resolve) => client.clock.after(1, resolve));
+    cluster.network.cut('client-1', old.node, -1);
+    await lock.release();
+  });
+  cluster.pass(() => running.isDone, 20_000);
+  old.kill();
+  bed.wait(10_000);
+  t.false(bed.isHeld);
 });
 
 inBed('of 1,000 locks leaves room for other requests', (t, bed) => {

@@ -6,7 +6,7 @@
  * slow leader is better than none.
  */
 
-import { STALL_LIMIT_MS } from '../../base/limits.ts';
+import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import { type Configuration, findMember, type Member, votersOf } from '../../raft/configuration.ts';
 import { majority } from '../../raft/quorum.ts';
@@ -87,6 +87,23 @@ export class Policy {
       if (node === self.node || raft.progress(node)?.disk.roomy === true) roomy += 1;
     }
     return roomy >= majority(voters);
+  }
+
+  /**
+   * Whether a majority has answered this leader within the shortest election timeout, by the real clock. Those voters
+   * have elected no other leader since.
+   */
+  isFollowed(): boolean {
+    const { raft, clock, self } = this.#options;
+    const since = clock.now() - ELECTION_TIMEOUT_FLOOR_MS;
+    let voters = 0;
+    let heard = 0;
+    for (const { node, voter } of raft.configuration.members) {
+      if (!voter) continue;
+      voters += 1;
+      if (node === self.node || (raft.progress(node)?.heardAt ?? since) > since) heard += 1;
+    }
+    return heard >= majority(voters);
   }
 
   /** Called regularly. Does nothing unless this server leads. */

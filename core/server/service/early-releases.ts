@@ -24,6 +24,8 @@ type Request = Extract<Command, { type: 'request' }>;
 
 export interface EarlyReleasesOptions extends Pick<Replicated, 'machine' | 'appliedIndex' | 'propose'> {
   readonly clock: Clock;
+  /** Whether a majority has just answered this leader. */
+  readonly isFollowed: () => boolean;
 }
 
 /** If the log takes no entry when a release is due, the leader tries again after this time. */
@@ -71,6 +73,8 @@ export class EarlyReleases {
     if (this.#onWay.has(lock)) return false;
     const [waiter] = machine.waiters(lock);
     if (waiter !== undefined) return false;
+    // A leader that wakes from a pause may not know that its successor has taken the lock from this holder.
+    if (!this.#options.isFollowed()) return false;
     // At the limit of holders, the leader would refuse the next acquire for a grant that is released.
     const { grants, waiters } = machine.counts;
     return grants + waiters < HOLDERS_MAX && this.#kept.size < EARLY_RELEASES_MAX;

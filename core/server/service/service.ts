@@ -63,7 +63,11 @@ export class Service {
     const { raft } = replica;
     const memory = this.#memory;
     this.#time = new TimeWithLeaders(patience);
-    const early = new EarlyReleases({ ...replica.offer, clock: patience });
+    const early = new EarlyReleases({
+      ...replica.offer,
+      clock: patience,
+      isFollowed: () => replica.policy.isFollowed(),
+    });
     this.early = early;
     this.#offer = { ...replica.offer, propose: (command, growing) => early.propose(command, growing) };
     this.keeper = this.#makeKeeper();
