@@ -349,8 +349,8 @@ export const ROTATE_AFTER_SILENT = 3;
  * NO_LEADER_PAUSES_SAME pauses are equally short: most elections end within them, and a client that waited longer would
  * notice late. Then the pause doubles, up to the ceiling.
  */
-export const NO_LEADER_PAUSE_MS = 50;
-export const NO_LEADER_PAUSES_SAME = 6;
+export const NO_LEADER_PAUSE_MS = 25;
+export const NO_LEADER_PAUSES_SAME = 12;
 export const NO_LEADER_PAUSE_MAX_MS = 200;
 /** If a message in fragments moves slower than this (bytes a millisecond), the client assumes that it is lost. */
 export const TRANSFER_BYTES_PER_MS_MIN = 256;
