@@ -45,10 +45,10 @@ test('bound: each service that shares a lock has its own keys, and they go with 
 
 /** Runs a service that registers three keys and waits. */
 function startService({ start }: TestServer) {
-  const register = ['1', '2', '3'].map((key) => `${process.execPath} "$0" kv put "dead/${key}" up --bound`);
+  const register = ['1', '2', '3'].map((key) => `"$0" "$1" kv put "dead/${key}" up --bound`);
   const script = `${register.join(' && ')} && echo registered && exec sleep 1000`;
-  const entry = new URL('../../agent/main.js', import.meta.url).pathname;
-  return start(['lock', 'dead', '--shared', '--', 'sh', '-c', script, entry]);
+  const entry = join(import.meta.dirname, '..', '..', 'agent', 'main.js');
+  return start(['lock', 'dead', '--shared', '--', 'sh', '-c', script, process.execPath, entry]);
 }
 
 test('bound: the keys of a holder that is killed go by themselves, without an entry for each', async (t) => {

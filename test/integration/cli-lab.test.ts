@@ -236,7 +236,7 @@ test.serial('lab: a port that is taken in the last moment leaves no half of a cl
       process.exit(1);
     }`,
   );
-  const environment = { NODE_OPTIONS: `--import ${preload}` };
+  const environment = { NODE_OPTIONS: `--import "${preload}"` };
   const lab = startBramble(t, ['lab', '--dir', 'lab', '--no-workload', '--json'], { folder, environment });
   const { servers, keyFile } = await labJson(lab);
   const client = await connect({ servers: servers.map(({ address }) => address), keyFile });

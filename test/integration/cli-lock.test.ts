@@ -39,7 +39,7 @@ test.serial('a watcher that takes longer to start than the lease lasts: CMD runs
     slow,
     `if (process.argv.includes('__watch')) await new Promise((resolve) => setTimeout(resolve, 4_000));\n`,
   );
-  const environment = { NODE_OPTIONS: `--import ${slow}` };
+  const environment = { NODE_OPTIONS: `--import "${slow}"` };
   const ended = await server().run(['lock', 'slow-start', '--', 'echo', 'ran'], { environment });
   t.is(ended.stdout.toString(), 'ran\n', ended.stderr);
   t.is(ended.code, 0);

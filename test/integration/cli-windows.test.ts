@@ -11,7 +11,7 @@ const PRELOAD = fileURLToPath(new URL('../support/windows.cjs', import.meta.url)
 test('on Windows the client’s commands work, with a key and without a word about its mode', async (t) => {
   const server = await startServer(t, { secure: true });
   const folder = temporaryFolder(t);
-  const environment = { NODE_OPTIONS: `--require ${PRELOAD}` };
+  const environment = { NODE_OPTIONS: `--require "${PRELOAD}"` };
   const run = (...args: string[]): Promise<Ended> => server.run(args, { environment, folder });
   const said = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(...args);
@@ -44,7 +44,9 @@ for (const args of [
 ]) {
   test(`on Windows \`${args.join(' ')}\` leads to WSL2 in one sentence`, async (t) => {
     const environment = {
-      ...{ NODE_OPTIONS: `--require ${PRELOAD}`, BRAMBLE_INSECURE: '1', BRAMBLE_SERVERS: '127.0.0.1:9' },
+      NODE_OPTIONS: `--require "${PRELOAD}"`,
+      BRAMBLE_INSECURE: '1',
+      BRAMBLE_SERVERS: '127.0.0.1:9',
     };
     const { code, stderr } = await bramble(t, args, { environment });
     t.is(code, 2);

@@ -81,7 +81,7 @@ test('bramble server: a card that fails at fdatasync ends the program with 1 and
   const marker = join(folder, 'fail');
   const dataDir = join(folder, 'data');
   const running = startBramble(t, ['server', '--insecure', '--listen', '127.0.0.1:0', '--data', dataDir], {
-    environment: { NODE_OPTIONS: `--import=${PRELOAD}`, TEST_FAIL_FDATASYNC: marker },
+    environment: { NODE_OPTIONS: `--import "${PRELOAD}"`, TEST_FAIL_FDATASYNC: marker },
   });
   const { address } = JSON.parse(await running.line(/"event":"listening"/)) as { address: string };
   const client = await connect({ servers: [address], insecure: true, timeoutMs: 3_000 });

@@ -40,7 +40,7 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
 /** What makes the programs that a test starts see a Mac, too (test/support/mac). */
 function onMac(): NodeJS.ProcessEnv {
   const { BRAMBLE_TEST_MAC: preload } = process.env;
-  return preload === undefined ? {} : { BRAMBLE_TEST_MAC: preload, NODE_OPTIONS: `--require ${preload}` };
+  return preload === undefined ? {} : { BRAMBLE_TEST_MAC: preload, NODE_OPTIONS: `--require "${preload}"` };
 }
 
 export interface RunOptions {

@@ -13,7 +13,10 @@ const isHidden = (path) => /^\/proc(\/|$)/.test(String(path));
 
 function missing(call, path) {
   return Object.assign(new Error(`ENOENT: no such file or directory, ${call} '${path}'`), {
-    ...{ code: 'ENOENT', errno: -2, syscall: call, path },
+    code: 'ENOENT',
+    errno: -2,
+    syscall: call,
+    path,
   });
 }
 
