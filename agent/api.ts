@@ -10,6 +10,7 @@
  * - `GET /api/faults` answers `{ "faults": FaultView[] }` for the whole cluster, or with `?here=1` for the agent's
  *   own node.
  * - `DELETE /api/faults` ends the same faults that `GET` lists.
+ * - `GET /api/recording` answers with a Recording of the whole cluster, or with `?here=1` of the agent's own server.
  * - `POST /api/paused-holder` with `{ "lock": NAME }` lets the lab pause a holder of that lock, for longer than its lease.
  *   It takes the locks that are `pausable`.
  *
@@ -309,6 +310,56 @@ export interface MemberView {
   readonly voter: boolean;
   readonly commitIndex: number;
   readonly reachable: boolean;
+}
+
+/** What the servers did in Raft in the last minutes. It lacks servers whose agents are silent or of an earlier release. */
+export interface Recording {
+  readonly servers: readonly ServerRecording[];
+}
+
+/** All times count from `clockMs`, so they are negative. Each list has its oldest item first. */
+export interface ServerRecording {
+  readonly node: string;
+  /** When the record was read, on the monotonic clock of the agent that answers. */
+  readonly clockMs: number;
+  /** The record is complete between these times, apart from its silences. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+  /** Empty if the server is of an earlier release, which notes nothing. */
+  readonly states: readonly RecordedState[];
+  readonly series: readonly RecordedSeries[];
+  /** When the server did not answer its agent: from its last answer to its next one. */
+  readonly silences: readonly RecordedSpan[];
+  readonly faults: readonly (RecordedSpan & { readonly fault: FaultView })[];
+}
+
+export interface RecordedState {
+  readonly atMs: number;
+  readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
+  readonly term: number;
+  /** '' if the server knows no leader. */
+  readonly leader: string;
+  /** '' if the server has not voted in this term. */
+  readonly votedFor: string;
+}
+
+/**
+ * The messages of one type that a server sent to one peer, or received from it. It has every message of an election.
+ * Of heartbeats and entries it has at most one in 40 ms.
+ */
+export interface RecordedSeries {
+  readonly way: 'sent' | 'received';
+  readonly peer: string;
+  /** A type of core/raft/messages.ts. */
+  readonly message: string;
+  /** Four numbers for each message: its time, and `term`, `first` and `last` as in core/wire/raft-notes.ts. */
+  readonly notes: readonly number[];
+}
+
+export interface RecordedSpan {
+  readonly fromMs: number;
+  /** Null: it lasts. */
+  readonly untilMs: number | null;
 }
 
 export interface ApiError {

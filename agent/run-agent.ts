@@ -21,11 +21,13 @@ import {
 } from 'bramble/cli';
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
+import { Recordings } from './cluster/recordings.ts';
 import { Watch } from './cluster/watch.ts';
 import { gatewayNumbers } from './collectors/gateway.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
 import { openOwnServer } from './collectors/own-server.ts';
 import { Pi } from './collectors/pi.ts';
+import { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
 import { consolePage } from './console/page.ts';
 import { labCommand } from './experiments/local/lab-command.ts';
@@ -75,7 +77,9 @@ export async function runAgent(context: Context): Promise<number> {
   });
   let address: string | null = null;
   const faultValues = new FaultValues();
+  const recorder = new Recorder({ node: config.node, clock: nodeClock, server });
   const watch = new Watch({
+    recorder,
     node: config.node,
     clock: nodeClock,
     server,
@@ -106,6 +110,11 @@ export async function runAgent(context: Context): Promise<number> {
           others.heard.flatMap(({ report: { node, scenario } }) =>
             node.agent === null ? [] : [{ node: node.id, url: node.agent, scenario }],
           ),
+      }),
+      recordings: new Recordings({
+        clock: nodeClock,
+        own: () => recorder.read(),
+        others: () => others.heard,
       }),
       events: new Events(watch, nodeClock, labCommand()),
       gate: new Gate(config.token, nodeClock),

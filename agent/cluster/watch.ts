@@ -8,6 +8,7 @@ import type { Clock, Timer } from 'bramble';
 import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '../api.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { OwnServer } from '../collectors/own-server.ts';
+import type { Recorder } from '../collectors/recorder.ts';
 import { type Look, newsBetween, Timeline } from './happenings.ts';
 import { nodeReport } from './report.ts';
 import { aged, clusterView, FRESH_MS } from './view.ts';
@@ -38,6 +39,8 @@ export interface WatchOptions {
   readonly url: () => string | null;
   /** The faults of this node, as observed. */
   readonly faults: () => Promise<readonly FaultView[]>;
+  /** Takes part in each look. */
+  readonly recorder?: Pick<Recorder, 'fetch' | 'observe'>;
 }
 
 export class Watch {
@@ -136,6 +139,7 @@ export class Watch {
     const faults = await this.#options.faults();
     if (number !== this.#observations) return;
     this.#faults = faults;
+    this.#options.recorder?.observe(faults);
     this.#faultsAt = this.#options.clock.now();
   }
 
@@ -157,6 +161,7 @@ export class Watch {
     do {
       this.#again = false;
       const asked = this.#askServer();
+      void this.#options.recorder?.fetch();
       // A silent server may not answer for long, while the others elect a leader. So the look does not wait for it.
       const isSilent = server.status !== null && !server.answers;
       await Promise.all([isSilent ? null : asked, others.poll(this.#live), this.#observeFaults()]);

@@ -1,6 +1,7 @@
 /** Which request gets which answer from the agent; agent/api.ts has the shapes. */
 
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
+import type { Recordings } from '../cluster/recordings.ts';
 import type { Watch } from '../cluster/watch.ts';
 import type { NodeFaults } from '../faults/node-faults.ts';
 import { MISDIRECTED } from './by-address.ts';
@@ -14,6 +15,7 @@ export interface RoutesOptions {
   readonly watch: Watch;
   readonly nodeFaults: NodeFaults;
   readonly holderPauses: HolderPauses;
+  readonly recordings: Recordings;
   readonly events: Events;
   readonly gate: Gate;
   /** Whether a `Host` header means this agent. */
@@ -37,6 +39,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   '/api/status': LOOK,
   '/api/node': LOOK,
   '/api/events': LOOK,
+  '/api/recording': LOOK,
   '/api/faults': [...LOOK, 'POST', 'DELETE'],
   '/api/scenario': ['PUT'],
   '/api/paused-holder': ['POST'],
@@ -70,7 +73,7 @@ function misdirected(host: string): ApiProblem {
 }
 
 async function look(
-  { watch, nodeFaults, events, metrics, console: page, playground }: RoutesOptions,
+  { watch, nodeFaults, recordings, events, metrics, console: page, playground }: RoutesOptions,
   { method, path, query, headers, from }: Request,
 ): Promise<Answer | Stream> {
   switch (path) {
@@ -93,6 +96,8 @@ async function look(
       return json(200, watch.report());
     case '/api/faults':
       return json(200, { faults: query.get('here') === '1' ? await nodeFaults.list() : watch.view().faults });
+    case '/api/recording':
+      return { ...json(200, null), body: await recordings.json({ here: query.get('here') === '1' }) };
     case '/api/events': {
       // A HEAD request gets no stream: its client would not read the events, and so would never end them.
       if (method === 'HEAD') return { status: 200, headers: { 'content-type': EVENTS_TYPE }, body: '' };

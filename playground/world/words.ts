@@ -1,7 +1,6 @@
 /** Says in a few words what a datagram or a log entry contains. */
 
 import { decodeConfiguration } from '#core/raft/configuration.ts';
-import type { RaftMessage } from '#core/raft/messages.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import type { Command, Operation } from '#core/state-machine/commands.ts';
 import { decodeRequest, decodeResponse, MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
@@ -10,7 +9,9 @@ import { decodeCommand } from '#core/wire/command-codec.ts';
 import { decodeFrames, decodeHeader, HEADER_BYTES } from '#core/wire/frame.ts';
 import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { decodeRaftMessage } from '#core/wire/raft-codec.ts';
+import { briefOf } from '#core/wire/raft-notes.ts';
 import { TAG_BYTES } from '#core/wire/seal.ts';
+import { sayBrief } from '../../agent/console/browser/raft-words.ts';
 import type { MessageKind } from './view.ts';
 
 export interface Said {
@@ -96,39 +97,6 @@ function shortOf(operation: Operation): string {
   }
 }
 
-function sayRaft({ body, term }: RaftMessage): Said {
-  switch (body.type) {
-    case 'heartbeat':
-      return { kind: 'heartbeat', isReply: false, words: `heartbeat, term ${term}` };
-    case 'heartbeat-reply':
-      return { kind: 'heartbeat', isReply: true, words: 'I hear you' };
-    case 'pre-vote':
-      return { kind: 'vote', isReply: false, words: `would you vote for me in term ${term}?` };
-    case 'pre-vote-reply':
-      return { kind: 'vote', isReply: true, words: body.granted ? 'I would' : 'I would not' };
-    case 'vote':
-      return { kind: 'vote', isReply: false, words: `vote for me in term ${term}!` };
-    case 'vote-reply':
-      return { kind: 'vote', isReply: true, words: body.granted ? `my vote, term ${term}` : 'no vote' };
-    case 'append': {
-      const [first, last] = [body.entries[0]?.index, body.entries.at(-1)?.index];
-      const which =
-        first === undefined ? 'no entry' : first === last ? `entry ${first}` : `entries ${first}–${last}`;
-      return { kind: 'entries', isReply: false, words: which };
-    }
-    case 'append-reply':
-      return { kind: 'entries', isReply: true, words: `on my disk up to ${body.durableIndex}` };
-    case 'append-gap':
-      return { kind: 'entries', isReply: true, words: `I lack ${body.from}–${body.to}` };
-    case 'append-conflict':
-      return { kind: 'entries', isReply: true, words: `my log differs at ${body.previousIndex}` };
-    case 'transfer':
-      return { kind: 'vote', isReply: false, words: 'you lead next' };
-    case 'newer-term':
-      return { kind: 'vote', isReply: true, words: `it is term ${term} already` };
-  }
-}
-
 function sayRequest(body: RequestBody): Said {
   const words =
     body.type === 'operation'
@@ -170,7 +138,7 @@ function sayMessage(message: Uint8Array): Said | null {
   switch (message[0]) {
     case MESSAGE_FAMILIES.raft: {
       const decoded = decodeRaftMessage(message);
-      return decoded.ok ? sayRaft(decoded.value) : null;
+      return decoded.ok ? sayBrief(briefOf(decoded.value)) : null;
     }
     case MESSAGE_FAMILIES.clientRequest: {
       const decoded = decodeRequest(message);

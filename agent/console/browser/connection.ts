@@ -1,7 +1,7 @@
 // The page's connection to its agent: it receives events and sends faults. It reconnects by itself, even where the
 // browser's own EventSource gives up (the answer is not a stream) or does not notice that no more events come.
 
-import type { ApiError, FaultRequest, FaultView, Happening, ToldView } from '../../api.ts';
+import type { ApiError, FaultRequest, FaultView, Happening, Recording, ToldView } from '../../api.ts';
 import { askForChange } from '../../http/proof.ts';
 import { hmacOfPage } from './hmac.ts';
 
@@ -80,6 +80,19 @@ export function listen(listener: Listener): void {
   open();
   // The page may have been opened in the background.
   attend();
+}
+
+/** The agent waits for the other agents, and its answer may have megabytes. */
+const RECORDING_MS_MAX = 40_000;
+
+/** Null if the agent does not answer. */
+export async function fetchRecording(): Promise<Recording | null> {
+  try {
+    const response = await fetch('/api/recording', { signal: AbortSignal.timeout(RECORDING_MS_MAX) });
+    return response.ok ? await response.json() : null;
+  } catch {
+    return null;
+  }
 }
 
 /** As long as `bramble fault` waits: the agent may have to start its guard, and then wait for other agents. */

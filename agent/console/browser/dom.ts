@@ -49,6 +49,21 @@ export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
+/** Whether a person has pressed this letter alone, and does not type into a field. */
+export function isShortcut(event: KeyboardEvent, letter: string): boolean {
+  const { target, key } = event;
+  const isTyping =
+    target instanceof HTMLSelectElement || (target instanceof HTMLInputElement && target.type === 'password');
+  return (
+    key.toLowerCase() === letter &&
+    !isTyping &&
+    !event.ctrlKey &&
+    !event.metaKey &&
+    !event.altKey &&
+    !event.repeat
+  );
+}
+
 /**
  * Keeps one child of `parent` for each item, in their order. An element stays the same as long as its key is there,
  * so that the keyboard's focus and the pointer's target survive an update.

@@ -1,7 +1,7 @@
 // The lecture view: what the last row of a lecture hall must be able to read, over the whole window. Its sizes are
 // in style/lecture.css. The address says whether it is on, so that a link can open it.
 
-import { byId, setAttributes, setText } from './dom.ts';
+import { byId, isShortcut, setAttributes, setText } from './dom.ts';
 import type { Stage } from './picture.ts';
 
 const WORD = 'lecture';
@@ -19,12 +19,6 @@ function withWord(hash: string, isOn: boolean): string {
 }
 
 const isAsked = (): boolean => location.hash.replace(/^#/, '').split('&').includes(WORD);
-
-function isTyping({ target }: KeyboardEvent): boolean {
-  return (
-    target instanceof HTMLSelectElement || (target instanceof HTMLInputElement && target.type === 'password')
-  );
-}
 
 export interface Lecture {
   isOn(): boolean;
@@ -52,8 +46,7 @@ export function createLecture(onChange: () => void): Lecture {
   button.addEventListener('click', turn);
   addEventListener('hashchange', show);
   document.addEventListener('keydown', (event) => {
-    const isPlain = !event.ctrlKey && !event.metaKey && !event.altKey && !event.repeat;
-    if (isPlain && event.key.toLowerCase() === KEY && !isTyping(event)) turn();
+    if (isShortcut(event, KEY)) turn();
   });
   show();
   return {

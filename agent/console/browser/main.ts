@@ -14,6 +14,7 @@ import { createLecture } from './lecture.ts';
 import { createLocks } from './lock-story.ts';
 import { PageClock } from './page-clock.ts';
 import { createPicture } from './picture.ts';
+import { Replay } from './replay/replay.ts';
 import { createScenario } from './scenario.ts';
 import { createSheet } from './sheet.ts';
 import { createStanding } from './standing.ts';
@@ -67,6 +68,7 @@ const drawStrips = createStrips();
 const drawEvents = createEventList();
 const drawHeadline = createHeadline();
 const drawScenario = createScenario();
+new Replay(() => view?.nodes.map(({ id }) => id) ?? []);
 
 /** A person has chosen a place in the picture. */
 function choose(place: Place): void {

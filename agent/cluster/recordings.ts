@@ -1,0 +1,105 @@
+/**
+ * `GET /api/recording`: gathers the records of all servers from their agents, and puts them on this agent's clock.
+ *
+ * Invariant: a record has megabytes, and any reader may ask for it. So the agent makes one answer at a time, pauses after
+ * it, and gives it to all who have asked before it began.
+ */
+
+import type { Clock } from 'bramble';
+import type { Recording, ServerRecording } from '../api.ts';
+import { clockShift } from '../collectors/clock-shift.ts';
+import { fault, list, number, object, orNull, readJson, text } from '../collectors/read-json.ts';
+import { FRESH_MS, type Heard } from './view.ts';
+
+const PAUSE_MS = 500;
+/** The other agent may wait a second for its server, and for the end of its pause. */
+const ANSWER_MS_MAX = 8_000;
+/** More than the record of a busy leader of nine servers. */
+const RECORD_BYTES_MAX = 16 * 1_048_576;
+
+const span = { fromMs: number, untilMs: orNull(number) };
+const recording = object({
+  servers: list(
+    object({
+      node: text,
+      clockMs: number,
+      fromMs: number,
+      untilMs: number,
+      states: list(object({ atMs: number, role: text, term: number, leader: text, votedFor: text })),
+      series: list(object({ way: text, peer: text, message: text, notes: list(number) })),
+      silences: list(object(span)),
+      faults: list(object({ ...span, fault })),
+    }),
+  ),
+});
+
+export interface RecordingsOptions {
+  readonly clock: Clock;
+  readonly own: () => Promise<ServerRecording>;
+  readonly others: () => readonly Heard[];
+}
+
+/** Lets callers share the next result of `make`, which runs once at a time. */
+function shared(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
+  let next: Promise<Uint8Array> | null = null;
+  let last: Promise<unknown> = Promise.resolve();
+  let freeAtMs = Number.NEGATIVE_INFINITY;
+  const run = async (): Promise<Uint8Array> => {
+    await last;
+    const waitMs = freeAtMs - clock.now();
+    if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
+    next = null;
+    const made = make().then((value) => Buffer.from(`${JSON.stringify(value)}\n`));
+    const pause = (): void => {
+      freeAtMs = clock.now() + PAUSE_MS;
+    };
+    last = made.then(pause, pause);
+    return made;
+  };
+  return () => (next ??= run());
+}
+
+export class Recordings {
+  readonly #options: RecordingsOptions;
+  readonly #own: () => Promise<Uint8Array>;
+  readonly #all: () => Promise<Uint8Array>;
+
+  constructor(options: RecordingsOptions) {
+    this.#options = options;
+    this.#own = shared(options.clock, async () => ({ servers: [await options.own()] }));
+    this.#all = shared(options.clock, () => this.#gather());
+  }
+
+  /** A Recording that is not older than this call. */
+  json({ here }: { readonly here: boolean }): Promise<Uint8Array> {
+    return here ? this.#own() : this.#all();
+  }
+
+  async #gather(): Promise<Recording> {
+    const { own, others } = this.#options;
+    const asked = others().flatMap(({ report: { node }, msAgo }) =>
+      node.agent === null || msAgo >= FRESH_MS ? [] : [this.#ask(node.id, node.agent)],
+    );
+    return { servers: (await Promise.all([own(), ...asked])).filter((one) => one !== null) };
+  }
+
+  /** Null if the agent is silent, or of an earlier release. */
+  async #ask(node: string, url: string): Promise<ServerRecording | null> {
+    const { clock } = this.#options;
+    try {
+      const askedAtMs = clock.now();
+      const answer = await fetch(`${url}/api/recording?here=1`, {
+        signal: AbortSignal.timeout(ANSWER_MS_MAX),
+      });
+      const answeredAtMs = clock.now();
+      const [server] = (recording(await readJson(answer, RECORD_BYTES_MAX)) as Recording).servers;
+      if (server?.node !== node) return null;
+      // The other agent may have waited before it read its record, but answers right after that.
+      const otherMs = server.clockMs;
+      const isSameClock = clockShift({ askedAtMs, otherMs, answeredAtMs }) === 0;
+      return isSameClock ? server : { ...server, clockMs: answeredAtMs };
+    } catch {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,147 @@
+/**
+ * The last minutes of one server: its notes of Raft, its silences and its node's faults. Does no IO. All times are of the
+ * agent's clock.
+ *
+ * Invariant: each list has a limit, and loses its oldest items there.
+ */
+
+import type { RaftNote } from 'bramble';
+import type { FaultView, RecordedSeries, RecordedSpan, RecordedState, ServerRecording } from '../api.ts';
+
+export const RECORDED_MS = 180_000;
+/** The numbers of one message in a series. */
+const WIDTH = 4;
+/** A server notes 4,500 samples of one series in RECORDED_MS, and some more after changes of its state. */
+const SERIES_NOTES_MAX = 6_000;
+/** Twelve types of messages, in both directions, with ten peers. */
+const SERIES_MAX = 240;
+const STATES_MAX = 4_000;
+const SPANS_MAX = 200;
+
+type Series = RecordedSeries & { readonly notes: number[] };
+
+interface Standing {
+  readonly fault: FaultView;
+  readonly fromMs: number;
+  /** When it will end by itself. */
+  readonly dueMs: number;
+}
+
+export class Tape {
+  #states: RecordedState[] = [];
+  readonly #series = new Map<string, Series>();
+  #silences: RecordedSpan[] = [];
+  #standing = new Map<string, Standing>();
+  #over: ServerRecording['faults'] = [];
+  #fromMs: number | null = null;
+  #heardMs: number | null = null;
+
+  get isSilent(): boolean {
+    return this.#silences.at(-1)?.untilMs === null;
+  }
+
+  /** Takes in the server's next notes. `shiftMs` puts their times on the agent's clock. */
+  add(notes: readonly RaftNote[], shiftMs: number): void {
+    for (const note of notes) {
+      const atMs = note.atMs + shiftMs;
+      this.#fromMs ??= atMs;
+      if (note.type === 'state') {
+        const { role, term, leader, votedFor } = note;
+        this.#states.push({ atMs, role, term, leader, votedFor });
+        continue;
+      }
+      const { type: way, peer, message, term, first, last } = note;
+      const key = `${way} ${message} ${peer}`;
+      if (!this.#series.has(key) && this.#series.size < SERIES_MAX)
+        this.#series.set(key, { way, peer, message, notes: [] });
+      this.#series.get(key)?.notes.push(atMs, term, first, last);
+    }
+  }
+
+  /** The server has handed over all its notes up to this time. */
+  heard(atMs: number): void {
+    if (this.isSilent) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
+    this.#heardMs = atMs;
+    this.#trim(atMs - RECORDED_MS);
+  }
+
+  /** The server does not answer, or has started again since its last answer. */
+  missed(): void {
+    if (!this.isSilent && this.#heardMs !== null)
+      this.#silences.push({ fromMs: this.#heardMs, untilMs: null });
+  }
+
+  /** Some notes were lost. A record with a hole would show messages as lost that were not, so it begins anew. */
+  erase(): void {
+    this.#states = [];
+    this.#series.clear();
+    this.#silences = [];
+    this.#fromMs = null;
+    this.#heardMs = null;
+  }
+
+  /** Takes in the faults that are in force now. */
+  observe(faults: readonly FaultView[], nowMs: number): void {
+    const before = this.#standing;
+    this.#standing = new Map(
+      faults.map((fault) => {
+        const fromMs = before.get(fault.id)?.fromMs ?? nowMs;
+        return [fault.id, { fault, fromMs, dueMs: nowMs + Math.max(0, fault.expiresInMs) }];
+      }),
+    );
+    const ended = [...before.values()].filter(({ fault }) => !this.#standing.has(fault.id));
+    if (ended.length === 0) return;
+    const spans = ended.map(({ fault, fromMs, dueMs }) => ({
+      fault,
+      fromMs,
+      untilMs: Math.min(nowMs, dueMs),
+    }));
+    this.#over = [...this.#over, ...spans].slice(-SPANS_MAX);
+  }
+
+  #trim(oldestMs: number): void {
+    for (const [key, { notes }] of this.#series) {
+      let old = Math.max(0, notes.length - WIDTH * SERIES_NOTES_MAX);
+      while (old < notes.length && (notes[old] as number) < oldestMs) old += WIDTH;
+      if (old === notes.length) this.#series.delete(key);
+      else if (old > 0) notes.splice(0, old);
+    }
+    // The last of the old states is the one with which the record begins.
+    const current = this.#states.findLastIndex(({ atMs }) => atMs <= oldestMs);
+    this.#states.splice(0, Math.max(0, current, this.#states.length - STATES_MAX));
+    this.#silences = this.#silences.slice(-SPANS_MAX);
+  }
+
+  read(node: string, clockMs: number): ServerRecording {
+    const oldestMs = clockMs - RECORDED_MS;
+    this.#trim(oldestMs);
+    // To the microsecond: on one machine a message takes about a hundred of them.
+    const told = (ms: number): number => Math.round((ms - clockMs) * 1_000) / 1_000;
+    const spans = <Span extends RecordedSpan>(all: readonly Span[]): Span[] =>
+      all
+        .filter(({ untilMs }) => untilMs === null || untilMs > oldestMs)
+        .map((span) => ({
+          ...span,
+          fromMs: told(span.fromMs),
+          untilMs: span.untilMs === null ? null : told(span.untilMs),
+        }));
+    const standing = Array.from(this.#standing.values(), ({ fault, fromMs }) => ({
+      fault,
+      fromMs,
+      untilMs: null,
+    }));
+    return {
+      node,
+      clockMs,
+      fromMs: told(Math.max(oldestMs, this.#fromMs ?? clockMs)),
+      untilMs: told(this.#heardMs ?? clockMs),
+      states: this.#states.map((state) => ({ ...state, atMs: told(state.atMs) })),
+      series: Array.from(this.#series.values(), (series) => ({
+        ...series,
+        notes: series.notes.map((number, at) => (at % WIDTH === 0 ? told(number) : number)),
+      })),
+      silences: spans(this.#silences),
+      faults: spans([...this.#over, ...standing]).sort((one, other) => one.fromMs - other.fromMs),
+    };
+  }
+}
