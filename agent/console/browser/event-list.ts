@@ -32,7 +32,10 @@ function createChoice(onChange: () => void): () => (row: Row) => boolean {
   return () => CHOICES[select.value]!;
 }
 
-export function createEventList(): (frame: Frame) => void {
+/** The lecture view has room for three rows, and shows the verdict in a place of its own. */
+const isForLecture = ({ happening: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
+
+export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
   const list = byId('happenings');
   const [above, below] = [html('div'), html('div')];
@@ -45,6 +48,7 @@ export function createEventList(): (frame: Frame) => void {
   let all: readonly Row[] = [];
   let rows: readonly Row[] = [];
   let nowMs = 0;
+  let wasLecture = false;
   /** The row at the top edge, and how much of it is out of sight. It stays there when newer rows come. */
   let held: { readonly key: string; readonly hiddenPixels: number } | null = null;
 
@@ -90,11 +94,16 @@ export function createEventList(): (frame: Frame) => void {
   });
   return ({ history, nowMs: at }) => {
     nowMs = at;
-    if (history.events.rows !== all) {
+    if (isLecture() !== wasLecture) {
+      box.scrollTop = 0;
+      held = null;
+    }
+    if (history.events.rows !== all || isLecture() !== wasLecture) {
       all = history.events.rows;
-      rows = all.filter(chosen());
+      wasLecture = isLecture();
+      rows = all.filter(wasLecture ? isForLecture : chosen());
       for (const key of heights.keys()) if (heights.size > 2 * all.length + 100) heights.delete(key);
-      nothing.hidden = all.length > 0;
+      nothing.hidden = (wasLecture ? rows : all).length > 0;
       const place = rows.findIndex(({ key }) => key === held?.key);
       if (held !== null && place !== -1) {
         const before = rows.slice(0, place).reduce((sum, row) => sum + heightOf(row), 0);

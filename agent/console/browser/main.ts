@@ -65,7 +65,7 @@ function pause(lock: string): void {
 const drawLocks = createLocks({ onPause: pause, isOne: lecture.isOn });
 const drawTimeLine = createTimeLine();
 const drawStrips = createStrips();
-const drawEvents = createEventList();
+const drawEvents = createEventList(lecture.isOn);
 const drawHeadline = createHeadline();
 const drawScenario = createScenario();
 new Replay(() => view?.nodes.map(({ id }) => id) ?? []);

@@ -41,6 +41,19 @@ const LOST_AT = 0.5;
 const TEARS_AT = 40;
 const LABELS_MAX = 8;
 
+const disc = (radius: number): string =>
+  `M${-radius} 0a1 1 0 0 0 ${2 * radius} 0a1 1 0 0 0 ${-2 * radius} 0Z`;
+const PARCEL = 'M-7 -6H3L8 0L3 6H-7Z';
+/** Each points to the right. A shape tells the kind without its colour, and the direction in a picture that stands still. */
+const SHAPES: Readonly<Record<MessageKind, string>> = {
+  vote: 'M9 0L-8 -7L-4 0L-8 7Z',
+  entries: PARCEL,
+  snapshot: PARCEL,
+  client: disc(7),
+  heartbeat: disc(4.5),
+  hello: disc(4.5),
+};
+
 const ROLES = {
   leader: 'leads',
   follower: 'follows',
@@ -310,14 +323,16 @@ export class Picture {
       if (from === undefined || to === undefined || from === to) continue;
       const share = (time - flight.at) / (flight.until - flight.at);
       if (flight.isLost && share > LOST_AT) continue;
-      const { x, y } = pointOn(wayFrom(from, to, ASIDE) as [Point, Point], share);
-      const dot = (this.#flights.children[count] ??
-        this.#flights.appendChild(svg('circle'))) as SVGCircleElement;
+      const [start, end] = wayFrom(from, to, ASIDE);
+      const { x, y } = pointOn([start, end], share);
+      const degrees = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
+      const dot = this.#flights.children[count] ?? this.#flights.appendChild(svg('path'));
       count += 1;
       const isQuiet = flight.kind === 'heartbeat' || flight.kind === 'hello';
       setAttributes(dot, {
-        ...{ class: `${flight.kind} ${flight.isReply ? 'reply' : ''}`, cx: x.toFixed(1), cy: y.toFixed(1) },
-        r: isQuiet ? 4.5 : 7,
+        class: `${flight.kind} ${flight.isReply ? 'reply' : ''}`,
+        d: SHAPES[flight.kind],
+        transform: `translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${degrees.toFixed(0)})`,
       });
       if (!isQuiet && placed.length < LABELS_MAX)
         placed.push({ kind: flight.kind, lines: [flight.words], x, y: y - 12, anchor: 'middle' });

@@ -17,7 +17,8 @@ const VERDICTS: Partial<Record<ScenarioView['state'], string>> = {
 export function createScenario(): (shown: ScenarioView | null) => void {
   const host = byId('scenario');
   const [name, text, figures] = [html('strong'), html('span'), html('small')] as const;
-  host.append(name, text, figures);
+  const standstill = html('span', { class: 'standstill' });
+  host.append(name, text, standstill, figures);
   // The figures change every second. A screen reader speaks only the verdict.
   const spoken = html('p', { class: 'spoken', role: 'status' });
   host.after(spoken);
@@ -25,10 +26,11 @@ export function createScenario(): (shown: ScenarioView | null) => void {
     host.hidden = shown === null;
     if (shown === null) return;
     const { ok, refused, unknown } = shown.operations;
-    const recovered =
-      shown.recoveredAfterMs === null
-        ? ''
-        : ` · writes stood still for ${span(shown.recoveredAfterMs)} at the last fault`;
+    const stillMs = shown.recoveredAfterMs;
+    setText(
+      standstill,
+      stillMs === null ? '' : `At the last fault, writes stood still for ${span(stillMs)}.`,
+    );
     setAttributes(host, { class: shown.state });
     setText(name, shown.name);
     name.classList.toggle('lab', shown.name === LAB);
@@ -36,9 +38,6 @@ export function createScenario(): (shown: ScenarioView | null) => void {
     const words = verdict === undefined ? shown.text : `${verdict}: ${shown.text}`;
     setText(text, words);
     setText(spoken, verdict === undefined ? '' : words);
-    setText(
-      figures,
-      `${count(ok)} operations done, ${count(refused)} refused, ${count(unknown)} unknown${recovered}`,
-    );
+    setText(figures, `${count(ok)} operations done, ${count(refused)} refused, ${count(unknown)} unknown`);
   };
 }

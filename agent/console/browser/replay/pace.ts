@@ -14,6 +14,8 @@ const SEEN_MS = { vote: 1_600, other: 450 };
 /** An election's part begins so much earlier, to show the old leader's last heartbeats, and ends so much later. */
 const BEFORE_MS = 350;
 const AFTER_MS = 120;
+/** A fault that began within this time before an election belongs to its part. Servers wait up to a second for a leader. */
+const CAUSE_MS_MAX = 1_200;
 
 /** The film's time after a person has watched for `passedMs`. `flights` are those that the person sees. */
 export function advanced(flights: readonly Flight[], fromMs: number, passedMs: number): number {
@@ -62,7 +64,11 @@ export function partOf(film: Film, election: Election | null): Part {
   if (election === null) return { election, steps: stepsOf(film, fromMs, untilMs), knots: [fromMs, untilMs] };
   const { askedMs, wonMs } = election;
   const endMs = Math.max(wonMs, Math.min(untilMs, wonMs + AFTER_MS));
-  const steps = stepsOf(film, Math.max(fromMs, askedMs - BEFORE_MS), endMs);
+  const cause = film.moments.findLast(
+    ({ kind, atMs }) => kind === 'fault' && atMs < askedMs && atMs > askedMs - CAUSE_MS_MAX,
+  );
+  const beginMs = Math.min(askedMs - BEFORE_MS, (cause?.atMs ?? askedMs) - AFTER_MS);
+  const steps = stepsOf(film, Math.max(fromMs, beginMs), endMs);
   return { election, steps, knots: steps };
 }
 

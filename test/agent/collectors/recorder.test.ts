@@ -1,0 +1,95 @@
+// The agent's record of its server: complete across restarts, bounded, and quiet beside a server of an earlier release.
+
+import test from 'ava';
+import { RefusedError } from 'bramble';
+import { NOTES_MAX, Notebook } from '#core/server/replica/notebook.ts';
+import { Recorder } from '../../../agent/collectors/recorder.ts';
+import { RECORDED_MS } from '../../../agent/collectors/tape.ts';
+import { faultView } from '../../support/cluster-view.ts';
+import { heartbeat } from '../../support/recorded-election.ts';
+
+function bench(serverAheadMs = 0) {
+  const world = { nowMs: 0, asked: 0, error: null as Error | null, status: { uptimeMs: 5 } };
+  const start = (term: number) =>
+    new Notebook({ role: 'follower', term, leader: 'n2', votedFor: null }, world.nowMs + serverAheadMs);
+  let notebook = start(1);
+  const raftNotes = async (since = 0) => {
+    world.asked += 1;
+    if (world.error !== null) throw world.error;
+    return notebook.page(since, world.nowMs + serverAheadMs);
+  };
+  const server = { client: { raftNotes }, status: world.status };
+  return {
+    world,
+    recorder: new Recorder({ node: 'n1', clock: { now: () => world.nowMs }, server }),
+    restart: (term: number) => {
+      notebook = start(term);
+    },
+    beat(times: number) {
+      for (let round = 0; round < times; round++) {
+        world.nowMs += 50;
+        const message = { from: { node: 'n2', storageId: 'a' }, to: 'n1', term: 1, body: heartbeat(round) };
+        notebook.note('received', message, world.nowMs + serverAheadMs);
+      }
+    },
+  };
+}
+
+test('Recorder: keeps the last minutes on its own clock, with the state in which they begin', async (t) => {
+  const { recorder, beat } = bench(9_000_000);
+  for (let looks = 0; looks < 10; looks++) {
+    beat(1_000);
+    await recorder.fetch();
+  }
+  const { fromMs, untilMs, states, series } = await recorder.read();
+  t.deepEqual([fromMs, untilMs], [-RECORDED_MS, 0]);
+  t.is(series[0]?.notes.length, 4 * (RECORDED_MS / 50 + 1));
+  t.is(series[0]?.notes[0], -RECORDED_MS);
+  t.true(states[0]!.atMs <= fromMs && states[1]!.atMs > fromMs);
+});
+
+test('Recorder: what a killed server has noted stays, with its silence and its fault', async (t) => {
+  const { world, recorder, beat, restart } = bench();
+  beat(2);
+  await recorder.fetch();
+  recorder.observe([faultView({ kind: 'kill', expiresInMs: 500 })]);
+  world.error = new Error('no answer');
+  world.nowMs += 900;
+  await recorder.fetch();
+  recorder.observe([]);
+  t.like(await recorder.read(), {
+    silences: [{ fromMs: -900, untilMs: null }],
+    faults: [{ fromMs: -900, untilMs: -400 }],
+  });
+  world.error = null;
+  restart(2);
+  beat(1);
+  await recorder.fetch();
+  const { states, series, silences } = await recorder.read();
+  t.deepEqual(
+    states.map(({ term }) => term),
+    [1, 2],
+  );
+  t.is(series[0]?.notes.length, 4 * 3);
+  t.deepEqual(silences, [{ fromMs: -950, untilMs: 0 }]);
+});
+
+test('Recorder: if it has missed notes, its record begins behind the hole', async (t) => {
+  const { recorder, beat } = bench();
+  beat(1);
+  await recorder.fetch();
+  beat(NOTES_MAX + 10);
+  t.false((await recorder.read()).series[0]?.notes.includes(-50 * (NOTES_MAX + 10)));
+});
+
+test('Recorder: asks a server of an earlier release once, and again when it has started again', async (t) => {
+  const { world, recorder } = bench();
+  world.error = new RefusedError('unknown request', 4, 'malformed');
+  await recorder.fetch();
+  world.status.uptimeMs = 5_000;
+  t.like(await recorder.read(), { states: [], silences: [] });
+  t.is(world.asked, 1);
+  world.error = null;
+  world.status.uptimeMs = 100;
+  t.is((await recorder.read()).states.length, 1);
+});
