@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { ClusterView, Happening } from '../../agent/api.ts';
+import type { ClusterView, Happening, Recording } from '../../agent/api.ts';
 import { consolePage } from '../../agent/console/page.ts';
 import type { Teardown } from './processes.ts';
 
@@ -22,6 +22,7 @@ export interface Stand {
 export interface StandOptions {
   readonly view: ClusterView;
   readonly happenings?: readonly Happening[];
+  readonly recording?: Recording;
   /** The command that starts the lab again. */
   readonly lab?: string;
   /** Answers a change; by default everything is done. */
@@ -63,6 +64,8 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
   };
   const server = createServer((request, response) => {
     if (request.method !== 'GET') return void change(request, response);
+    if (request.url === '/api/recording')
+      return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
     if (request.url !== '/') return follow(response);
     const page = consolePage();
     response.writeHead(200, page.headers).end(page.body);

@@ -1,6 +1,6 @@
 // The pages' pictures of the console: `node test/system/console-pictures.ts` starts a lab, makes its leader deaf, and writes
 // agent/console/screenshots/{phone,light,dark}.webp, the first while that lasts, the others when the lab has judged it. Then
-// it pauses a lock's holder, and writes lock.webp and lecture.webp.
+// it replays that election for election.webp, pauses a lock's holder, and writes lock.webp and lecture.webp.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -64,6 +64,20 @@ async function takeLockStory(lecture: Page, plain: Page): Promise<void> {
   writeFileSync(join(FOLDER, 'lock.webp'), await webpOf(plain, { ...clip, scale: 1.5 }));
 }
 
+/** Freezes the page, and steps through the newest election until a vote is on its way. */
+async function takeElection(page: Page): Promise<void> {
+  await page.keyboard.press('f');
+  await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
+  const vote = page.locator('#picture .labels text').filter({ hasText: 'my vote' });
+  for (let steps = 0; (await vote.count()) === 0; steps++) {
+    if (steps === 200) throw new Error('the election has no vote that can be seen');
+    await page.keyboard.press('ArrowRight');
+  }
+  const { width, height } = page.viewportSize()!;
+  writeFileSync(join(FOLDER, 'election.webp'), await webpOf(page, { width, height, scale: 0.6 }));
+  await page.keyboard.press('Escape');
+}
+
 async function takeAll(): Promise<void> {
   const browser = await openBrowser(forAll);
   const lab = startBramble(forAll, ['lab', '--json', '--dir', 'lab'], { folder: temporaryFolder(forAll) });
@@ -96,6 +110,7 @@ async function takeAll(): Promise<void> {
   const lecture = await open(1_920, 'light');
   await lecture.setViewportSize({ width: 1_920, height: 1_080 });
   await lecture.keyboard.press('l');
+  await takeElection(lecture);
   await takeLockStory(lecture, light);
   lab.kill('SIGINT');
   await lab.ended;

@@ -84,28 +84,58 @@ async function cause(page: Page, button: string): Promise<void> {
   }
 }
 
-test.serial('console: cutting the leader’s links moves the leader, and healing them ends it', async (t) => {
-  const page = await openConsole(t);
-  const first = await leader(page);
-  const standing = page.getByRole('list', { name: 'In force' });
-  const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
-  for (const [at, other] of others.entries()) {
-    await link(page, first, other).click();
-    await page.getByText('5 min', { exact: true }).click();
-    await cause(page, `Cut ${[first, other].sort().join(' ↔ ')} for 5 min`);
-    await standing.getByRole('listitem').nth(at).waitFor();
-    await link(page, first, other).and(page.locator('[aria-label*=": cut · "]')).waitFor();
+/** Goes step by step through the newest election. */
+async function replayElection(page: Page): Promise<void> {
+  // On a busy machine an agent may be too slow once, and its server's record is then missing.
+  for (const deadline = performance.now() + PATIENCE_MS; ; await page.keyboard.press('Escape')) {
+    await page.getByRole('button', { name: 'Freeze and replay' }).click();
+    const notice = page.locator('#replay-notice');
+    await notice.filter({ hasNotText: 'Fetching' }).waitFor({ state: 'attached' });
+    const words = await notice.textContent();
+    if (words === '') break;
+    if (performance.now() > deadline) throw new Error(`the replay says: ${words}`);
   }
-  const second = await leader(page, (id) => id !== first);
-  t.not(second, first);
-  await page.getByRole('list', { name: 'Leader' }).getByText(second).last().waitFor();
-  await page.screenshot({ path: artifactPath('leader-cut-off.png') });
-  for (const other of others) {
-    await standing.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
+  const newest = (await page.locator('#part option').first().textContent()) ?? '';
+  const [, winner, term] = /^(n\d) wins term (\d+)/.exec(newest) ?? [];
+  const won = page.getByRole('img', { name: `${winner}: leads, term ${term}, voted for ${winner}` });
+  let hasSeenVote = false;
+  for (let steps = 0; (await won.count()) === 0; steps++) {
+    if (steps === 500) throw new Error(`the replay does not show that ${newest}`);
+    await page.keyboard.press('ArrowRight');
+    hasSeenVote ||= (await page.locator('#picture .flights .vote.reply').count()) > 0;
   }
-  await page.getByText('Nothing is broken on purpose.').waitFor();
-  await page.getByText(/^all 3 servers are well/).waitFor();
-});
+  if (!hasSeenVote) throw new Error('no vote was seen on its way');
+  const voters = page.getByRole('img', { name: new RegExp(`term ${term}, vote[sd] for ${winner}`) });
+  await voters.nth(1).waitFor();
+  await page.getByRole('button', { name: 'Back to live' }).click();
+}
+
+test.serial(
+  'console: cutting the leader’s links moves the leader, the election can be replayed, and healing ends it',
+  async (t) => {
+    const page = await openConsole(t);
+    const first = await leader(page);
+    const standing = page.getByRole('list', { name: 'In force' });
+    const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
+    for (const [at, other] of others.entries()) {
+      await link(page, first, other).click();
+      await page.getByText('5 min', { exact: true }).click();
+      await cause(page, `Cut ${[first, other].sort().join(' ↔ ')} for 5 min`);
+      await standing.getByRole('listitem').nth(at).waitFor();
+      await link(page, first, other).and(page.locator('[aria-label*=": cut · "]')).waitFor();
+    }
+    const second = await leader(page, (id) => id !== first);
+    t.not(second, first);
+    await page.getByRole('list', { name: 'Leader' }).getByText(second).last().waitFor();
+    await page.screenshot({ path: artifactPath('leader-cut-off.png') });
+    await replayElection(page);
+    for (const other of others) {
+      await standing.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
+    }
+    await page.getByText('Nothing is broken on purpose.').waitFor();
+    await page.getByText(/^all 3 servers are well/).waitFor();
+  },
+);
 
 test.serial('console: a split is one fault, whichever agents carry it out, and ends as one', async (t) => {
   const page = await openConsole(t);

@@ -16,7 +16,7 @@ import {
   SERVER_RADIUS,
   wayFrom,
 } from './raft-view.ts';
-import { boxOf, type Point, pointOn, type Words, withRoom } from './ring.ts';
+import { areApart, type Box, boxOf, type Point, pointOn, type Words } from './ring.ts';
 
 export interface PictureOptions {
   /** The picture's size in its own units. The browser scales it to the page. */
@@ -40,6 +40,12 @@ const LOST_AT = 0.5;
 /** A link that is pulled this far tears. */
 const TEARS_AT = 40;
 const LABELS_MAX = 8;
+/** From a server's centre to the line below it, and from a label above a message to one below it. */
+const NOTE_BELOW = SERVER_RADIUS + 24;
+const LABEL_FLIP = 35;
+const BOLD_LETTER_WIDTH = 8.4;
+
+const boldBoxOf = (words: Words): Box => boxOf(words, BOLD_LETTER_WIDTH);
 
 const disc = (radius: number): string =>
   `M${-radius} 0a1 1 0 0 0 ${2 * radius} 0a1 1 0 0 0 ${-2 * radius} 0Z`;
@@ -208,7 +214,7 @@ export class Picture {
     const lines = (isClient ? ['name', 'asks'] : ['name', 'role', 'term', 'vote']).map((kind) =>
       svg('text', { class: kind }),
     );
-    const heights = isClient ? [6, 7] : [-6, 13, 30, SERVER_RADIUS + 24];
+    const heights = isClient ? [6, 7] : [-6, 13, 30, NOTE_BELOW];
     for (const [at, line] of lines.entries()) setAttributes(line, { x, y: y + (heights[at] as number) });
     if (isClient) setAttributes(lines[1]!, { x: x + radius + 12, 'text-anchor': 'start' });
     const body = isClient
@@ -342,17 +348,24 @@ export class Picture {
   }
 
   #drawLabels(placed: readonly (Words & { readonly kind: MessageKind })[]): void {
-    const taken = Array.from(this.#places.values(), ({ center, radius }) => ({
-      ...{
-        left: center.x - radius,
-        right: center.x + radius,
-        top: center.y - radius,
-        bottom: center.y + radius,
-      },
-    }));
-    const shown = withRoom(placed, taken).filter(
-      (words) => boxOf(words).left > 0 && boxOf(words).right < this.#options.width,
-    );
+    const taken = [...this.#places.values()].flatMap(({ name, center: { x, y }, radius }) => {
+      const note = this.#hosts.get(name)?.lines[3]?.textContent ?? '';
+      const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
+      return note === ''
+        ? [body]
+        : [body, boldBoxOf({ lines: [note], x, y: y + NOTE_BELOW, anchor: 'middle' })];
+    });
+    const isFree = (words: Words): boolean => {
+      const box = boldBoxOf(words);
+      return box.left > 0 && box.right < this.#options.width && taken.every((other) => areApart(box, other));
+    };
+    // Words stand above their message, or else below it.
+    const shown = placed.flatMap((above) => {
+      const words = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
+      if (words === undefined) return [];
+      taken.push(boldBoxOf(words));
+      return [words];
+    });
     for (const [at, { lines, x, y, kind }] of shown.entries()) {
       const label = (this.#labels.children[at] ?? this.#labels.appendChild(svg('text'))) as SVGTextElement;
       setAttributes(label, { class: kind, x: x.toFixed(1), y: y.toFixed(1) });

@@ -141,8 +141,8 @@ const LETTER_WIDTH = 7;
 /** How far words may reach out of the picture, into the space around it. */
 const ROOM_BESIDE = 10;
 
-export function boxOf({ lines, x, y, anchor }: Words): Box {
-  const width = Math.max(0, ...lines.map((line) => line.length)) * LETTER_WIDTH;
+export function boxOf({ lines, x, y, anchor }: Words, letterWidth = LETTER_WIDTH): Box {
+  const width = Math.max(0, ...lines.map((line) => line.length)) * letterWidth;
   const left = x - (anchor === 'start' ? 0 : anchor === 'end' ? width : width / 2);
   return { left, right: left + width, top: y - 11, bottom: y + 3 + (lines.length - 1) * LINE_HEIGHT };
 }
@@ -154,18 +154,18 @@ export function keptInside(words: Words, { width }: Ring): Words {
   return { ...words, x: words.x + inwards };
 }
 
+export function areApart(one: Box, other: Box): boolean {
+  return (
+    one.right <= other.left || other.right <= one.left || one.bottom <= other.top || other.bottom <= one.top
+  );
+}
+
 /** Keeps the words that overlap neither a `taken` box nor any words before them. */
 export function withRoom<Placed extends Words>(all: readonly Placed[], taken: readonly Box[]): Placed[] {
   const boxes = [...taken];
   return all.filter((words) => {
     const box = boxOf(words);
-    const isFree = boxes.every(
-      (other) =>
-        box.right <= other.left ||
-        other.right <= box.left ||
-        box.bottom <= other.top ||
-        other.bottom <= box.top,
-    );
+    const isFree = boxes.every((other) => areApart(box, other));
     if (isFree) boxes.push(box);
     return isFree;
   });

@@ -81,8 +81,10 @@ export function electionsOf(tracks: readonly Track[], flights: readonly Flight[]
   for (const { term, leader, atMs: wonMs } of led) {
     if (term <= newestTerm) continue;
     newestTerm = term;
-    const earliestMs = Math.max(wonMs - ELECTION_MS_MAX, elections.at(-1)?.wonMs ?? Number.NEGATIVE_INFINITY);
-    const first = asks.find(({ at }) => at > earliestMs && at <= wonMs);
+    const previousMs = elections.at(-1)?.wonMs ?? Number.NEGATIVE_INFINITY;
+    const since = asks.filter(({ at }) => at > previousMs && at <= wonMs);
+    // With slow disks even the last request may be older.
+    const first = since.find(({ at }) => at > wonMs - ELECTION_MS_MAX) ?? since.at(-1);
     if (first !== undefined) elections.push({ term, leader, askedMs: first.at, wonMs });
   }
   return elections;
