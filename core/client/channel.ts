@@ -143,7 +143,7 @@ export class Channel {
     await this.endpoint.close();
   }
 
-  #onMessage({ boot }: Remote, message: Uint8Array): void {
+  #onMessage({ address, boot }: Remote, message: Uint8Array): void {
     const decoded = decodeResponse(message);
     if (!decoded.ok) {
       this.counters.malformed++;
@@ -153,6 +153,7 @@ export class Channel {
     if (type !== 'refused') this.servedAt = this.clock.now();
     if (type === 'answer') this.answeredAt = this.servedAt;
     const exchange = this.#open.get(decoded.value.request);
+    if (type !== 'refused' && exchange?.isForLeader === true) this.tracker.leads(address);
     const taken = exchange?.onResponse(decoded.value) ?? false;
     if (!taken) this.counters.stray++;
     else if (type !== 'refused' && boot !== this.#leader && exchange?.isForLeader === true) {

@@ -126,6 +126,17 @@ export class LeaderTracker {
     if (this.tours > 0) this.onVain();
   }
 
+  /**
+   * The server at `address` has answered as the leader. If the client has asked all servers in vain, it asks this one
+   * next.
+   *
+   * After an outage n1 may answer an old request while the client is trying n3. If that answer grants a lock, the client
+   * must renew it at once. Its lease could end before the client came round to n1 again.
+   */
+  leads(address: Address): void {
+    if (this.tours > 0 && this.#known.includes(address)) this.#current = address;
+  }
+
   /** A server has begun or done what the client asked for. */
   served(): void {
     this.#silences = 0;

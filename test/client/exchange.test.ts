@@ -21,6 +21,7 @@ import {
   pass,
   refused,
   type Scene,
+  type Sent,
   scene,
   settled,
   willing,
@@ -54,6 +55,23 @@ test('Exchange: a silent request is sent again with the next attempt, twice afte
   ] as const) {
     t.true(gap >= timeout && gap <= timeout * 1.1, `${gap} ms where ${timeout} are due`);
   }
+});
+
+test('Exchange: when the leader answers late after an outage, the next request goes to it at once', async (t) => {
+  const silent = () => {};
+  const handlers = { [A]: willing({ append: silent }), [B]: silent, [C]: silent };
+  const { clock, servers, client } = scene(handlers, { servers: [A, B, C] });
+  const first = client.append('log', 'x');
+  const asked = () => servers.of('append');
+  // The client has gone round all servers more than once, and is not at the leader now.
+  while (asked().filter(({ to }) => to === C).length < 2 && clock.now() < 9_000) await pass(clock, 10);
+  t.is(asked().at(-1)?.to, C);
+  servers.respond(asked()[0] as Sent, answer(1));
+  await settled(clock, first);
+  const before = asked().length;
+  client.append('log', 'y').catch(() => {});
+  await pass(clock, 1);
+  t.is(asked()[before]?.to, A);
 });
 
 test('Exchange: an ACK is answered with patience', async (t) => {

@@ -18,6 +18,18 @@ test('LeaderTracker: goes round the list whenever a request leaves the present s
   t.is(tracker.current, 'a:1');
 });
 
+test('LeaderTracker: after all servers were silent, the one that answers as the leader is asked next', (t) => {
+  const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
+  tracker.silent('a:1', 0);
+  tracker.leads('a:1');
+  t.is(tracker.current, 'b:1', 'a late answer of the one server that fell silent changes nothing');
+  for (const address of ['b:1', 'c:1', 'a:1']) tracker.silent(address, 0);
+  tracker.leads('elsewhere:9');
+  t.is(tracker.current, 'b:1');
+  tracker.leads('a:1');
+  t.is(tracker.current, 'a:1');
+});
+
 test('LeaderTracker: follows a leader inside and outside its list, and comes back from one that is silent', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.follow('c:1');
