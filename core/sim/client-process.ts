@@ -81,7 +81,7 @@ export class ClientProcess {
     life: Life,
     from = this.host,
     servers = this.#options.servers,
-  ): { client: Client; clock: DriftingClock; entropy: Prng; timeoutMs: number } {
+  ): Ground & { client: Client; timeoutMs: number } {
     const ground = this.open(life, from);
     const { timeoutMs } = this.#options.habits;
     return { ...ground, timeoutMs, client: new Client({ ...ground, servers, timeoutMs }) };

@@ -5,6 +5,7 @@
  */
 
 import { CLOCK_DRIFT_MAX, SESSION_TIMEOUT_MS } from '../base/limits.ts';
+import { askInTurns } from './asking-in-turns.ts';
 import { waitOnBusyMachine } from './busy-machine.ts';
 import type { Life } from './events.ts';
 import type { QuietTime, Steps } from './run.ts';
@@ -32,6 +33,7 @@ export function* longRun(options: QuietTime): Steps {
   yield* waitBehindWriter(options, somebody);
   yield* waitLong(options, somebody);
   yield* standStill(options, somebody);
+  yield* askInTurns(options, somebody);
   yield* waitOnBusyMachine(options, somebody);
 }
 

@@ -629,9 +629,8 @@ export const MISTAKES: readonly Mistake[] = [
     file: 'core/client/exchange.ts',
     from: 'if (this.#pace.triesMax !== null || !TRANSIENT.includes(reason))',
     to: "if (this.#pace.triesMax !== null || reason !== 'none')",
-    within: 100,
+    within: 10,
     ...LONG,
-    first: 980,
   },
   {
     title:
@@ -639,9 +638,8 @@ export const MISTAKES: readonly Mistake[] = [
     file: 'core/client/exchange.ts',
     from: 'if (triesMax !== null || this.#silent < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)',
     to: 'if (this.#attempt > 0)',
-    within: 100,
+    within: 10,
     ...LONG,
-    first: 1_155,
   },
   {
     title: 'a lock taken for the sake of one who waits no more',
