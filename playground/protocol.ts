@@ -18,6 +18,8 @@ export type ToWorker =
 export interface FromWorker {
   /** True if the wanted time has come; false on the way there. */
   readonly isThere: boolean;
+  /** How many orders the worker has heard since `start`. Later ones may be on their way to it. */
+  readonly orders: number;
   readonly nowMs: number;
   readonly trace: string;
   readonly end: { readonly failure: string | null } | null;

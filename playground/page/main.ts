@@ -6,14 +6,14 @@ import { leaderOf, type Scene } from '../scenes/scene.ts';
 import { SCENES } from '../scenes/scenes.ts';
 import type { Act } from '../world/interventions.ts';
 import { type Choice, pullLink } from '../world/offers.ts';
-import { Progress } from '../world/progress.ts';
 import { countUpTo, type Glance, type Record } from '../world/record.ts';
 import type { Start } from '../world/setting.ts';
 import { formatPlace, type Place, parsePlace } from './address.ts';
+import { Guide } from './guide.ts';
 import { Logs } from './logs.ts';
 import { Panel } from './panel.ts';
 import { HEIGHT, placesOf, WIDTH } from './places.ts';
-import { Player, type WorkerPort } from './player.ts';
+import { Player, rounded, type WorkerPort } from './player.ts';
 import { type PlantedLine, Story } from './story.ts';
 import { Transport } from './transport.ts';
 
@@ -57,8 +57,7 @@ interface Opened {
   readonly story: Story | null;
   readonly picture: Picture;
   readonly logs: Logs;
-  progress: Progress;
-  progressOf: Record;
+  readonly guide: Guide | null;
 }
 
 let opened: Opened | null = null;
@@ -122,15 +121,13 @@ function open(place: Place): void {
   byId('picture').replaceChildren(picture.element);
   const story = scene === null ? null : tellStory(scene, place, mistake);
   if (scene === null) tellSeed(place);
-  const progress = new Progress(scene?.tasks ?? [], player.record, begin);
   opened = {
     scene,
     place,
     player,
     story,
     picture,
-    progress,
-    progressOf: player.record,
+    guide: scene === null ? null : new Guide(scene, player),
     logs: new Logs(byId('strips'), servers, choose),
   };
   player.onNews = () => {
@@ -209,7 +206,7 @@ function presentPlace(): Place | null {
     ...place,
     version: VERSION,
     scene: scene?.name ?? '',
-    timeMs,
+    timeMs: rounded(timeMs),
     interventions: interventions.filter(({ nowMs }) => nowMs <= timeMs),
   };
 }
@@ -292,12 +289,7 @@ function draw(): void {
       .filter(({ at }) => at >= begin)
       .reverse(),
   );
-  if (opened.progressOf !== record) {
-    opened.progress = new Progress(scene?.tasks ?? [], record, begin);
-    opened.progressOf = record;
-  }
-  opened.progress.follow();
-  const { done, missed } = opened.progress.at(glance);
+  const { done = 0, missed = null } = opened.guide?.state ?? {};
   // With the right line nobody can do what the mistake allows.
   story?.draw(done, opened.place.isRepaired ? null : missed);
   transport.draw();
@@ -305,10 +297,10 @@ function draw(): void {
 
 let framedAt = performance.now();
 function frame(now: number): void {
-  const player = opened?.player;
-  if (player !== undefined) {
+  if (opened !== null) {
+    const { player, guide } = opened;
     const before = player.timeMs;
-    player.frame(now - framedAt);
+    (guide ?? player).frame(now - framedAt);
     if (isStale || player.timeMs !== before) {
       isStale = false;
       draw();

@@ -38,7 +38,6 @@ interface Replay {
 
 export class Player {
   record = new Record();
-  timeMs = 0;
   /** How far the run is known. */
   knownMs = 0;
   trace = '';
@@ -54,18 +53,50 @@ export class Player {
   readonly #makeWorker: () => WorkerPort;
   readonly #start: Start;
   #worker: WorkerPort | null = null;
+  #timeMs = 0;
+  /** The latest time that the page has shown of this run, or has offered on its slider. */
+  #shownMs = 0;
+  /** How many orders the present worker got, and whether it has yet to carry out one of them. */
+  #orders = 0;
   #isBusy = false;
+  /** What a person has done while the page waits for a replay. */
+  #waiting: (readonly Act[])[] = [];
   #replay: Replay | null = null;
   #resting: ReturnType<typeof setTimeout> | undefined;
-  /** Whether the worker looks for the next thing that happens. */
+  /** What the person wants to go on to, while the worker has yet to tell of it; null: nothing. */
+  #sought: Sought | null = null;
+  /** Whether the worker looks for that. If not, it carries out earlier orders. */
   #isSeeking = false;
 
   constructor(makeWorker: () => WorkerPort, start: Start, untilMs: number) {
     this.#makeWorker = makeWorker;
     this.#start = start;
     this.#takeOver(this.#begin(start.type === 'stage' ? start.interventions : [], untilMs), () => {
-      this.timeMs = Math.min(untilMs, this.knownMs);
+      this.#show(Math.min(untilMs, this.knownMs));
     });
+  }
+
+  /** The time that the page shows. */
+  get timeMs(): number {
+    return this.#timeMs;
+  }
+
+  /**
+   * Whether the person has gone back. The cluster's lead over the page does not tell that: on a busy machine it has any
+   * size.
+   */
+  get isPast(): boolean {
+    return this.#timeMs < this.#shownMs;
+  }
+
+  /** Whether the worker has carried out all orders, and the page knows what came of them. */
+  get isIdle(): boolean {
+    return !this.#isBusy && this.replayed === null;
+  }
+
+  #show(timeMs: number): void {
+    this.#timeMs = timeMs;
+    this.#shownMs = Math.max(this.#shownMs, timeMs);
   }
 
   close(): void {
@@ -104,6 +135,8 @@ export class Player {
   #takeOver(replay: Replay, ready: () => void): void {
     replay.ready = ready;
     this.replayed = 0;
+    // What the present worker still tells belongs to a future that is given up.
+    if (this.#worker !== null) this.#worker.onmessage = null;
     if (replay.told !== null) this.#finish(replay);
   }
 
@@ -112,11 +145,14 @@ export class Player {
     this.#worker = worker;
     this.#replay = null;
     this.replayed = null;
-    this.#isBusy = false;
+    this.#orders = 0;
+    this.#endSearch();
+    this.#shownMs = 0;
     this.record = record;
     worker.onmessage = ({ data }) => this.#hear(data);
     if (told !== null) this.#hear({ ...told, news: [] });
     ready?.();
+    for (const acts of this.#waiting.splice(0)) this.#send({ type: 'act', acts });
     this.onNews();
   }
 
@@ -142,20 +178,26 @@ export class Player {
     this.knownMs = told.nowMs;
     this.trace = told.trace;
     this.end = told.end;
-    // The cluster may have been ahead of the page when a person acted. If the page stayed behind, what the person does
-    // next would seem to belong to the past, and replace it.
-    if (told.interventions.length > this.interventions.length)
-      this.timeMs = Math.max(this.timeMs, told.interventions.at(-1)?.nowMs ?? 0);
+    // The cluster may have been ahead of the page when a person acted. The person wants to see what came of it.
+    if (told.interventions.length > this.interventions.length && !this.isPast)
+      this.#show(Math.max(this.timeMs, told.interventions.at(-1)?.nowMs ?? 0));
     this.interventions = told.interventions;
-    if (told.isThere) this.#isBusy = false;
-    if (told.isThere && this.#isSeeking) {
-      this.#isSeeking = false;
-      this.timeMs = this.knownMs;
+    this.#isBusy = !told.isThere || told.orders < this.#orders;
+    if (!this.#isBusy && this.#sought !== null) {
+      if (this.#isSeeking) this.seek(this.knownMs);
+      else this.seekNext(this.#sought);
     }
     this.onNews();
   }
 
+  #endSearch(): void {
+    this.#sought = null;
+    this.#isSeeking = false;
+  }
+
   #send(message: ToWorker): void {
+    this.#orders += 1;
+    this.#isBusy = true;
     this.#worker?.postMessage(message);
   }
 
@@ -163,21 +205,22 @@ export class Player {
   frame(passedMs: number): void {
     if (!this.isPlaying || this.replayed !== null) return;
     const wanted = this.timeMs + Math.min(passedMs, FRAME_MS_MAX) * this.speed;
-    this.timeMs = Math.min(wanted, this.knownMs);
+    this.#show(Math.min(wanted, this.knownMs));
     if (this.end !== null && this.timeMs >= this.knownMs) this.isPlaying = false;
     this.#goOn(wanted + AHEAD_MS * this.speed);
   }
 
   #goOn(untilMs: number): void {
     if (this.#isBusy || this.end !== null || untilMs <= this.knownMs) return;
-    this.#isBusy = true;
     this.#send({ type: 'play', untilMs: rounded(untilMs) });
   }
 
   /** Shows another moment of what is known. */
   seek(timeMs: number): void {
-    this.#isSeeking = false;
-    this.timeMs = Math.max(0, Math.min(timeMs, this.knownMs));
+    this.#endSearch();
+    // The person has chosen this moment. What the person does next happens here, however little the cluster is ahead.
+    this.#shownMs = this.knownMs;
+    this.#show(Math.max(0, Math.min(timeMs, this.knownMs)));
     this.#restSoon();
   }
 
@@ -187,8 +230,10 @@ export class Player {
     const { record, timeMs } = this;
     const next = sought === 'step' ? record.stepAfter(timeMs) : record.momentAfter(timeMs);
     if (next !== null) return this.seek(next);
-    if (this.#isBusy || this.end !== null) return;
-    this.#isBusy = true;
+    if (this.replayed !== null || this.end !== null) return;
+    this.#sought = sought;
+    // The answer to an earlier order may have what is sought.
+    if (this.#isBusy) return;
     this.#isSeeking = true;
     this.#send({
       type: 'seek',
@@ -202,23 +247,17 @@ export class Player {
     this.seek(this.record.stepBefore(this.timeMs) ?? 0);
   }
 
-  get isPast(): boolean {
-    return this.timeMs < this.knownMs - 2 * AHEAD_MS * this.speed - 0.001;
-  }
-
   /** Does something at the shown time. If that is in the past, the run gets another future. */
   act(...acts: readonly Act[]): void {
-    if (this.replayed !== null || this.#start.type === 'seed') return;
-    const act = (): void => {
-      this.#send({ type: 'act', acts });
-      this.timeMs = this.knownMs;
-    };
-    if (this.isPast) this.#takeOver(this.#replayTo(this.timeMs), act);
-    else act();
+    if (this.#start.type === 'seed') return;
+    if (this.replayed === null && !this.isPast) return this.#send({ type: 'act', acts });
+    this.#waiting.push(acts);
+    if (this.replayed === null) this.#takeOver(this.#replayTo(this.timeMs), () => this.#show(this.knownMs));
   }
 }
 
-/** An address holds no more digits, and a replay must stop at the same time. */
-function rounded(timeMs: number): number {
-  return Math.round(timeMs * 1_000) / 1_000;
+/** An address holds no more digits, and a replay must stop at the same time. It must not stop before the shown event. */
+export function rounded(timeMs: number): number {
+  const nearest = Math.round(timeMs * 1_000);
+  return (nearest / 1_000 < timeMs ? nearest + 1 : nearest) / 1_000;
 }

@@ -1,7 +1,7 @@
 /** The scenes that run the program with one line put wrong. */
 
 import type { Glance } from '../world/record.ts';
-import { BEGINS_AT_MS, countOf, isAlone, isTold, leaderOf, type Scene, valueIn } from './scene.ts';
+import { BEGINS_AT_MS, countOf, isTold, leaderOf, type Scene, valueIn } from './scene.ts';
 
 const NO_SYNC: Scene = {
   name: 'no-fsync',
@@ -20,7 +20,8 @@ const NO_SYNC: Scene = {
   tasks: [
     {
       words:
-        'Let A write a value, and press “Next event”: A has its answer. Dashed cells in the logs are on no disk yet.',
+        'Let A write a value, and press play. The run stops when A has its answer. Dashed cells are on no disk yet.',
+      stopsThere: true,
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
     },
     {
@@ -42,19 +43,31 @@ const NO_SYNC: Scene = {
 const TWO_VOTES: Scene = {
   name: 'two-votes',
   title: 'Two votes in one term',
-  setting: { seed: 1, servers: 3, clients: ['A'] },
-  beginsAtMs: BEGINS_AT_MS,
+  setting: {
+    seed: 1,
+    servers: 3,
+    clients: ['A'],
+    isEven: true,
+    // The followers stand still after the last heartbeat has reached them, and before their patience ends.
+    script: [
+      { atMs: 960, verb: 'kill', at: 'leader', to: '' },
+      { atMs: 990, verb: 'pause', at: 'followers', to: '' },
+    ],
+  },
+  beginsAtMs: 2 * BEGINS_AT_MS,
   mistake: { name: 'votes', words: 'A server gives its vote to everybody who asks, also twice in a term.' },
   words: [
-    'Each server has one vote in a term, so two candidates cannot both have a majority. Here no server counts. Mostly that does no harm, since two seldom ask at once. In this run they do.',
+    'Each server has one vote in a term, so two candidates cannot both have a majority. Here no server counts. Mostly that does no harm, since two seldom ask at once.',
+    'But now the leader is dead, and the two others have stood still for so long that both have no patience left.',
   ],
   tasks: [
     {
-      words: 'Before you press play, kill the leader.',
-      isDone: (now, before) => now.servers.get(leaderOf(before)?.node ?? '')?.state === 'down',
+      words: 'Press “Start all”, so that they go on at the same moment.',
+      isDone: (now) => countOf(now, ({ state }) => state === 'paused') === 0,
     },
     {
       words: 'Play slowly, and watch who leads.',
+      stopsThere: true,
       isDone: (now) => {
         const leaders = [...now.servers.values()]
           .filter(({ role }) => role === 'leader')
@@ -65,12 +78,12 @@ const TWO_VOTES: Scene = {
         const leader = leaderOf(now);
         const hasFollower = leader !== null && countOf(now, (one) => one.leader === leader.node) > 1;
         return hasFollower
-          ? 'One server asked before the other. Kill the leader before you press play.'
+          ? 'One server asked before the other. Let both go on at once, with “Start all”.'
           : null;
       },
     },
   ],
-  end: 'Two leaders in one term: each could put another entry in the same place of the log. When they hear of each other, a check in the program finds it, and the server ends itself rather than go on. With the right line neither gets a majority, and one of them asks again in the next term.',
+  end: 'Two leaders in one term: each could put another entry in the same place of the log. When they hear of each other, a check in the program finds it, and the server ends itself rather than go on. With the right line each candidate keeps its vote for itself, so at most one of them gets a majority.',
 };
 
 const isReadByB = (now: Glance, before: Glance): boolean =>
@@ -87,35 +100,45 @@ const STALE_READ: Scene = {
     seed: 9,
     servers: 3,
     clients: ['A', 'B'],
-    script: [{ atMs: 700, verb: 'write', at: 'A', to: '' }],
+    script: [
+      { atMs: 700, verb: 'write', at: 'A', to: '' },
+      { atMs: 1_200, verb: 'read', at: 'B', to: '' },
+      // A leader that is only isolated gives up. One that only stands still finds the next leader's messages when it goes on.
+      { atMs: 1_500, verb: 'pause', at: 'leader', to: '' },
+      ...['leader', 'B'].flatMap((host) => [
+        { atMs: 1_500, verb: 'cut', at: host, to: 'followers' } as const,
+        { atMs: 1_500, verb: 'cut', at: 'followers', to: host } as const,
+      ]),
+    ],
   },
-  beginsAtMs: BEGINS_AT_MS,
+  beginsAtMs: 1_510,
   mistake: {
     name: 'reads',
     words: 'The leader answers reads without asking a majority whether it still leads.',
   },
   words: [
-    'A has written x = A1. A leader knows the newest value, if it still leads. But a machine may stand still for a while, and wake up in the belief that nothing has changed.',
+    'A has written x = A1. A leader knows the newest value, if it still leads.',
+    'Now the leader stands still, and the network has split. B is on the leader’s side. The leader will go on in the belief that nothing has changed.',
   ],
   tasks: [
     {
-      words: 'Choose the leader, isolate it, and pause it.',
-      isDone: (now) => [...now.servers].some(([node, { state }]) => state === 'paused' && isAlone(now, node)),
-    },
-    {
-      words: 'Wait for a new leader, and let A write another value.',
+      words: 'Let A write another value, and press play. The two others elect a leader, which answers.',
       isDone: (now, before) => leaderOf(now) !== null && isTold({ now, before, name: 'A' }, true, /^x is/),
     },
     {
-      words: 'Let B read the value, and let the old leader go on at once.',
+      words: 'Let B read the value. Its question waits at the old leader.',
+      isDone: (now) => now.clients.get('B')?.asks.length !== 0,
+    },
+    {
+      words: 'Let the old leader go on.',
       isDone: (now, before) => isReadByB(now, before) && isOld(now),
       missed: (now, before) =>
-        isReadByB(now, before) && !isOld(now)
-          ? 'B has asked the new leader. Isolate and pause the old one at once, and later let B read and the old leader go on at once.'
+        (isReadByB(now, before) && !isOld(now)) || countOf(now, ({ role }) => role === 'leader') < 2
+          ? 'The old leader has given up, or B has reached the new one. Let B ask while the old leader stands still.'
           : null,
     },
   ],
-  end: 'A was told that x is A2, and after that B read A1. With the right line the old leader asks a majority first, hears nothing, and B gets its answer from the new leader.',
+  end: 'A was told that x is A2, and after that B read A1. With the right line the old leader asks a majority first, and hears nothing. B then waits until you mend its links, and reads A2.',
 };
 
 const OLD_TOKEN: Scene = {
@@ -136,7 +159,11 @@ const OLD_TOKEN: Scene = {
   tasks: [
     { words: 'Let A fall asleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
     {
-      words: 'Let B take the lock, and append a record when it has it. Play faster while it waits.',
+      words: 'Let B take the lock. B waits until A’s lease is over: play faster.',
+      isDone: (now) => now.clients.get('B')?.held?.isHeld === true,
+    },
+    {
+      words: 'Let B append a record.',
       isDone: (now, before) => isTold({ now, before, name: 'B' }, true, /is record/),
     },
     {

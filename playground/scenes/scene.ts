@@ -11,6 +11,8 @@ export interface Task {
    * scene's beginning.
    */
   readonly isDone: (now: Glance, before: Glance) => boolean;
+  /** The page stops playing at the moment at which this task is done: the next one must follow at once, or the sight is soon gone. */
+  readonly stopsThere?: true;
   /** What to tell a person for whom the chance is gone, so that the scene has to begin again; null: it is not gone. */
   readonly missed?: (now: Glance, before: Glance) => string | null;
 }
@@ -33,7 +35,9 @@ export interface Scene {
 export const BEGINS_AT_MS = 1_000;
 
 /** The server that leads the newest term, with its name, or null. */
-export function leaderOf({ servers }: Glance): (ServerView & { readonly node: string }) | null {
+export function leaderOf({
+  servers,
+}: Pick<Glance, 'servers'>): (ServerView & { readonly node: string }) | null {
   let best: (ServerView & { readonly node: string }) | null = null;
   for (const [node, view] of servers) {
     if (view.role !== 'leader' || view.state !== 'up') continue;

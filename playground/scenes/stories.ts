@@ -180,7 +180,11 @@ const FULL_DISK: Scene = {
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
     },
     {
-      words: 'Fill a second disk, and let A append again.',
+      words: 'Fill a second disk. Play on until the leader hears of it.',
+      isDone: (now) => (leaderOf(now)?.fullFollowers ?? 0) >= 2,
+    },
+    {
+      words: 'Let A append again.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, false, /disk/),
     },
     {

@@ -39,6 +39,7 @@ const DOWN: ServerView = {
     appliedIndex: 0,
     isDiskFull: false,
     isDiskSlow: false,
+    fullFollowers: 0,
   },
 };
 
@@ -224,7 +225,12 @@ export class Observer {
       appliedIndex,
       isDiskFull: process.isDiskFull,
       isDiskSlow: process.disk.syncMs[0] >= SLOW_MS,
+      fullFollowers: isLeader ? this.#fullFollowers(raft) : 0,
     };
+  }
+
+  #fullFollowers(raft: Raft): number {
+    return this.#observed.servers.filter(({ node }) => raft.progress(node)?.disk.roomy === false).length;
   }
 
   /** A server's clock began at 1,000 for each of its starts (ServerProcess), and stands still while it sleeps. */
@@ -250,6 +256,11 @@ export class Observer {
       this.tell('leader', `${node} leads term ${view.term}`);
     if (view.role === 'candidate' && (before.role !== 'candidate' || before.term !== view.term))
       this.tell('fault', `${node} asks for votes in term ${view.term}`);
+    if (view.fullFollowers > before.fullFollowers)
+      this.tell(
+        'fault',
+        `${node} hears of ${view.fullFollowers === 1 ? 'a full disk' : `${view.fullFollowers} full disks`}`,
+      );
     if (view.state === 'down' && before.state !== 'down') this.tell('fault', `${node} is down`);
     if (view.state === 'paused' && before.state !== 'paused') this.tell('fault', `${node} stands still`);
     if (view.state === 'up' && before.state !== 'up' && before.term > 0)

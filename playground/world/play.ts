@@ -20,8 +20,8 @@ export interface Play {
   readonly interventions: readonly Intervention[];
   /** Takes the next step. Returns false if nothing is due by `untilMs`: that time has come then. */
   step(untilMs: number): boolean;
-  /** Does something now. Returns false if it makes no sense now. */
-  act(act: Act): boolean;
+  /** Does all of this now, and leaves out what makes no sense now. */
+  act(acts: readonly Act[]): void;
   take(): readonly News[];
   /** Whether what `take` will return has something that does not happen all the time, and whether it has a moment. */
   readonly has: { readonly step: boolean; readonly moment: boolean };
@@ -41,6 +41,7 @@ export class StagePlay implements Play {
     this.#observer = new Observer(this.#stage);
     this.#stage.onDeath = (node, error) =>
       this.#observer.tell('bad', `${node} ends itself: ${error.message}`);
+    this.#stage.onScript = () => this.#observer.look();
     this.#interventions = [...repeated];
     this.#observer.look();
   }
@@ -73,8 +74,11 @@ export class StagePlay implements Play {
   step(untilMs: number): boolean {
     const { events } = this.#stage;
     if (events.isUnsettled) {
+      const { step, moment } = this.has;
       events.finish();
       this.#observer.lookAtLatest();
+      // The caller may want to stop at this event, and not after the next one.
+      if (step !== this.has.step || moment !== this.has.moment) return true;
     }
     const next = this.#interventions[this.#done];
     if (next !== undefined && next.taken === events.taken && next.nowMs <= untilMs) {
@@ -91,21 +95,24 @@ export class StagePlay implements Play {
     return true;
   }
 
-  act({ verb, at, to }: Act): boolean {
+  act(acts: readonly Act[]): void {
     const { events } = this.#stage;
     if (events.isUnsettled) {
       events.finish();
       this.#observer.lookAtLatest();
     }
-    // An address holds no more digits of the time.
-    events.now = Math.ceil(events.now * 1_000) / 1_000;
-    const intervention = { verb, at, to, taken: events.taken, nowMs: events.now };
-    if (!this.#do(intervention)) return false;
-    // What an earlier play had in store for later is void.
-    this.#interventions.length = this.#done;
-    this.#interventions.push(intervention);
-    this.#done += 1;
-    return true;
+    // The record keeps one state for each time. So each press of a button gets a microsecond of its own, also while the
+    // run stands still. An address holds no more digits of the time.
+    const nowMs = (Math.round(events.now * 1_000) + 1) / 1_000;
+    events.now = nowMs;
+    for (const { verb, at, to } of acts) {
+      const intervention = { verb, at, to, taken: events.taken, nowMs };
+      if (!this.#do(intervention)) continue;
+      // What an earlier play had in store for later is void.
+      this.#interventions.length = this.#done;
+      this.#interventions.push(intervention);
+      this.#done += 1;
+    }
   }
 
   #do(act: Act): boolean {
@@ -170,9 +177,7 @@ export class SeedPlay implements Play {
     return false;
   }
 
-  act(): boolean {
-    return false;
-  }
+  act(): void {}
 }
 
 function sayFault(text: string): string {

@@ -32,15 +32,19 @@ export class Progress {
     const { steps } = this.#record;
     for (; this.#seen < steps.length; this.#seen++) {
       const at = steps[this.#seen] as number;
-      const task = this.#tasks[this.doneAt.length];
-      if (task === undefined) return;
       if (at < this.#since) continue;
-      const { glance } = this.#record;
-      if (!task.isDone(glance.call(this.#record, at), glance.call(this.#record, this.#since))) continue;
-      this.doneAt.push(at);
-      this.#since = at;
+      // A person may have done the next task already.
+      while (this.#isNextDone(at)) {
+        this.doneAt.push(at);
+        this.#since = at;
+      }
     }
     // More may come of the last moment.
     this.#seen = Math.max(0, steps.length - 1);
+  }
+
+  #isNextDone(at: number): boolean {
+    const task = this.#tasks[this.doneAt.length];
+    return task?.isDone(this.#record.glance(at), this.#record.glance(this.#since)) === true;
   }
 }

@@ -7,7 +7,9 @@ export interface Setting {
   readonly servers: number;
   /** The names of the clients. */
   readonly clients: readonly string[];
-  /** What happens by itself, at these times. */
+  /** True: all datagrams take the same time, and so do all writes to a disk. */
+  readonly isEven?: true;
+  /** What happens by itself, at these times. `leader` and `followers` name those servers, whichever they are then. */
   readonly script?: readonly (Act & { readonly atMs: number })[];
 }
 

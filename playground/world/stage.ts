@@ -17,6 +17,8 @@ import type { Setting } from './setting.ts';
 
 const LATENCY_MS = [8, 14] as const;
 const SYNC_MS = [4, 9] as const;
+const EVEN_LATENCY_MS = [11, 11] as const;
+const EVEN_SYNC_MS = [6, 6] as const;
 /** As on a memory card that is busy with itself. */
 const SLOW_SYNC_MS = [280, 320] as const;
 /** Room for a few small writes, but not for the reserve that a server keeps. */
@@ -31,13 +33,17 @@ export class Stage {
   readonly cuts = new Set<string>();
   /** Called when a server has died of an error of its own. */
   onDeath: (node: string, error: Error) => void = () => {};
+  /** Called when the setting's script has done something. */
+  onScript: () => void = () => {};
+  readonly #syncMs: readonly [number, number];
 
   /** `settle`: see `Events`. */
   constructor(setting: Setting, settle: (() => void) | null) {
     const prng = new Prng(setting.seed);
     this.events = new Events(settle);
     this.network = new Network(this.events, prng.fork());
-    this.network.latencyMs = LATENCY_MS;
+    this.network.latencyMs = setting.isEven ? EVEN_LATENCY_MS : LATENCY_MS;
+    this.#syncMs = setting.isEven ? EVEN_SYNC_MS : SYNC_MS;
     const world: World = {
       events: this.events,
       network: this.network,
@@ -59,8 +65,18 @@ export class Stage {
     );
     for (const { atMs, ...act } of setting.script ?? [])
       this.events.at(atMs, null, () => {
-        this.act(act);
+        for (const at of this.#named(act.at)) {
+          for (const to of this.#named(act.to)) this.act({ verb: act.verb, at, to });
+        }
+        this.onScript();
       });
+  }
+
+  #named(name: string): readonly string[] {
+    if (name !== 'leader' && name !== 'followers') return [name];
+    return this.servers
+      .filter(({ server }) => (server?.inside.raft.role === 'leader') === (name === 'leader'))
+      .map(({ node }) => node);
   }
 
   #server(options: {
@@ -88,7 +104,7 @@ export class Stage {
       onDamage: die,
       onFailure: die,
     });
-    server.disk.syncMs = SYNC_MS;
+    server.disk.syncMs = this.#syncMs;
     server.start();
     return server;
   }
@@ -163,7 +179,7 @@ export class Stage {
         disk.capacityBytes = Number.POSITIVE_INFINITY;
         return true;
       case 'fast-disk':
-        disk.syncMs = SYNC_MS;
+        disk.syncMs = this.#syncMs;
         return true;
       default:
         return false;

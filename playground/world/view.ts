@@ -28,6 +28,8 @@ export interface ServerView {
   readonly appliedIndex: number;
   readonly isDiskFull: boolean;
   readonly isDiskSlow: boolean;
+  /** How many followers have told this leader that their disks are full. */
+  readonly fullFollowers: number;
 }
 
 export interface HeldView {

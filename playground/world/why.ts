@@ -138,7 +138,7 @@ export function whyServer(glance: Glance, node: string): readonly Answer[] {
     );
     const led = {
       question: 'Why does it lead?',
-      answer: `In term ${view.term} it got the votes of ${list(voters) || 'a majority'}.`,
+      answer: `In term ${view.term} it got the votes of ${voters.length < majorityOf(glance) ? 'a majority' : list(voters)}.`,
     };
     if (others === undefined) return [led];
     return [

@@ -1,6 +1,6 @@
 // How the page keeps its time beside that of the worker's cluster.
 
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { Player, type WorkerPort } from '../../playground/page/player.ts';
 import type { FromWorker, ToWorker } from '../../playground/protocol.ts';
 import type { Intervention } from '../../playground/world/interventions.ts';
@@ -16,33 +16,77 @@ class Played implements WorkerPort {
 
   terminate(): void {}
 
-  tell(nowMs: number, interventions: readonly Intervention[]): void {
-    const data = { isThere: true, nowMs, trace: '', end: null, interventions, news: [] };
+  /** Answers so many orders, or all that it has heard. */
+  tell(nowMs: number, interventions: readonly Intervention[] = [], orders = this.heard.length - 1): void {
+    const data = { isThere: true, orders, nowMs, trace: '', end: null, interventions, news: [] };
     this.onmessage?.({ data });
+  }
+
+  get verbs(): string[] {
+    return this.heard.flatMap((order) => (order.type === 'act' ? order.acts.map(({ verb }) => verb) : []));
   }
 }
 
-test('Player: what a person does next leaves in force what the cluster did a little later than the page showed', (t) => {
+/** A player in real time that shows 1,000 ms, and the workers that it makes. */
+function open(t: ExecutionContext): { player: Player; workers: [Played, ...Played[]] } {
   const workers: Played[] = [];
   const setting = { seed: 1, servers: 3, clients: ['A'] };
-  const player = new Player(
-    () => {
-      const worker = new Played();
-      workers.push(worker);
-      return worker;
-    },
-    { type: 'stage', setting, interventions: [] },
-    1_000,
-  );
+  const makeWorker = (): Played => {
+    const worker = new Played();
+    workers.push(worker);
+    return worker;
+  };
+  const player = new Player(makeWorker, { type: 'stage', setting, interventions: [] }, 1_000);
   t.teardown(() => player.close());
-  const [worker] = workers as [Played];
-  worker.tell(1_000, []);
+  workers[0]?.tell(1_000);
   player.speed = 1;
-  player.act({ verb: 'kill', at: 'n1', to: '' });
-  const kill = { verb: 'kill', at: 'n1', to: '', taken: 9, nowMs: 1_150 } as const;
-  worker.tell(1_200, [kill]);
-  t.is(player.timeMs, kill.nowMs);
-  player.act({ verb: 'kill', at: 'n2', to: '' });
+  return { player, workers: workers as [Played] };
+}
+
+const KILL = { verb: 'kill', at: 'n1', to: '' } as const;
+const START = { verb: 'start', at: 'n1', to: '' } as const;
+
+test('Player: what a person does next leaves in force what the cluster did a little later than the page showed', (t) => {
+  const { player, workers } = open(t);
+  player.act(KILL);
+  workers[0].tell(1_200, [{ ...KILL, taken: 9, nowMs: 1_150 }]);
+  t.is(player.timeMs, 1_150);
+  player.act(START);
   t.is(workers.length, 1, 'no other run takes the place of this one');
-  t.is(worker.heard.at(-1)?.type, 'act');
+  t.deepEqual(workers[0].verbs, ['kill', 'start']);
+});
+
+test('Player: a slow frame does not make the present look like the past, in which a press would undo the one before', (t) => {
+  const { player, workers } = open(t);
+  player.isPlaying = true;
+  player.frame(100);
+  player.isPlaying = false;
+  player.act(KILL);
+  workers[0].tell(1_160, [], 1);
+  t.false(player.isIdle, 'the kill has no answer yet');
+  player.act(START);
+  t.is(workers.length, 1);
+  t.deepEqual(workers[0].verbs, ['kill', 'start']);
+});
+
+test('Player: what a person does during a replay is done after it', (t) => {
+  const { player, workers } = open(t);
+  player.seek(990);
+  player.act(KILL);
+  player.act(START);
+  workers[1]?.tell(990);
+  t.deepEqual(
+    workers.map(({ verbs }) => verbs),
+    [[], ['kill', 'start']],
+  );
+});
+
+test('Player: “Next event” counts also while the worker is busy', (t) => {
+  const { player, workers } = open(t);
+  player.act(KILL);
+  player.seekNext('moment');
+  workers[0].tell(1_000.001, [{ ...KILL, taken: 9, nowMs: 1_000.001 }]);
+  t.is(workers[0].heard.at(-1)?.type, 'seek');
+  workers[0].tell(1_300, player.interventions);
+  t.is(player.timeMs, 1_300);
 });

@@ -1,46 +1,51 @@
-// The playground's scenes in this process: each can be played to its end as its words say, and a replay from the seed repeats
-// the run. The scenes with a planted mistake are in test/system/playground.system.ts.
+// The playground's scenes without a browser: each can be played to its end as its words say, however fast or slow the student
+// and the machine are, and a replay from the seed repeats the run.
 
+import { execFile } from 'node:child_process';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import test from 'ava';
+import { Prng } from '#core/base/prng.ts';
 import { settle } from '#core/cli/sim/run-seed.ts';
-import type { Scene } from '../../playground/scenes/scene.ts';
+import { SCENES } from '../../playground/scenes/scenes.ts';
 import { STORIES } from '../../playground/scenes/stories.ts';
 import { formatInterventions, parseInterventions } from '../../playground/world/interventions.ts';
 import { StagePlay } from '../../playground/world/play.ts';
+import { Progress } from '../../playground/world/progress.ts';
 import { Record } from '../../playground/world/record.ts';
 import { simulated } from '../sim/cluster.ts';
-import { MOVES, Student } from '../support/playground.ts';
+import { Student } from '../support/playground.ts';
+import { scale } from '../support/scale.ts';
+
+const STUDENTS = fileURLToPath(new URL('students.ts', import.meta.url));
 
 for (const scene of STORIES) {
-  test(`${scene.name}: is played to its end as its words say, and its link repeats it`, async (t) => {
+  test.serial(`${scene.name}: its link repeats the run, with all tasks done`, async (t) => {
     await simulated(() => {
-      const student = new Student(scene);
-      student.playToEnd(MOVES[scene.name] ?? []);
-      const { nowMs, trace, interventions } = student.play;
-      t.is(student.progress.doneAt.length, scene.tasks.length);
+      const student = new Student(scene, new Prng(1));
+      student.leapToEnd();
+      student.player.close();
+      const { timeMs, interventions } = student.player;
 
       const repeated = parseInterventions(formatInterventions(interventions));
       t.deepEqual(repeated, interventions);
       const again = new StagePlay(scene.setting, repeated ?? [], settle);
-      while (again.step(nowMs));
+      while (again.step(timeMs));
       const record = new Record();
       record.add(again.take());
-      t.is(again.trace, trace);
-      t.deepEqual(record.glance(nowMs), student.glance);
+      t.deepEqual(record.glance(timeMs).clients, student.glance.clients);
+      t.deepEqual(record.moments, student.player.record.moments);
+      const progress = new Progress(scene.tasks, record, scene.beginsAtMs);
+      progress.follow();
+      t.is(progress.doneAt.length, scene.tasks.length);
     });
   });
 }
 
-for (const name of ['lost-reply', 'majority']) {
-  test(`${name}: a student may talk for a minute while a client waits`, async (t) => {
-    await simulated(() => {
-      const scene = STORIES.find((one) => one.name === name) as Scene;
-      const student = new Student(scene);
-      const moves = MOVES[name] ?? [];
-      for (const move of moves.slice(0, -1)) student.move(move);
-      student.move({ forMs: 60_000 });
-      student.playToEnd(moves.slice(-1));
-      t.is(student.progress.doneAt.length, scene.tasks.length);
-    });
+for (const { name } of SCENES) {
+  test.serial(`${name}: students come to its end with any delays, servers and seeds`, async (t) => {
+    const { stdout } = await promisify(execFile)(process.execPath, [STUDENTS, name, `${scale(100)}`]);
+    t.is(stdout, '');
   });
 }

@@ -4,10 +4,13 @@ import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
-import type { Move } from './playground.ts';
+import type { ServerView } from '../../playground/world/view.ts';
+import { MOVES, named, type Press } from './playground-moves.ts';
 import { PATIENCE_MS } from './processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../playground/main.ts', import.meta.url));
+/** More events than any task needs. */
+const LEAPS_MAX = 30;
 
 /** Makes the page, and returns its address. */
 export function makePlayground(): string {
@@ -41,7 +44,7 @@ export class Visitor {
     const context = await browser.newContext({ viewport: { width, height }, colorScheme, hasTouch });
     const visitor = new Visitor(await context.newPage());
     await visitor.page.goto(address);
-    await visitor.#isReady();
+    await visitor.rest();
     return visitor;
   }
 
@@ -58,16 +61,10 @@ export class Visitor {
     }
   }
 
-  #isReady(): Promise<void> {
-    return this.until('globalThis.playground?.player?.replayed === null');
-  }
-
-  /** Plays until something holds, and stops. */
-  async #playUntil(expression: string): Promise<void> {
-    const play = this.page.locator('#play');
-    await play.click();
-    await this.until(expression);
-    if ((await play.textContent()) === 'Pause') await play.click();
+  /** Waits until the worker has carried out all orders, and the page has drawn what came of them. */
+  async rest(): Promise<void> {
+    await this.until('globalThis.playground?.player?.isIdle === true');
+    await this.page.evaluate('new Promise((drawn) => requestAnimationFrame(() => drawn()))');
   }
 
   async #choose(name: string, other: string | undefined): Promise<void> {
@@ -78,31 +75,31 @@ export class Visitor {
     if (await whole.isVisible()) await whole.click();
   }
 
-  async follow(moves: readonly Move[]): Promise<void> {
+  async press(press: Press): Promise<void> {
+    const servers = await this.page.evaluate<[string, ServerView][]>('[...playground.glance().servers]');
+    const [words, on] = named(press, { servers: new Map(servers) }, (nodes) => nodes[0]);
+    const [name, other] = on.split(' ');
+    await this.#choose(name as string, other);
+    // Until the next frame the panel has the buttons of what was chosen before.
+    await this.rest();
+    await this.page.locator('#chosen').getByRole('button', { name: words, exact: true }).click();
+    await this.rest();
+  }
+
+  /**
+   * Does the first tasks of a scene, or all. The run stands still, and goes on by “Next event” alone. So each press comes at the
+   * same simulated moment on every machine.
+   */
+  async playScene(scene: string, tasks = Number.POSITIVE_INFINITY): Promise<void> {
     const { page } = this;
-    const leader = (): Promise<string> => page.evaluate('playground.leader()?.node');
-    const first = await leader();
-    const done = "document.querySelectorAll('.tasks .done').length";
-    await page.locator('#speed').selectOption('real time');
-    for (const move of moves) {
-      await this.#isReady();
-      if ('untilDone' in move) await this.#playUntil(`${done} >= ${move.untilDone}`);
-      else if ('leap' in move) {
-        const now = (await page.evaluate('playground.player.timeMs')) as number;
-        await page.locator('#skip').click();
-        await this.until(`playground.player.timeMs > ${now}`);
-      } else if ('forMs' in move) {
-        const now = (await page.evaluate('playground.player.timeMs')) as number;
-        await this.#playUntil(`playground.player.timeMs >= ${now + move.forMs}`);
-      } else {
-        const present = (await leader()) ?? 'nobody';
-        const [name, other] = move.on.replace('leader', present).replace('first', first).split(' ');
-        await this.#choose(name as string, other);
-        const words = move.press.replace('leader', present);
-        await page.locator('#chosen').getByRole('button', { name: words, exact: true }).click();
+    for (const [task, presses] of (MOVES[scene] ?? []).slice(0, tasks).entries()) {
+      for (const press of presses) await this.press(press);
+      for (let leaps = 0; (await page.locator('.tasks .done').count()) <= task; leaps++) {
+        if (leaps === LEAPS_MAX) throw new Error(`${scene}: task ${task + 1} is not done: ${page.url()}`);
+        await page.locator('#skip').press('Enter');
+        await this.rest();
       }
     }
-    await this.#isReady();
   }
 
   /** Pulls a link by its middle, so many pixels to the side, and lets it go. */
@@ -125,11 +122,5 @@ export class Visitor {
     await touch('touchStart', [{ x, y }]);
     for (const point of way) await touch('touchMove', [point]);
     await touch('touchEnd', []);
-  }
-
-  /** Does what a scene asks for, and plays until the page says what it showed. */
-  async playScene(moves: readonly Move[]): Promise<void> {
-    await this.follow(moves);
-    await this.#playUntil("document.querySelector('.end:not([hidden])') !== null");
   }
 }

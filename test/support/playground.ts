@@ -1,184 +1,158 @@
-// Plays the playground's scenes as a person would: chooses a thing in the picture, presses a button by its words, and waits.
+// The playground's page without a browser: its player, its guide and its worker in this process, on a machine whose delays come
+// from a seed. A student chooses a thing in the picture, presses a button by its words, and waits.
 
+import type { Prng } from '#core/base/prng.ts';
 import { settle } from '#core/cli/sim/run-seed.ts';
-import { leaderOf, type Scene } from '../../playground/scenes/scene.ts';
-import type { Act } from '../../playground/world/interventions.ts';
+import { Guide } from '../../playground/page/guide.ts';
+import { Player, type WorkerPort } from '../../playground/page/player.ts';
+import type { FromWorker, ToWorker } from '../../playground/protocol.ts';
+import { Runner } from '../../playground/runner.ts';
+import type { Scene } from '../../playground/scenes/scene.ts';
 import { type Choice, contentOf } from '../../playground/world/offers.ts';
-import { StagePlay } from '../../playground/world/play.ts';
-import { Progress } from '../../playground/world/progress.ts';
-import { type Glance, Record } from '../../playground/world/record.ts';
+import type { Glance } from '../../playground/world/record.ts';
+import { MOVES, named, type Press } from './playground-moves.ts';
 
-/** What a person does in a scene, in a form that both a Node process and a browser can follow. */
-export type Move =
-  /** `on` has the name of a server, a client, or a link as `n1 A`; '' for the whole cluster. `leader` is the present leader, and `first` the one that led when the scene began. */
-  | { readonly press: string; readonly on: string }
-  /** Plays until so many of the scene's tasks are done. */
-  | { readonly untilDone: number }
-  | { readonly forMs: number }
-  /** Presses “Next event”, which stops exactly there. */
-  | { readonly leap: true };
+/** Simulated time within which a task must be done. */
+const TASK_MS_MAX = 20_000;
 
-/** What each scene asks for, word for word. */
-export const MOVES: { readonly [scene: string]: readonly Move[] } = {
-  election: [{ press: 'Kill', on: 'leader' }, { untilDone: 2 }, { press: 'Start all', on: '' }],
-  partition: [
-    { press: 'Isolate', on: 'leader' },
-    { untilDone: 2 },
-    { press: 'Write x', on: 'A' },
-    { untilDone: 3 },
-    { press: 'Mend all links', on: '' },
-  ],
-  'late-holder': [
-    { press: 'Lock', on: 'A' },
-    { untilDone: 1 },
-    { press: 'Append', on: 'A' },
-    { untilDone: 2 },
-    { press: 'Sleep', on: 'A' },
-    { press: 'Lock', on: 'B' },
-    { untilDone: 4 },
-    { press: 'Wake', on: 'A' },
-    { press: 'Append', on: 'A' },
-  ],
-  'lost-reply': [
-    { press: 'Cut leader → A', on: 'leader A' },
-    { press: 'Write x', on: 'A' },
-    { untilDone: 2 },
-    { forMs: 300 },
-    { press: 'Mend leader → A', on: 'leader A' },
-  ],
-  majority: [
-    { press: 'Kill', on: 'n4' },
-    { press: 'Kill', on: 'n5' },
-    { untilDone: 1 },
-    { press: 'Write x', on: 'A' },
-    { untilDone: 2 },
-    { press: 'Kill', on: 'n3' },
-    { press: 'Write x', on: 'A' },
-    { untilDone: 4 },
-    { press: 'Start', on: 'n4' },
-  ],
-  'full-disk': [
-    { press: 'Fill disk', on: 'leader' },
-    { untilDone: 1 },
-    { press: 'Append', on: 'A' },
-    { untilDone: 2 },
-    { press: 'Fill disk', on: 'leader' },
-    { forMs: 500 },
-    { press: 'Append', on: 'A' },
-    { untilDone: 3 },
-    { press: 'Release', on: 'A' },
-  ],
-};
+/** A worker whose messages wait on their way, and that gets the processor by fits and starts. */
+class LateWorker implements WorkerPort {
+  onmessage: WorkerPort['onmessage'] = null;
+  readonly #orders: ToWorker[] = [];
+  readonly #answers: FromWorker[] = [];
+  readonly #runner = new Runner(
+    (told) => this.#answers.push({ ...told, interventions: [...told.interventions] }),
+    settle,
+  );
+  #isEnded = false;
 
-/** The same for the scenes with a planted mistake. */
-export const MOVES_OF_BROKEN: { readonly [scene: string]: readonly Move[] } = {
-  'no-fsync': [
-    { press: 'Write x', on: 'A' },
-    { leap: true },
-    { press: 'Cut all power', on: '' },
-    { untilDone: 2 },
-    { press: 'Start all', on: '' },
-    { press: 'Read x', on: 'A' },
-  ],
-  'two-votes': [{ press: 'Kill', on: 'leader' }],
-  'stale-read': [
-    { press: 'Isolate', on: 'leader' },
-    { press: 'Pause', on: 'leader' },
-    { untilDone: 1 },
-    { forMs: 1_000 },
-    { press: 'Write x', on: 'A' },
-    { untilDone: 2 },
-    { press: 'Read x', on: 'B' },
-    { press: 'Go on', on: 'first' },
-  ],
-  'old-token': [
-    { press: 'Sleep', on: 'A' },
-    { press: 'Lock', on: 'B' },
-    { forMs: 3_000 },
-    { press: 'Append', on: 'B' },
-    { untilDone: 2 },
-    { press: 'Wake', on: 'A' },
-    { press: 'Append', on: 'A' },
-  ],
-};
+  postMessage(order: ToWorker): void {
+    this.#orders.push(order);
+  }
 
-const PATIENCE_MS = 20_000;
+  terminate(): void {
+    this.#isEnded = true;
+  }
+
+  work(prng: Prng): void {
+    if (this.#isEnded) return;
+    while (this.#orders.length > 0 && prng.chance(0.6)) this.#runner.hear(this.#orders.shift() as ToWorker);
+    for (let steps = prng.between(0, 300); steps > 0; steps--) this.#runner.step();
+    while (this.#answers.length > 0 && prng.chance(0.6) && !this.#isEnded) {
+      const data = this.#answers.shift() as FromWorker;
+      this.onmessage?.({ data });
+    }
+  }
+}
 
 export class Student {
-  readonly record = new Record();
-  readonly play: StagePlay;
-  readonly progress: Progress;
+  readonly player: Player;
+  readonly guide: Guide;
   readonly #scene: Scene;
-  readonly #first: string;
+  readonly #prng: Prng;
+  readonly #workers: LateWorker[] = [];
 
-  constructor(scene: Scene) {
+  constructor(scene: Scene, prng: Prng) {
     this.#scene = scene;
-    this.play = new StagePlay(scene.setting, [], settle);
-    this.progress = new Progress(scene.tasks, this.record, scene.beginsAtMs);
-    this.pass(scene.beginsAtMs);
-    this.#first = leaderOf(this.glance)?.node ?? 'nobody';
+    this.#prng = prng;
+    const makeWorker = (): LateWorker => {
+      const worker = new LateWorker();
+      this.#workers.push(worker);
+      return worker;
+    };
+    this.player = new Player(
+      makeWorker,
+      { type: 'stage', setting: scene.setting, interventions: [] },
+      scene.beginsAtMs,
+    );
+    this.guide = new Guide(scene, this.player);
+    this.rest();
   }
 
   get glance(): Glance {
-    return this.record.glance(this.play.nowMs);
+    return this.player.record.glance(this.player.timeMs);
   }
 
-  pass(untilMs: number): void {
-    while (this.play.step(untilMs));
-    this.#look();
+  frame(): void {
+    for (const worker of [...this.#workers]) worker.work(this.#prng);
+    this.guide.frame(this.#prng.between(1, 150));
   }
 
-  #look(): void {
-    this.record.add(this.play.take());
-    this.progress.follow();
+  /** Waits until the page shows all that was asked for. */
+  rest(): void {
+    while (!this.player.isIdle) this.frame();
   }
 
-  move(move: Move): void {
-    if ('forMs' in move) return this.pass(this.play.nowMs + move.forMs);
-    if ('leap' in move) return this.#leap();
-    if ('untilDone' in move) return this.#passUntilDone(move.untilDone);
-    for (const act of this.#offered(move)) this.play.act(act);
-    this.#look();
+  /** Looks on for so much of the cluster's time, unless the page stops by itself. */
+  watch(forMs: number): void {
+    const untilMs = this.player.timeMs + forMs;
+    while (this.player.isPlaying && this.player.timeMs < untilMs) this.frame();
+  }
+
+  /** Presses the button, and looks on until the page shows the effect. */
+  press(press: Press, pick = (nodes: readonly string[]) => nodes[0]): void {
+    const { player, glance } = this;
+    const [words, on] = named(press, glance, pick);
+    const [from, to] = on.split(' ') as [string, string?];
+    const choice: Choice = to === undefined ? { type: 'host', name: from } : { type: 'link', from, to };
+    const { offers } = contentOf(glance, player.record, on === '' ? null : choice);
+    const offer = offers.find((each) => each.words === words);
+    if (offer === undefined) throw this.#stuck(`no button “${words}” for “${on}”`);
+    const last = player.interventions.at(-1)?.nowMs;
+    player.act(...offer.acts);
+    while (!player.isIdle && player.interventions.at(-1)?.nowMs === last) this.frame();
+  }
+
+  /** Plays the scene with the run stopped, by “Next event” alone. No delay of the machine changes such a run. */
+  leapToEnd(): void {
+    for (const [task, presses] of (MOVES[this.#scene.name] ?? []).entries()) {
+      for (const press of presses) this.press(press);
+      this.#untilDone(task, () => this.#leap());
+    }
+  }
+
+  /** Plays the scene at any speed, with any of the servers that its words allow, and takes `delayMs` before each press. */
+  playToEnd(delayMs: () => number): void {
+    const { player } = this;
+    const prng = this.#prng;
+    player.isPlaying = true;
+    for (const [task, presses] of (MOVES[this.#scene.name] ?? []).entries()) {
+      for (const press of presses) {
+        player.speed = 1;
+        this.watch(delayMs());
+        if (prng.chance(0.5)) player.isPlaying = false;
+        this.press(press, (nodes) => prng.pick(nodes));
+        player.isPlaying = true;
+      }
+      player.speed = prng.pick([1 / 20, 1 / 4, 1, 1]);
+      const leaps = prng.chance(0.25);
+      this.#untilDone(task, () => (leaps ? this.#leap() : this.frame()));
+      if (leaps && this.#scene.tasks[task]?.stopsThere !== true) player.isPlaying = true;
+    }
   }
 
   #leap(): void {
-    const limit = this.play.nowMs + PATIENCE_MS;
-    while (this.play.step(limit) && !this.play.has.moment);
-    this.#look();
+    this.player.seekNext('moment');
+    this.rest();
   }
 
-  #passUntilDone(count: number): void {
-    const limit = this.play.nowMs + PATIENCE_MS;
-    while (this.progress.doneAt.length < count && this.play.nowMs < limit) this.pass(this.play.nowMs + 20);
-    if (this.progress.doneAt.length < count)
-      throw new Error(
-        `${this.#scene.name}: “${this.#scene.tasks[this.progress.doneAt.length]?.words}” is not done; ` +
-          this.record.moments.map(({ at, words }) => `${at.toFixed(0)} ${words}`).join(' | '),
-      );
+  #untilDone(task: number, goOn: () => void): void {
+    const limitMs = this.player.timeMs + TASK_MS_MAX;
+    for (let { done, missed } = this.guide.state; done <= task; { done, missed } = this.guide.state) {
+      if (missed !== null) throw this.#stuck(`the page says “${missed}”`);
+      if (this.player.timeMs > limitMs) throw this.#stuck(`“${this.#scene.tasks[task]?.words}” is not done`);
+      goOn();
+    }
   }
 
-  #offered({ press, on }: { readonly press: string; readonly on: string }): readonly Act[] {
-    const leader = leaderOf(this.glance)?.node ?? 'nobody';
-    const [one, other] = on.replace('leader', leader).replace('first', this.#first).split(' ') as [
-      string,
-      string?,
-    ];
-    const choice: Choice | null =
-      one === ''
-        ? null
-        : other === undefined
-          ? { type: 'host', name: one }
-          : { type: 'link', from: one, to: other };
-    const words = press.replace('leader', leader);
-    const { offers } = contentOf(this.glance, this.record, choice);
-    const offer = offers.find((each) => each.words === words);
-    if (offer === undefined)
-      throw new Error(`no button “${words}” for “${on}”: ${offers.map((each) => each.words).join(', ')}`);
-    return offer.acts;
-  }
-
-  playToEnd(moves: readonly Move[]): void {
-    for (const move of moves) this.move(move);
-    this.#passUntilDone(this.#scene.tasks.length);
+  #stuck(why: string): Error {
+    const { interventions, record } = this.player;
+    const lines = [
+      ...interventions.map(({ nowMs, verb, at, to }) => ({ at: nowMs, words: `(${verb} ${at}${to})` })),
+      ...record.moments,
+    ]
+      .sort((one, other) => one.at - other.at)
+      .map(({ at, words }) => `${at.toFixed(0)} ${words}`);
+    return new Error(`${this.#scene.name}: ${why}: ${lines.join(' | ')}`);
   }
 }

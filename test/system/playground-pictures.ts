@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import process from 'node:process';
 import type { Browser } from 'playwright-core';
 import { openBrowser, webpOf } from '../support/browser.ts';
-import { MOVES, MOVES_OF_BROKEN, type Move } from '../support/playground.ts';
 import { makePlayground, Visitor } from '../support/playground-page.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', 'playground', 'screenshots');
@@ -17,8 +16,8 @@ interface Picture {
   readonly scene: string;
   readonly colorScheme?: 'light' | 'dark';
   readonly width?: number;
-  /** What is done before the picture, if that is not the whole scene. */
-  readonly moves?: readonly Move[];
+  /** How many tasks are done before the picture, if not all. */
+  readonly tasks?: number;
   /** The moment to show: so long after the newest line of “What happened” that has these words. */
   readonly after?: readonly [words: string, ms: number];
   /** An entry to choose in the logs. */
@@ -27,7 +26,7 @@ interface Picture {
 
 const VOTES: Omit<Picture, 'name'> = {
   scene: 'election',
-  moves: [...(MOVES.election ?? []).slice(0, 2)],
+  tasks: 2,
   after: ['asks for votes', 14],
 };
 const PICTURES: readonly Picture[] = [
@@ -37,7 +36,7 @@ const PICTURES: readonly Picture[] = [
   {
     name: 'no-fsync',
     scene: 'no-fsync',
-    moves: [...(MOVES_OF_BROKEN['no-fsync'] ?? []).slice(0, 2)],
+    tasks: 1,
     after: ['x is A1', 0.1],
     entry: 'write x = A1',
   },
@@ -45,18 +44,17 @@ const PICTURES: readonly Picture[] = [
     name: 'tablet',
     scene: 'partition',
     width: 800,
-    moves: [...(MOVES.partition ?? []).slice(0, 2)],
+    tasks: 2,
     after: ['asks for votes', 10],
   },
 ];
 
 async function take(browser: Browser, address: string, picture: Picture): Promise<void> {
-  const { name, scene, moves, after, entry, width = SIZE.width, colorScheme = 'light' } = picture;
+  const { name, scene, tasks, after, entry, width = SIZE.width, colorScheme = 'light' } = picture;
   const height = width < SIZE.width ? SIZE.width : SIZE.height;
   const visitor = await Visitor.open(browser, `${address}#scene=${scene}`, { width, height, colorScheme });
   const { page } = visitor;
-  if (moves === undefined) await visitor.playScene(MOVES[scene] ?? MOVES_OF_BROKEN[scene] ?? []);
-  else await visitor.follow(moves);
+  await visitor.playScene(scene, tasks);
   if (after !== undefined) {
     const words = JSON.stringify(after[0]);
     const moment = `playground.player.record.moments.findLast(({ words }) => words.includes(${words}))`;

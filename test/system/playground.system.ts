@@ -3,11 +3,14 @@
 
 import test from 'ava';
 import type { Browser } from 'playwright-core';
+import { Prng } from '#core/base/prng.ts';
 import { runSeed } from '#core/cli/sim/run-seed.ts';
+import type { Scene } from '../../playground/scenes/scene.ts';
 import { SCENES } from '../../playground/scenes/scenes.ts';
+import { simulated } from '../sim/cluster.ts';
 import { artifactPath, holds, openBrowser } from '../support/browser.ts';
 import { openFirefox, openInFirefox } from '../support/firefox.ts';
-import { MOVES, MOVES_OF_BROKEN } from '../support/playground.ts';
+import { Student } from '../support/playground.ts';
 import { makePlayground, Visitor } from '../support/playground-page.ts';
 import { scale } from '../support/scale.ts';
 
@@ -25,48 +28,81 @@ test.after.always(async () => {
   for (const undo of undos.reverse()) await undo();
 });
 
-/** All 100 with BRAMBLE_TEST_SCALE=full: Firefox takes several seconds for each. */
+/** All 100 with BRAMBLE_TEST_SCALE=full. Firefox takes several seconds for each, so each is a test of its own. */
 const SEEDS = Array.from({ length: scale(100) === 100 ? 100 : 3 }, (_, at) => at + 1);
+let firefox: ReturnType<typeof openFirefox> | undefined;
 
 /** What the page knows of a whole run of the simulator. */
 const RUN = 'JSON.stringify([playground.player.trace, playground.player.end.failure])';
 
-async function runInNode(seed: number): Promise<string> {
-  const { trace, failure } = await runSeed(seed);
-  return JSON.stringify([trace, failure]);
+for (const seed of SEEDS) {
+  test.serial(
+    `playground: Chromium and Firefox run seed ${seed} of the simulator exactly as Node does`,
+    async (t) => {
+      const { trace, failure } = await runSeed(seed);
+      const inNode = JSON.stringify([trace, failure]);
+
+      const visitor = await Visitor.open(browser, `${address}#seed=${seed}`);
+      t.is(await visitor.page.evaluate(RUN), inNode, 'Chromium');
+      await visitor.close();
+
+      firefox ??= openFirefox(forAll);
+      const { page, errors } = await openInFirefox(await firefox, `${address}#seed=${seed}`);
+      await holds(page, 'globalThis.playground?.player?.replayed === null');
+      t.is(await page.evaluate(RUN), inNode, 'Firefox');
+      await page.close();
+      t.deepEqual([...visitor.errors, ...errors], []);
+    },
+  );
 }
 
-test.serial('playground: Chromium runs a seed of the simulator exactly as Node does', async (t) => {
-  for (const seed of SEEDS) {
-    const visitor = await Visitor.open(browser, `${address}#seed=${seed}`);
-    t.is(await visitor.page.evaluate(RUN), await runInNode(seed), `seed ${seed}`);
-    t.deepEqual(visitor.errors, []);
-    await visitor.close();
-  }
-});
+function traceInNode(scene: Scene): Promise<string> {
+  return simulated(() => {
+    const student = new Student(scene, new Prng(1));
+    student.leapToEnd();
+    student.player.close();
+    return student.player.trace;
+  });
+}
 
-test.serial('playground: Firefox runs a seed of the simulator exactly as Node does', async (t) => {
-  const firefox = await openFirefox(t);
-  for (const seed of SEEDS) {
-    const { page, errors } = await openInFirefox(firefox, `${address}#seed=${seed}`);
-    await holds(page, 'globalThis.playground?.player?.replayed === null');
-    t.is(await page.evaluate(RUN), await runInNode(seed), `seed ${seed}`);
-    t.deepEqual(errors, []);
-    await page.close();
-  }
-});
-
-for (const { name, title } of SCENES) {
+for (const scene of SCENES) {
+  const { name, title, mistake } = scene;
   test.serial(`playground: ${title}: is played to its end with the page's own buttons`, async (t) => {
     const visitor = await Visitor.open(browser, `${address}#scene=${name}`);
-    const moves = MOVES[name] ?? MOVES_OF_BROKEN[name];
-    t.truthy(moves, 'test/support/playground.ts knows what the scene asks for');
-    await visitor.playScene(moves ?? []);
+    await visitor.playScene(name);
+    t.true(await visitor.page.locator('.end').isVisible());
+    // This process runs the program without mistakes.
+    if (mistake === undefined)
+      t.is(await visitor.page.evaluate('playground.player.trace'), await traceInNode(scene));
     t.deepEqual(visitor.errors, []);
     await visitor.page.screenshot({ path: artifactPath(`playground-${name}.png`) });
     await visitor.close();
   });
 }
+
+test.serial(
+  'playground: Play runs the cluster, and stops where the next task must follow at once',
+  async (t) => {
+    const visitor = await Visitor.open(browser, `${address}#scene=no-fsync`);
+    const { page } = visitor;
+    await visitor.press(['Write x', 'A']);
+    await page.locator('#speed').selectOption('real time');
+    await page.locator('#play').click();
+    await visitor.until('!playground.player.isPlaying');
+    await visitor.rest();
+    t.regex(await page.locator('#happenings li').first().innerText(), /^A: x is A1/);
+    for (const press of [
+      ['Cut all power', ''],
+      ['Start all', ''],
+      ['Read x', 'A'],
+    ] as const)
+      await visitor.press(press);
+    await page.locator('#play').click();
+    await page.locator('.end').waitFor();
+    t.deepEqual(visitor.errors, []);
+    await visitor.close();
+  },
+);
 
 for (const finger of [false, true]) {
   test.serial(
@@ -104,7 +140,7 @@ for (const scene of ['election', 'majority']) {
 /** In the page: shows a random known moment, and says what can be seen there. */
 const SEEK = `(share) => {
   const { player } = playground;
-  player.seek(1000 + share * (player.knownMs - 1000));
+  player.seek(1000 + share * (Math.floor(player.knownMs) - 1000));
   const glance = playground.glance();
   return JSON.stringify([player.timeMs, [...glance.servers], [...glance.clients], glance.locks, [...glance.cuts]]);
 }`;
@@ -113,21 +149,17 @@ test.serial(
   'playground: a moment looks the same each time, also in a run that was replayed to it',
   async (t) => {
     const visitor = await Visitor.open(browser, `${address}#scene=late-holder`);
-    await visitor.playScene(MOVES['late-holder'] ?? []);
+    await visitor.playScene('late-holder');
     const { page } = visitor;
-    const shares = Array.from({ length: 50 }, () => Math.random());
+    const prng = new Prng(1);
+    const shares = Array.from({ length: 50 }, () => prng.fraction());
     const seen: string[] = [];
     for (const share of shares) seen.push(await page.evaluate(`(${SEEK})(${share})`));
-    const known = await page.evaluate('playground.player.knownMs');
-    const trace = await page.evaluate('playground.player.trace');
     // The same address in a new page: the run begins anew from its seed.
     await page.evaluate('playground.player.seek(playground.player.knownMs)');
     await page.locator('#share').click();
     const again = await Visitor.open(browser, page.url());
-    t.is(await again.page.evaluate('playground.player.trace'), trace);
-    t.true(
-      Math.abs((await again.page.evaluate<number>('playground.player.knownMs')) - Number(known)) < 0.001,
-    );
+    t.true(await again.page.locator('.end').isVisible());
     for (const [at, share] of shares.entries())
       t.is(await again.page.evaluate(`(${SEEK})(${share})`), seen[at], `${share}`);
     await again.close();

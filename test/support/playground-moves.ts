@@ -1,0 +1,77 @@
+// What a person presses in each scene of the playground, in a form that both a Node process and a browser can follow.
+
+import { leaderOf } from '../../playground/scenes/scene.ts';
+import type { Glance } from '../../playground/world/record.ts';
+
+/**
+ * A button's words, and the thing to choose first: a server, a client, a link as `n1 A`, or '' for the whole cluster. `leader`
+ * is the present leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any whose disk has room.
+ */
+export type Press = readonly [words: string, on: string];
+
+/** For each task of a scene, what its words ask for. The person then waits until the page ticks the task off. */
+export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } = {
+  election: [[['Kill', 'leader']], [], [['Start', 'down']]],
+  partition: [[['Isolate', 'leader']], [], [['Write x', 'A']], [['Mend all links', '']]],
+  'late-holder': [
+    [['Lock', 'A']],
+    [['Append', 'A']],
+    [['Sleep', 'A']],
+    [['Lock', 'B']],
+    [
+      ['Wake', 'A'],
+      ['Append', 'A'],
+    ],
+  ],
+  'lost-reply': [[['Cut leader → A', 'leader A']], [['Write x', 'A']], [['Mend leader → A', 'leader A']]],
+  majority: [
+    [
+      ['Kill', 'up'],
+      ['Kill', 'up'],
+    ],
+    [['Write x', 'A']],
+    [['Kill', 'up']],
+    [['Write x', 'A']],
+    [['Start', 'down']],
+  ],
+  'full-disk': [
+    [['Fill disk', 'leader']],
+    [['Append', 'A']],
+    [['Fill disk', 'roomy']],
+    [['Append', 'A']],
+    [['Release', 'A']],
+  ],
+  'no-fsync': [
+    [['Write x', 'A']],
+    [['Cut all power', '']],
+    [
+      ['Start all', ''],
+      ['Read x', 'A'],
+    ],
+  ],
+  'two-votes': [[['Start all', '']], []],
+  'stale-read': [[['Write x', 'A']], [['Read x', 'B']], [['Go on', 'paused']]],
+  'old-token': [
+    [['Sleep', 'A']],
+    [['Lock', 'B']],
+    [['Append', 'B']],
+    [
+      ['Wake', 'A'],
+      ['Append', 'A'],
+    ],
+  ],
+};
+
+/** Puts the names of servers into a press. `pick` chooses where several servers fit. */
+export function named(
+  [words, on]: Press,
+  glance: Pick<Glance, 'servers'>,
+  pick: (nodes: readonly string[]) => string | undefined,
+): Press {
+  const fitting = [...glance.servers]
+    .filter(([, { state, isDiskFull }]) => (on === 'roomy' ? !isDiskFull : state === on))
+    .map(([node]) => node);
+  if (fitting.length > 0) return [words, pick(fitting) as string];
+  const leader = leaderOf(glance)?.node ?? 'nobody';
+  return [words.replace('leader', leader), on.replace('leader', leader)];
+}
