@@ -65,5 +65,5 @@ export default {
   environmentVariables,
   // Those of the simulator use all processors by themselves. Of the others many wait for a process, a lease or a timer: so
   // many at a time keep two processors busy.
-  concurrency: { sim: 1, test: 4, soak: 3, system: 2 }[tier],
+  concurrency: { sim: 1, test: 4, soak: 3, system: 2 }[tier] ?? 1,
 };

@@ -14,8 +14,10 @@ class Writer {
   readonly name: string;
   readonly visitor: Visitor;
   readonly confirmed: string[] = [];
-  /** The longest time from a page that failed to the next one that did not. */
+  /** The longest time from asking for a page that failed to getting one that did not. */
   outageMs = 0;
+  /** The same for all pages, also those that were only slow. */
+  waitMs = 0;
   readonly #failures: Set<string>;
 
   constructor(url: string, number: number, failures: Set<string>) {
@@ -26,17 +28,19 @@ class Writer {
 
   async #persist(what: string, action: () => Promise<{ readonly status: number }>): Promise<void> {
     const startedAt = performance.now();
-    let failedAt: number | null = null;
+    let hasFailed = false;
     while (performance.now() - startedAt < PATIENCE_MS) {
       const status = await action().then(
         (page) => page.status,
         (error: Error) => `${error.cause ?? error}`,
       );
       if (status === 200) {
-        if (failedAt !== null) this.outageMs = Math.max(this.outageMs, performance.now() - failedAt);
+        const tookMs = performance.now() - startedAt;
+        this.waitMs = Math.max(this.waitMs, tookMs);
+        if (hasFailed) this.outageMs = Math.max(this.outageMs, tookMs);
         return;
       }
-      failedAt ??= performance.now();
+      hasFailed = true;
       this.#failures.add(`${what}: ${status}`);
       await sleep(50);
     }
@@ -110,7 +114,7 @@ test.serial(
       for (const author of followedBy(at)) await writer.follow(author);
     }
 
-    for (const writer of writers) writer.outageMs = 0;
+    for (const writer of writers) Object.assign(writer, { outageMs: 0, waitMs: 0 });
     let isOver = false;
     const startedAt = performance.now();
     const writing = Promise.all(writers.map((writer) => writer.write(() => isOver)));
@@ -135,8 +139,9 @@ test.serial(
     }
     const posts = writers.reduce((sum, { confirmed }) => sum + confirmed.length, 0);
     const outageMs = Math.round(Math.max(...writers.map((writer) => writer.outageMs)));
+    const waitMs = Math.round(Math.max(...writers.map((writer) => writer.waitMs)));
     t.log(
-      `${posts} posts in ${seconds} s; the longest time without a page: ${outageMs} ms; ${[...failures].join('; ')}`,
+      `${posts} posts in ${seconds} s; pages failed for up to ${outageMs} ms; the slowest post and its page took ${waitMs} ms; ${[...failures].join('; ')}`,
     );
     // A short run shares its machine with other tests, so its times say nothing.
     if (isFull) t.true(outageMs <= 3_000, `${outageMs} ms`);
