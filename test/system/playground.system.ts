@@ -9,7 +9,7 @@ import type { Scene } from '../../playground/scenes/scene.ts';
 import { SCENES } from '../../playground/scenes/scenes.ts';
 import { simulated } from '../sim/cluster.ts';
 import { artifactPath, holds, openBrowser } from '../support/browser.ts';
-import { openFirefox, openInFirefox } from '../support/firefox.ts';
+import { type FirefoxPage, openFirefox, openInFirefox } from '../support/firefox.ts';
 import { Student } from '../support/playground.ts';
 import { makePlayground, Visitor } from '../support/playground-page.ts';
 import { scale } from '../support/scale.ts';
@@ -30,28 +30,38 @@ test.after.always(async () => {
 
 /** All 100 with BRAMBLE_TEST_SCALE=full. Firefox takes several seconds for each, so each is a test of its own. */
 const SEEDS = Array.from({ length: scale(100) === 100 ? 100 : 3 }, (_, at) => at + 1);
-let firefox: ReturnType<typeof openFirefox> | undefined;
 
 /** What the page knows of a whole run of the simulator. */
 const RUN = 'JSON.stringify([playground.player.trace, playground.player.end.failure])';
+
+/** One page in each browser serves all seeds: a new page costs more than a run. */
+let pages: { readonly chromium: Visitor; readonly firefox: FirefoxPage } | undefined;
+
+async function runIn(page: Parameters<typeof holds>[0], seed: number): Promise<unknown> {
+  await page.evaluate(`location.hash = 'seed=${seed}'`);
+  const isOpen = `document.querySelector('#story h2').textContent.startsWith('Seed ${seed} ')`;
+  await holds(page, `${isOpen} && playground.player.isIdle`);
+  return page.evaluate(RUN);
+}
 
 for (const seed of SEEDS) {
   test.serial(
     `playground: Chromium and Firefox run seed ${seed} of the simulator exactly as Node does`,
     async (t) => {
-      const { trace, failure } = await runSeed(seed);
-      const inNode = JSON.stringify([trace, failure]);
-
-      const visitor = await Visitor.open(browser, `${address}#seed=${seed}`);
-      t.is(await visitor.page.evaluate(RUN), inNode, 'Chromium');
-      await visitor.close();
-
-      firefox ??= openFirefox(forAll);
-      const { page, errors } = await openInFirefox(await firefox, `${address}#seed=${seed}`);
-      await holds(page, 'globalThis.playground?.player?.replayed === null');
-      t.is(await page.evaluate(RUN), inNode, 'Firefox');
-      await page.close();
-      t.deepEqual([...visitor.errors, ...errors], []);
+      pages ??= {
+        chromium: await Visitor.open(browser, address),
+        firefox: await openInFirefox(await openFirefox(forAll), address),
+      };
+      const { chromium, firefox } = pages;
+      const [inChromium, inFirefox, { trace, failure }] = await Promise.all([
+        runIn(chromium.page, seed),
+        runIn(firefox.page, seed),
+        runSeed(seed),
+      ]);
+      t.is(inChromium, JSON.stringify([trace, failure]), 'Chromium');
+      t.is(inFirefox, JSON.stringify([trace, failure]), 'Firefox');
+      t.deepEqual([...chromium.errors, ...firefox.errors], []);
+      if (seed === SEEDS.at(-1)) await Promise.all([chromium.close(), firefox.page.close()]);
     },
   );
 }
