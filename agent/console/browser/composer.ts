@@ -320,7 +320,8 @@ export function createComposer(options: ComposerOptions): Composer {
     clearTimeout(slow);
     busy = false;
     const begun = answer.type === 'done' ? answer.fault : null;
-    told = begun === null ? null : { id: begun.id, isSeen: false };
+    // The view that shows the fault may have come before this answer.
+    told = begun === null ? null : { id: begun.id, isSeen: standing.some(({ id }) => id === begun.id) };
     pending = answer.type === 'token' ? deed : null;
     describe();
     form.classList.toggle('refused', answer.type !== 'done');
