@@ -35,8 +35,11 @@ function openBrowser(address: string): void {
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
-      ...{ seed: { type: 'string' }, faults: { type: 'string' }, out: { type: 'string' } },
-      ...{ 'no-open': { type: 'boolean' }, help: { type: 'boolean', short: 'h' } },
+      seed: { type: 'string' },
+      faults: { type: 'string' },
+      out: { type: 'string' },
+      'no-open': { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
     },
   });
   if (values.help === true) {

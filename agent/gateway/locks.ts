@@ -72,7 +72,11 @@ async function holdWhileThere(handle: LockHandle, lines: Lines, outlet: Outlet):
 const shown = ({ lock, grants, waiters }: LockInfo) => ({
   lock,
   holders: grants.map(({ token, mode, ttlMs, remainingMs, client }) => ({
-    ...{ token, mode, ttlMs, remainingMs, client },
+    token,
+    mode,
+    ttlMs,
+    remainingMs,
+    client,
   })),
   waiters: waiters.length,
   queue: waiters.map(({ mode, client }) => ({ mode, client })),

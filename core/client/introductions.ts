@@ -102,7 +102,10 @@ export class Introductions {
     if (names.length === 0 || this.#isOlder || this.#channel.closed) return;
     const pace = adaptivePace(this.#channel.entropy);
     const exchange = this.#channel.start({
-      ...{ body: { type: 'introduce', names }, session, pace, timeoutMs: ANSWER_TIMEOUT_MS },
+      body: { type: 'introduce', names },
+      session,
+      pace,
+      timeoutMs: ANSWER_TIMEOUT_MS,
     });
     void exchange.outcome.then((outcome) => {
       if (outcome.type === 'refused' && outcome.reason === 'malformed') this.#isOlder = true;

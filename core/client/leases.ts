@@ -244,7 +244,9 @@ export class Leases {
     const { entropy } = this.#channel;
     const isWaiting = operation.type === 'acquire';
     return this.#channel.start({
-      ...{ body: { type: 'operation', operation, slot }, session, sequence },
+      body: { type: 'operation', operation, slot },
+      session,
+      sequence,
       pace: adaptivePace(entropy, isWaiting ? operation.resendMs : null),
       timeoutMs: this.#timeoutMs,
       patient: isWaiting,

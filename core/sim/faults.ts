@@ -165,7 +165,9 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
       return { ...common, kind, conditions: { corrupt: 0.02 + prng.fraction() * 0.1 } };
     case 'backlog':
       return {
-        ...{ ...common, kind, target: { ...common.target, role: 'follower' } },
+        ...common,
+        kind,
+        target: { ...common.target, role: 'follower' },
         forMs: Math.round(400 + prng.fraction() * 1_500),
         clearedMs: prng.pick([0, 80]),
       };

@@ -155,7 +155,9 @@ export class Simulation {
     for (let number = 1; number <= peers.length + 1; number++) {
       const founds = number <= peers.length;
       const server: ServerProcess = new ServerProcess({
-        ...{ world: this.#world, node: `n${number}`, address: `10.0.0.${number}:7700` },
+        world: this.#world,
+        node: `n${number}`,
+        address: `10.0.0.${number}:7700`,
         peers: founds ? peers : [],
         join: founds ? [] : peers.map((peer) => peer.address),
         prng: this.#prng.fork(),
@@ -205,7 +207,11 @@ export class Simulation {
     const pool = new Pool();
     for (let number = 1; number <= count; number++) {
       const client: ClientProcess = new ClientProcess({
-        ...{ world: this.#world, host: `10.1.0.${number}`, recorder: this.#recorder, habits, pool },
+        world: this.#world,
+        host: `10.1.0.${number}`,
+        recorder: this.#recorder,
+        habits,
+        pool,
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),

@@ -78,7 +78,9 @@ export class Logs {
     const state = `${isRefused ? 'refused when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
     setAttributes(cell, {
       class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
-      ...{ disabled: false, 'aria-pressed': String(isChosen), title: `${entry.words} (${state})` },
+      disabled: false,
+      'aria-pressed': String(isChosen),
+      title: `${entry.words} (${state})`,
       'aria-label': `Entry ${index} of term ${term}: ${entry.words}; ${state}`,
     });
     setText(cell.children[0] as Element, entry.short);

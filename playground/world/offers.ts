@@ -117,7 +117,8 @@ export function contentOf(glance: Glance, record: Record, choice: Choice | null)
       const { name } = choice;
       if (glance.clients.has(name))
         return {
-          ...{ title: `Client ${name}`, note: glance.clients.get(name)?.told?.words ?? '' },
+          title: `Client ${name}`,
+          note: glance.clients.get(name)?.told?.words ?? '',
           offers: offersOfClient(glance, name),
           answers: whyClient(glance, name),
         };

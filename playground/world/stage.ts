@@ -49,7 +49,9 @@ export class Stage {
       network: this.network,
       key: newClusterKey(prng.fork()),
       files: 1,
-      ...{ segmentBytes: SEGMENT_BYTES, snapshotAfterEntries: 100_000, log: () => {} },
+      segmentBytes: SEGMENT_BYTES,
+      snapshotAfterEntries: 100_000,
+      log: () => {},
     };
     const peers = Array.from({ length: setting.servers }, (_, index) => ({
       id: `n${index + 1}`,
@@ -59,7 +61,10 @@ export class Stage {
     this.people = setting.clients.map(
       (name, index) =>
         new Person({
-          ...{ world, name, address: `10.1.0.${index + 1}:10000`, prng: prng.fork() },
+          world,
+          name,
+          address: `10.1.0.${index + 1}:10000`,
+          prng: prng.fork(),
           servers: peers.map((peer) => peer.address),
         }),
     );

@@ -45,7 +45,9 @@ export async function loss(
   const told = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
   // A session of its own: the guest's processes are threads and children that end with their group.
   const guest = spawn('linux.uml', [...kernel, ...told], {
-    ...{ stdio: ['ignore', 'pipe', 'ignore'], detached: true, env: { ...process.env, TMPDIR: '/dev/shm' } },
+    stdio: ['ignore', 'pipe', 'ignore'],
+    detached: true,
+    env: { ...process.env, TMPDIR: '/dev/shm' },
   });
   const end = (): void => {
     try {

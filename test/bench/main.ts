@@ -65,14 +65,19 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
 
 const results: Results = {
-  ...{ machine: machine(folder), versions: versions(), began: new Date().toISOString() },
+  machine: machine(folder),
+  versions: versions(),
+  began: new Date().toISOString(),
   ...{
     loadBefore: Number(readFileSync('/proc/loadavg', 'utf8').split(' ')[0]),
     seconds,
     rounds,
     tookSeconds: 0,
   },
-  ...{ notes: [], rows: [], curves: [], profiles: [] },
+  notes: [],
+  rows: [],
+  curves: [],
+  profiles: [],
 };
 const json = values.json ?? (full ? RESULTS : null);
 const secondsMax = Number(values.minutes) * 60;

@@ -10,7 +10,8 @@ import { type Curve, type Metric, type Results, type Row, spread, summarize } fr
 import { RESULTS, reportFiles } from './write.ts';
 
 const row = (id: string, title: string, systems: Record<string, Partial<Record<Metric, number>>[]>): Row => ({
-  ...{ id, title },
+  id,
+  title,
   systems: Object.entries(systems).map(([system, rounds]) => summarize(system, rounds)),
 });
 
@@ -19,7 +20,9 @@ const curve = (
   unit: string,
   rates: readonly (readonly [x: number, rate: number, cpu: number])[],
 ): Curve => ({
-  ...{ id, unit, title: 'append' },
+  id,
+  unit,
+  title: 'append',
   points: rates.map(([x, perSecond, serverMicroseconds]) => ({
     x,
     systems: [summarize('bramble', [{ perSecond, serverMicroseconds }])],
@@ -35,7 +38,11 @@ const results: Results = {
     disk: 'ext4 on /dev/x',
   },
   versions: { bramble: 'abcdef0', etcd: '3.4.23' },
-  ...{ began: '2026-01-02T03:04:05.000Z', loadBefore: 0.1, seconds: 4, rounds: 3, tookSeconds: 700 },
+  began: '2026-01-02T03:04:05.000Z',
+  loadBefore: 0.1,
+  seconds: 4,
+  rounds: 3,
+  tookSeconds: 700,
   notes: ['loss: left out'],
   rows: [
     row('lock-64', 'locks', {
@@ -155,7 +162,8 @@ test('spread: the middle of an even number of rounds lies between two', (t) => {
 
 test('partsOf: native functions count for their caller; idle time and what lies outside count for no part', (t) => {
   const frame = (id: number, functionName: string, url: string, children: number[] = []) => ({
-    ...{ id, children },
+    id,
+    children,
     callFrame: { functionName, url },
   });
   const nodes = [

@@ -62,7 +62,9 @@ test('read: goes on page by page up to the limit, and says where to go on', asyn
   t.deepEqual(offsets(some.records), [2, 3, 4, 5, 6]);
   t.deepEqual([some.next, some.count], [7, 10]);
   t.deepEqual(await settled(clock, client.read('log', { from: 10 })), {
-    ...{ records: [], next: 10, count: 10 },
+    records: [],
+    next: 10,
+    count: 10,
     cursor: '10@',
   });
   t.is(servers.of('open-session').length, 0);

@@ -12,7 +12,9 @@ const keptAlive = {
 /** What each server was told. */
 function told(servers: FakeServers): { to: string; session: number; names: readonly ClientName[] }[] {
   return servers.of('introduce').map(({ to, request: { session, body } }) => ({
-    ...{ to, session, names: body.type === 'introduce' ? body.names : [] },
+    to,
+    session,
+    names: body.type === 'introduce' ? body.names : [],
   }));
 }
 
@@ -50,7 +52,8 @@ test('Introductions: a new leader is told again, of those who still hold or wait
   await pass(clock, 2_000, 10);
   t.deepEqual(told(servers), [
     {
-      ...{ to: B, session: 1 },
+      to: B,
+      session: 1,
       names: [
         { owner: 0, name: 'gateway' },
         { owner: 2, name: 'alice' },

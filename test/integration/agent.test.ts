@@ -233,7 +233,11 @@ test.serial('agent: a directory that another agent has open is refused', async (
 test.serial('agent: events tell what has happened, again to a reader that comes back', async (t) => {
   const { agent } = await sharedBench();
   const scenario = {
-    ...{ name: 'test', state: 'running', text: 'begins', violations: 0, recoveredAfterMs: null },
+    name: 'test',
+    state: 'running',
+    text: 'begins',
+    violations: 0,
+    recoveredAfterMs: null,
     operations: { ok: 1, refused: 0, unknown: 0 },
   };
   const happenings = async (after: number, enough: (found: readonly Happening[]) => boolean) => {

@@ -88,7 +88,9 @@ test('locks.incidents: a late write tells whose it was, and who holds the lock',
   await t.throwsAsync(late.append('story', 'too late', { token }), { message: /token/ });
   const incidents = (await next.locks.incidents()).filter(({ lock }) => lock === 'story');
   t.like(incidents.at(-1), {
-    ...{ type: 'write-refused', token: lost.token, client: 'late' },
+    type: 'write-refused',
+    token: lost.token,
+    client: 'late',
     current: { token: held.token, client: 'next' },
   });
   t.deepEqual(await next.locks.incidents(incidents.at(-1)?.number), []);

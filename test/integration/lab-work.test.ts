@@ -25,10 +25,14 @@ test('lab: a long history is left for a new one as soon as no verdict on it is o
   t.teardown(() => stop.abort());
   const ended = work({
     lab: {
-      ...{ access: { servers: [server.address], keyFile: null }, historyFile, entry: ENTRY },
+      access: { servers: [server.address], keyFile: null },
+      historyFile,
+      entry: ENTRY,
       printer: { say: (event) => void said.push(event) },
     },
-    ...{ board, stop: stop.signal, linesEnough: 100 },
+    board,
+    stop: stop.signal,
+    linesEnough: 100,
   });
   await eventually(() => count('workload') > 0 && lines() >= 100, 'the clients work');
   // Nobody answers when it is time for the next history's logs.
@@ -77,10 +81,13 @@ test('lab: a person lets it pause a holder, whose lock passes on and whose late 
   t.teardown(() => stop.abort());
   const ended = work({
     lab: {
-      ...{ access: { servers: [server.address], keyFile: null }, historyFile, entry: ENTRY },
+      access: { servers: [server.address], keyFile: null },
+      historyFile,
+      entry: ENTRY,
       printer: { say: (event, text) => void said.push(`${event}: ${text}`) },
     },
-    ...{ board, stop: stop.signal },
+    board,
+    stop: stop.signal,
   });
   await eventually(() => reports.some(({ paused }) => paused !== undefined), 'a holder is paused');
   // On a slow machine none of the lab's other clients may want the lock in time.

@@ -41,8 +41,13 @@ export class Cluster {
     this.network.latencyMs = latencyMs;
     this.key = newClusterKey(prng.fork());
     const world = {
-      ...{ events, network: this.network, key: this.key, files: 1, log },
-      ...{ segmentBytes: SEGMENT_BYTES, snapshotAfterEntries },
+      events,
+      network: this.network,
+      key: this.key,
+      files: 1,
+      log,
+      segmentBytes: SEGMENT_BYTES,
+      snapshotAfterEntries,
     };
     const peers = [1, 2, 3].map((number) => ({ id: `n${number}`, address: `10.0.0.${number}:7700` }));
     this.addresses = peers.map(({ address }) => address);
@@ -52,9 +57,19 @@ export class Cluster {
     const ignore = (): void => {};
     this.servers = peers.map(({ id, address }) => {
       const server = new ServerProcess({
-        ...{ world, peers, node: id, address, join: [], rate: 1, prng: prng.fork() },
-        ...{ onDamage: fail, onFailure: fail },
-        ...{ onRecovered: ignore, afterEvent: ignore, onEndpoint: ignore, onServer: ignore },
+        world,
+        peers,
+        node: id,
+        address,
+        join: [],
+        rate: 1,
+        prng: prng.fork(),
+        onDamage: fail,
+        onFailure: fail,
+        onRecovered: ignore,
+        afterEvent: ignore,
+        onEndpoint: ignore,
+        onServer: ignore,
       });
       server.disk.syncMs = syncMs;
       server.start();
@@ -84,7 +99,11 @@ export class Cluster {
     const clock = new DriftingClock(events, life, { rate: 1, origin: 0 });
     const entropy = prng.fork();
     const endpoint = createEndpoint({
-      ...{ clock, entropy, logger: SILENT_LOGGER, crypto: simulatedCrypto, role: 'client' as const },
+      clock,
+      entropy,
+      logger: SILENT_LOGGER,
+      crypto: simulatedCrypto,
+      role: 'client' as const,
       socket: network.bind(`10.1.0.${this.#clients}:10000`, host, life),
       keys: clientKeyRing(simulatedCrypto, this.key),
     });

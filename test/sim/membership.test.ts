@@ -20,7 +20,8 @@ test('PeerService: a server that was removed says so in its log, once, and what 
   const said = await simulated(() => {
     const lines: string[] = [];
     const cluster = new Cluster(1, {
-      ...{ latencyMs: [0.1, 0.5], syncMs: [0.5, 5] },
+      latencyMs: [0.1, 0.5],
+      syncMs: [0.5, 5],
       log: (who, line) => lines.push(`${who}: ${line}`),
     });
     cluster.pass(() => false, 2_000);
@@ -42,7 +43,8 @@ test('Peers: servers that all have other addresses than the cluster knows find e
   const { isServed, said } = await simulated(() => {
     const lines: string[] = [];
     const cluster = new Cluster(1, {
-      ...{ latencyMs: [0.1, 0.5], syncMs: [0.5, 5] },
+      latencyMs: [0.1, 0.5],
+      syncMs: [0.5, 5],
       log: (_who, line) => lines.push(line),
     });
     cluster.pass(() => false, 2_000);

@@ -12,8 +12,14 @@ import { Cluster, simulated } from './cluster.ts';
 
 const LOCK = 'files';
 const HABITS = {
-  ...{ locks: 1, appends: 0, keys: 0, reads: 0, shared: 0 },
-  ...{ pauseMs: 10, holdMs: 10, timeoutMs: 10_000 },
+  locks: 1,
+  appends: 0,
+  keys: 0,
+  reads: 0,
+  shared: 0,
+  pauseMs: 10,
+  holdMs: 10,
+  timeoutMs: 10_000,
 };
 
 /** Records a holder of the lock, who keeps it until `isEnough`. */
@@ -60,7 +66,12 @@ test('simulate: a client that slept through its lease, and dies when it hears of
     let heard = 0;
     const sleeper: ClientProcess = new ClientProcess({
       world: {
-        ...{ events, network, key, snapshotAfterEntries: 100_000, segmentBytes: 100_000, files: 1 },
+        events,
+        network,
+        key,
+        snapshotAfterEntries: 100_000,
+        segmentBytes: 100_000,
+        files: 1,
         log: () => {},
       },
       ...{
@@ -78,7 +89,8 @@ test('simulate: a client that slept through its lease, and dies when it hears of
           sleeper.kill();
         }
       },
-      ...{ onDeadline: () => {}, onFailure: fail },
+      onDeadline: () => {},
+      onFailure: fail,
     });
     sleeper.start();
     const { machine } = cluster.leader?.server?.inside ?? fail(new Error('there is no leader'));

@@ -44,7 +44,11 @@ export async function startAgent(
   const url = `http://${address}`;
   const get = (path: string): Promise<Response> => fetch(`${url}${path}`);
   return {
-    ...{ url, running, directory, tokenFile, get },
+    url,
+    running,
+    directory,
+    tokenFile,
+    get,
     async change(method, path, body) {
       const headers = { authorization: `Bearer ${TOKEN}` };
       const response = await fetch(`${url}${path}`, { method, headers, body: JSON.stringify(body) ?? null });

@@ -98,8 +98,11 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
       return { type, lock: name, owner: counter(prng) };
     case 'take-back':
       return {
-        ...{ type, lock: name, owner: counter(prng) },
-        ...{ slot: counter(prng), sequence: counter(prng) },
+        type,
+        lock: name,
+        owner: counter(prng),
+        slot: counter(prng),
+        sequence: counter(prng),
       };
     case 'release':
       return { type, lock: name, owner: counter(prng), token: counter(prng) };
@@ -114,7 +117,9 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
       };
     case 'create-log':
       return {
-        ...{ type, log: name, guard: maybe(prng, () => text(prng)) },
+        type,
+        log: name,
+        guard: maybe(prng, () => text(prng)),
         ...(prng.chance(0.3) ? { keep: keep(prng) } : {}),
       };
     case 'keep-log':
@@ -281,7 +286,9 @@ function requestBody(prng: Prng, type: RequestBody['type']): RequestBody {
       return { type, prefix: text(prng), since: counter(prng), waitMs: counter(prng) };
     case 'lock-list':
       return {
-        ...{ type, after: text(prng), limit: counter(prng) },
+        type,
+        after: text(prng),
+        limit: counter(prng),
         ...prng.pick([
           {},
           { addresses: true },
@@ -425,8 +432,12 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
       return { type, ttlMs: counter(prng), confirmedAttempt: counter(prng) };
     case 'leased':
       return {
-        ...{ type, session: counter(prng), lock: text(prng), token: counter(prng) },
-        ...{ ttlMs: counter(prng), confirmedAttempt: counter(prng) },
+        type,
+        session: counter(prng),
+        lock: text(prng),
+        token: counter(prng),
+        ttlMs: counter(prng),
+        confirmedAttempt: counter(prng),
       };
     case 'records':
       return {
@@ -452,7 +463,9 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
       };
     case 'locks':
       return {
-        ...{ type, locks: list(prng, 5, () => lockInfo(prng)), more },
+        type,
+        locks: list(prng, 5, () => lockInfo(prng)),
+        more,
         ...(prng.chance(0.5) && {
           addresses: list(prng, 5, () => ({ session: counter(prng), address: text(prng) })),
           ...(prng.chance(0.5) && {

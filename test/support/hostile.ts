@@ -119,8 +119,12 @@ class Sender {
         ? null
         : nodeCrypto.aead(
             trafficKey({
-              ...{ crypto: nodeCrypto, classKey, keyClass: 'client', clusterId },
-              ...{ sender: this.#boot, receiver: serverBoot },
+              crypto: nodeCrypto,
+              classKey,
+              keyClass: 'client',
+              clusterId,
+              sender: this.#boot,
+              receiver: serverBoot,
             }),
           );
   }
@@ -129,7 +133,10 @@ class Sender {
     const { keyClass, serverBoot } = this.#knowledge;
     this.#counter += 1;
     const header = encodeHeader({
-      ...{ kind: 'data', keyClass, boot: this.#boot, counter: this.#counter },
+      kind: 'data',
+      keyClass,
+      boot: this.#boot,
+      counter: this.#counter,
       hint: serverBoot.subarray(0, 4),
     });
     return seal({ aead: this.#aead, header, nonce: nonceOf(header), plaintext });
@@ -209,7 +216,11 @@ export class Hostile {
     const prng = this.#prng;
     const { keyClass, helloAead } = this.#captured.knowledge;
     const hello = encodeHello({
-      ...{ kind: 'hello-request', keyClass, aead: helloAead, boot: prng.bytes(16), nonce: prng.bytes(12) },
+      kind: 'hello-request',
+      keyClass,
+      aead: helloAead,
+      boot: prng.bytes(16),
+      nonce: prng.bytes(12),
       body: { challenge: prng.bytes(16), clusterId: NO_CLUSTER_ID },
     });
     return prng.chance(0.2) ? mutated(prng, hello) : hello;

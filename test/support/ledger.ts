@@ -56,7 +56,12 @@ export class Ledger {
     this.#serial += 1;
     const data = `record ${this.#serial} ${'.'.repeat(options.padding ?? 0)}\n`;
     const append: Append = {
-      ...{ log, data, invokedMs: performance.now(), state: 'unknown', offset: -1, answeredMs: 0 },
+      log,
+      data,
+      invokedMs: performance.now(),
+      state: 'unknown',
+      offset: -1,
+      answeredMs: 0,
     };
     this.#appends.push(append);
     try {
@@ -120,7 +125,9 @@ export class Ledger {
       refused: this.#appends.filter(({ state }) => state === 'refused').length,
       unknown: this.#appends.filter(({ state }) => state === 'unknown').length,
       grants: this.#holds.length,
-      ...{ lost, duplicates, doubleHolders: this.#overlaps() },
+      lost,
+      duplicates,
+      doubleHolders: this.#overlaps(),
       others: [...others, ...this.#tokens()],
     };
   }

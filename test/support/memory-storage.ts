@@ -96,8 +96,15 @@ export class MemoryStorage implements Storage {
       cutBytes: 0,
     };
     this.counters = {
-      ...{ bytesWritten: 0, writes: 0, syncs: 0, snapshots: 0, noSpace: 0 },
-      ...{ syncBuckets: new Array(12).fill(0), syncMsMax: 0, syncMsSum: 0, snapshotBytes: 0 },
+      bytesWritten: 0,
+      writes: 0,
+      syncs: 0,
+      snapshots: 0,
+      noSpace: 0,
+      syncBuckets: new Array(12).fill(0),
+      syncMsMax: 0,
+      syncMsSum: 0,
+      snapshotBytes: 0,
     };
     disk.fresh = false;
     disk.sealed = false;

@@ -76,9 +76,16 @@ const inherited = isClean();
 network.inside('tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'handle', '5:', 'pfifo', 'limit', '100');
 const foreign = await network.add(delay).catch((error: Error) => error.message);
 const result = {
-  ...{ counted, narrow, inherited },
-  ...{ before, during, after, lost, hands: [first.hand, second.hand, third.hand] },
-  ...{ foreign, left: qdiscs().trim() },
+  counted,
+  narrow,
+  inherited,
+  before,
+  during,
+  after,
+  lost,
+  hands: [first.hand, second.hand, third.hand],
+  foreign,
+  left: qdiscs().trim(),
 };
 process.stdout.write(`\nRESULT ${JSON.stringify(result)}\n`);
 for (const undo of undos.reverse()) await undo();

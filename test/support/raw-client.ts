@@ -29,8 +29,13 @@ export class RawClient {
   static async open(t: Teardown, server: string): Promise<RawClient> {
     const socket = await openUdpSocket({ host: '127.0.0.1', port: 0 });
     const endpoint = createEndpoint({
-      ...{ socket, clock: nodeClock, entropy: nodeEntropy, crypto: nodeCrypto, logger: SILENT_LOGGER },
-      ...{ keys: null, role: 'client' as const },
+      socket,
+      clock: nodeClock,
+      entropy: nodeEntropy,
+      crypto: nodeCrypto,
+      logger: SILENT_LOGGER,
+      keys: null,
+      role: 'client' as const,
     });
     t.teardown(() => endpoint.close());
     return new RawClient(endpoint, server);

@@ -80,14 +80,25 @@ export async function startWholeServer(options: {
   const entropy = new Prng(seed);
   const logger = new TestLogger();
   const storage = await openStorage({
-    ...{ directory: DATA, clock, entropy, logger, reserveBytes, fileSystem: disk },
+    directory: DATA,
+    clock,
+    entropy,
+    logger,
+    reserveBytes,
+    fileSystem: disk,
   });
   const known = storedConfiguration(storage.recovered);
   const clusterId = known?.clusterId ?? CLUSTER_ID;
   const founding = known === null ? await found(storage) : null;
   const socket = network.socket(SERVER_ADDRESS);
   const endpoint = createEndpoint({
-    ...{ socket, clock, entropy, logger, crypto: nodeCrypto, keys: null, role: 'server' as const },
+    socket,
+    clock,
+    entropy,
+    logger,
+    crypto: nodeCrypto,
+    keys: null,
+    role: 'server' as const,
     clusterId: Buffer.from(clusterId, 'hex'),
   });
   let failed: (error: Error) => void = () => {};
@@ -95,8 +106,20 @@ export async function startWholeServer(options: {
     failed = resolve;
   });
   const server = new Server({
-    ...{ node: 'n1', address: SERVER_ADDRESS, version: 'test', clusterName: 'bramble', insecure: true },
-    ...{ clusterId, founding, contacts: [], files: 2, storage, endpoint, clock, entropy, logger },
+    node: 'n1',
+    address: SERVER_ADDRESS,
+    version: 'test',
+    clusterName: 'bramble',
+    insecure: true,
+    clusterId,
+    founding,
+    contacts: [],
+    files: 2,
+    storage,
+    endpoint,
+    clock,
+    entropy,
+    logger,
     crypto: nodeCrypto,
     ...(snapshotAfterEntries === undefined ? {} : { snapshotAfterEntries }),
     // As the program does it: whatever is in memory ends here.
@@ -135,8 +158,12 @@ export function connectWhole(network: MemoryNetwork, options: { readonly timeout
   const entropy = new Prng(1_000_000 + clients);
   const endpoint = createEndpoint({
     socket: network.socket(`10.0.1.${1 + (clients % 250)}:${10_000 + clients}`),
-    ...{ clock: testClock, entropy, logger: new TestLogger(), crypto: nodeCrypto },
-    ...{ keys: null, role: 'client' as const },
+    clock: testClock,
+    entropy,
+    logger: new TestLogger(),
+    crypto: nodeCrypto,
+    keys: null,
+    role: 'client' as const,
   });
   const { timeoutMs = 30_000 } = options;
   return new Client({ endpoint, clock: testClock, entropy, servers: [SERVER_ADDRESS], timeoutMs });

@@ -14,7 +14,11 @@ test('promtool check metrics: finds nothing wrong with a scrape', async (t) => {
   const agent = await startAgent(t, server, { flags: ['--sys-root', RASPBERRY_PI] });
   t.is((await agent.change('POST', '/api/faults', { kind: 'delay', delayMs: 5 })).status, 201);
   const scenario = {
-    ...{ name: 'test', state: 'running', text: 'begins', violations: 0, recoveredAfterMs: 12 },
+    name: 'test',
+    state: 'running',
+    text: 'begins',
+    violations: 0,
+    recoveredAfterMs: 12,
     operations: { ok: 1, refused: 0, unknown: 0 },
   };
   t.is((await agent.change('PUT', '/api/scenario', scenario)).status, 200);

@@ -30,7 +30,14 @@ const peerMessages: readonly PeerMessage[] = [
   { type: 'snapshot-part', from, index: 9, offset: 0, bytes: new Uint8Array([1, 2, 3]) },
   { type: 'records-fetch', from, index: 9, log: 3, start: 5, chain: 0xffff_ffff, any: true },
   {
-    ...{ type: 'records-part', from, index: 9, log: 3, start: 5, agrees: true, chain: 1, bytes: 2 ** 40 },
+    type: 'records-part',
+    from,
+    index: 9,
+    log: 3,
+    start: 5,
+    agrees: true,
+    chain: 1,
+    bytes: 2 ** 40,
     records: [new Uint8Array([0]), new Uint8Array(1_000)],
   },
   { type: 'snapshot-result', from, index: 9, installed: false },
@@ -43,7 +50,10 @@ const raftBodies: readonly RaftBody[] = [
   { type: 'vote', lastIndex: 4, lastTerm: 3, transfer: 2 },
   { type: 'vote-reply', granted: false },
   {
-    ...{ type: 'append', previousIndex: 4, previousTerm: 3, commitIndex: 2 },
+    type: 'append',
+    previousIndex: 4,
+    previousTerm: 3,
+    commitIndex: 2,
     entries: [
       { index: 5, term: 3, type: 'command', data: new Uint8Array([9]) },
       { index: 6, term: 5, type: 'no-op', data: new Uint8Array() },
@@ -55,7 +65,9 @@ const raftBodies: readonly RaftBody[] = [
   { type: 'append-conflict', previousIndex: 4, hintIndex: 2, hintTerm: 1 },
   { type: 'heartbeat', round: 8, commitIndex: 7, electionTimeoutMs: 150, transfersOver: 2 },
   {
-    ...{ type: 'heartbeat-reply', round: 8, receivedIndex: 7 },
+    type: 'heartbeat-reply',
+    round: 8,
+    receivedIndex: 7,
     disk: { roomy: false, stalledMs: 12, syncP99Ms: 3 },
     versionMax: 2,
   },
@@ -103,7 +115,10 @@ test('decodeRaftMessage: an entry is a view only of a message that it mostly fil
 
 test('encodeSnapshotPayload: everything of a snapshot but the records comes back as it was', (t) => {
   const payload = {
-    ...{ index: 12, term: 3, configuration: new Uint8Array([1]), machine: new Uint8Array(100_000).fill(7) },
+    index: 12,
+    term: 3,
+    configuration: new Uint8Array([1]),
+    machine: new Uint8Array(100_000).fill(7),
     logs: [
       { id: 1, name: 'file_0', guard: 'files', start: 2, count: 9, bytes: 1_000, chain: 0xdead_beef },
       { id: 2, name: 'free', guard: null, start: 0, count: 0, bytes: 0, chain: 0 },

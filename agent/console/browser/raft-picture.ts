@@ -208,7 +208,11 @@ export class Picture {
     const timer = isClient
       ? null
       : svg('circle', {
-          ...{ class: 'timer', cx: x, cy: y, r: TIMER_RADIUS, 'stroke-dasharray': `0 ${TIMER_LENGTH}` },
+          class: 'timer',
+          cx: x,
+          cy: y,
+          r: TIMER_RADIUS,
+          'stroke-dasharray': `0 ${TIMER_LENGTH}`,
           transform: `rotate(-90 ${x} ${y})`,
         });
     const lines = (isClient ? ['name', 'asks'] : ['name', 'role', 'term', 'vote']).map((kind) =>

@@ -66,7 +66,10 @@ export function recoveredRaft(options: {
   const { node, recovered, founding, clusterId, clusterName, versionMax, entropy, now } = options;
   const { snapshot, storageId } = recovered;
   return new Raft({
-    ...{ self: { node, storageId }, versionMax, entropy, now },
+    self: { node, storageId },
+    versionMax,
+    entropy,
+    now,
     configuration: snapshotConfiguration(recovered) ?? {
       clusterId,
       clusterName,

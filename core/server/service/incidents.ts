@@ -57,7 +57,11 @@ export class Incidents {
     return this.#kept
       .filter(({ number }) => number > from)
       .map(({ number, type, lock, late, current, at }) => ({
-        ...{ number, type, lock, ...this.#told(late), msAgo: now - at },
+        number,
+        type,
+        lock,
+        ...this.#told(late),
+        msAgo: now - at,
         current: current === null ? null : this.#told(current),
       }));
   }

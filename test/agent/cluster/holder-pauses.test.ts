@@ -6,8 +6,13 @@ import { HolderPauses } from '../../../agent/cluster/holder-pauses.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const lab: ScenarioView = {
-  ...{ name: 'lab', state: 'running', text: '', violations: 0, recoveredAfterMs: null },
-  ...{ operations: { ok: 1, refused: 0, unknown: 0 }, pausable: ['files'] },
+  name: 'lab',
+  state: 'running',
+  text: '',
+  violations: 0,
+  recoveredAfterMs: null,
+  operations: { ok: 1, refused: 0, unknown: 0 },
+  pausable: ['files'],
 };
 
 test('HolderPauses: the lab is told once, in time, and only of locks that it offers', async (t) => {

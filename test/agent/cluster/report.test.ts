@@ -18,8 +18,17 @@ test('nodeReport: what was lost in a cut is no loss of the link that works again
     const status = { node: 'n1', uptimeMs: at, metrics, members: [{ id: 'n2' }] } as unknown as ServerStatus;
     recent.add(status, at);
     const report = nodeReport({
-      ...{ node: 'n1', serverAddress: '', url: null, status, answers: true, heardMsAgo: 0, recent },
-      ...{ locks: null, incidents: null, faults: [], scenario: null },
+      node: 'n1',
+      serverAddress: '',
+      url: null,
+      status,
+      answers: true,
+      heardMsAgo: 0,
+      recent,
+      locks: null,
+      incidents: null,
+      faults: [],
+      scenario: null,
     });
     return report.links[0]?.lossInward;
   };
@@ -41,8 +50,17 @@ test('nodeReport: of a silent server there is no role, no leader and no way to a
   recent.add(status, 0);
   const told = (answers: boolean) => {
     const report = nodeReport({
-      ...{ node: 'n1', serverAddress: '', url: null, status, answers, heardMsAgo: 0, recent },
-      ...{ locks: null, incidents: null, faults: [], scenario: null },
+      node: 'n1',
+      serverAddress: '',
+      url: null,
+      status,
+      answers,
+      heardMsAgo: 0,
+      recent,
+      locks: null,
+      incidents: null,
+      faults: [],
+      scenario: null,
     });
     return [report.leader, report.node.role, report.links[0]?.hears];
   };

@@ -11,20 +11,43 @@ const IDS = ['n1', 'n2', 'n3'];
 function report(id: string, change: Partial<NodeReport> = {}, node: Partial<NodeView> = {}): NodeReport {
   return {
     node: {
-      ...{ id, address: `${id}:7700`, agent: `http://${id}:7710`, role: id === 'n1' ? 'leader' : 'follower' },
-      ...{ voter: true, term: 5, lastIndex: 9, commitIndex: 9, appliedIndex: 9, snapshotIndex: 0 },
-      ...{ health: 'ok', heardMsAgo: 100 },
+      id,
+      address: `${id}:7700`,
+      agent: `http://${id}:7710`,
+      role: id === 'n1' ? 'leader' : 'follower',
+      voter: true,
+      term: 5,
+      lastIndex: 9,
+      commitIndex: 9,
+      appliedIndex: 9,
+      snapshotIndex: 0,
+      health: 'ok',
+      heardMsAgo: 100,
       ...node,
     },
-    ...{ cluster: 'c', leader: 'n1', term: 5, locks: id === 'n1' ? [] : null, faults: [], scenario: null },
+    cluster: 'c',
+    leader: 'n1',
+    term: 5,
+    locks: id === 'n1' ? [] : null,
+    faults: [],
+    scenario: null,
     members: IDS.map((member) => ({
-      ...{ id: member, address: `${member}:7700`, role: member === 'n1' ? 'leader' : 'follower' },
-      ...{ voter: true, commitIndex: 9, reachable: true },
+      id: member,
+      address: `${member}:7700`,
+      role: member === 'n1' ? 'leader' : 'follower',
+      voter: true,
+      commitIndex: 9,
+      reachable: true,
     })),
     links: IDS.filter((peer) => peer !== id).map((peer) => ({
-      ...{ peer, roundTripMs: 1, sentPerSecond: 4, lossInward: 0, hears: true },
+      peer,
+      roundTripMs: 1,
+      sentPerSecond: 4,
+      lossInward: 0,
+      hears: true,
     })),
-    ...{ leaseExpiries: 0, lateAppendsRefused: 0 },
+    leaseExpiries: 0,
+    lateAppendsRefused: 0,
     ...change,
   };
 }
@@ -80,8 +103,10 @@ test('clusterView: a node without an agent is shown as the others see it', (t) =
 
 test('clusterView: one agent beside a follower claims nothing of the other followers', (t) => {
   const members = report('n2').members.map((member) => ({
-    ...{ ...member, commitIndex: member.id === 'n2' ? 9 : 0 },
-    ...{ reachable: member.id !== 'n3', role: member.id === 'n3' ? ('unknown' as const) : member.role },
+    ...member,
+    commitIndex: member.id === 'n2' ? 9 : 0,
+    reachable: member.id !== 'n3',
+    role: member.id === 'n3' ? ('unknown' as const) : member.role,
   }));
   const { nodes } = clusterView(report('n2', { members }), []);
   t.deepEqual(
@@ -104,7 +129,11 @@ test('clusterView: a server that another one hears is not lost with its agent', 
 
 test('clusterView: a scenario outlives the agent that it reported to until another one has it', (t) => {
   const scenario = (state: 'running' | 'passed') => ({
-    ...{ name: 'lab', state, text: '', violations: 0, recoveredAfterMs: null },
+    name: 'lab',
+    state,
+    text: '',
+    violations: 0,
+    recoveredAfterMs: null,
     operations: { ok: 1, refused: 0, unknown: 0 },
   });
   const silent = (msAgo: number) => ({ report: report('n1', { scenario: scenario('running') }), msAgo });
@@ -162,7 +191,9 @@ test('newsBetween: a server that knows who was late tells it by name, and each c
         lateAppendsRefused: 9,
         ...(id === 'n1' && {
           incidents: numbers.map((number) => ({
-            ...{ ...incident, number, type: number === 1 ? 'lease-expired' : 'write-refused' },
+            ...incident,
+            number,
+            type: number === 1 ? 'lease-expired' : 'write-refused',
           })) as IncidentView[],
         }),
       }),
@@ -244,7 +275,11 @@ test('newsBetween: a fault and its end, and a scenario with its verdict', (t) =>
   const fault = faultView({ kind: 'delay', direction: 'out', delayMs: 40, jitterMs: 5 });
   const scenario = (state: 'running' | 'passed', text: string) =>
     ({
-      ...{ name: 'leader-killed', state, text, violations: 0, recoveredAfterMs: null },
+      name: 'leader-killed',
+      state,
+      text,
+      violations: 0,
+      recoveredAfterMs: null,
       operations: { ok: 1, refused: 0, unknown: 0 },
     }) as const;
   const calm = [report('n1')];
@@ -284,8 +319,13 @@ test('clusterView, newsBetween: a holder that the lab has paused is marked, and 
     waiters: 0,
   }));
   const scenario: ScenarioView = {
-    ...{ name: 'lab', state: 'running', text: '', violations: 0, recoveredAfterMs: null },
-    ...{ operations: { ok: 1, refused: 0, unknown: 0 }, pausable: ['files'] },
+    name: 'lab',
+    state: 'running',
+    text: '',
+    violations: 0,
+    recoveredAfterMs: null,
+    operations: { ok: 1, refused: 0, unknown: 0 },
+    pausable: ['files'],
   };
   const paused = { lock: 'files', token: 12, client: 'lab client 7' };
   const calm = [report('n1', { locks, scenario })];

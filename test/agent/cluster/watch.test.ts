@@ -15,7 +15,10 @@ test('Watch: a fault comes nearer to its end also while a silent server holds up
   const clock = new ManualClock(0);
   const never = new Promise<void>(() => {});
   const watch = new Watch({
-    ...{ node: 'n1', clock, url: () => null, faults: async () => [faultView({ expiresInMs: 9_000 })] },
+    node: 'n1',
+    clock,
+    url: () => null,
+    faults: async () => [faultView({ expiresInMs: 9_000 })],
     server: { ...SILENT, recent: new RecentNumbers(1), poll: () => never } as unknown as OwnServer,
     others: {
       heard: [],
@@ -31,9 +34,14 @@ test('Watch: a fault comes nearer to its end also while a silent server holds up
 
 test('Watch: the others’ news are told while the own server is silent', async (t) => {
   const watch = new Watch({
-    ...{ node: 'n1', clock: new ManualClock(0), url: () => null, faults: async () => [] },
+    node: 'n1',
+    clock: new ManualClock(0),
+    url: () => null,
+    faults: async () => [],
     server: {
-      ...{ ...SILENT, status: { members: [] }, recent: new RecentNumbers(1) },
+      ...SILENT,
+      status: { members: [] },
+      recent: new RecentNumbers(1),
       poll: () => new Promise<void>(() => {}),
     } as unknown as OwnServer,
     others: { heard: [], ownUrl: null, poll: async () => {} } as unknown as OtherAgents,
@@ -45,12 +53,19 @@ test('Watch: the others’ news are told while the own server is silent', async 
 test('Watch: a scenario that was stopped is soon forgotten, the verdict of one that ended is not', (t) => {
   const clock = new ManualClock(0);
   const watch = new Watch({
-    ...{ node: 'n1', clock, url: () => null, faults: async () => [] },
+    node: 'n1',
+    clock,
+    url: () => null,
+    faults: async () => [],
     server: { ...SILENT, recent: new RecentNumbers(1) } as unknown as OwnServer,
     others: { heard: [], ownUrl: null } as unknown as OtherAgents,
   });
   const scenario = (state: ScenarioView['state']): ScenarioView => ({
-    ...{ name: 'leader-killed', state, text: 'kills n1', violations: 0, recoveredAfterMs: null },
+    name: 'leader-killed',
+    state,
+    text: 'kills n1',
+    violations: 0,
+    recoveredAfterMs: null,
     operations: { ok: 1, refused: 0, unknown: 0 },
   });
   watch.setScenario(scenario('running'));
@@ -66,14 +81,20 @@ test('Watch: a scenario that was stopped is soon forgotten, the verdict of one t
 test('Watch: faults as they were before a change do not cover those after it', async (t) => {
   const answers: ((faults: readonly FaultView[]) => void)[] = [];
   const watch = new Watch({
-    ...{ node: 'n1', clock: new ManualClock(0), url: () => null },
+    node: 'n1',
+    clock: new ManualClock(0),
+    url: () => null,
     faults: () => new Promise((resolve) => void answers.push(resolve)),
     server: {
-      ...{ ...SILENT, recent: new RecentNumbers(1) },
+      ...SILENT,
+      recent: new RecentNumbers(1),
       poll: () => new Promise<void>(() => {}),
     } as unknown as OwnServer,
     others: {
-      ...{ heard: [], ownUrl: null, poll: async () => {}, pollHeard: async () => {} },
+      heard: [],
+      ownUrl: null,
+      poll: async () => {},
+      pollHeard: async () => {},
     } as unknown as OtherAgents,
   });
   const changes = [watch.faultsChanged(), watch.faultsChanged()];

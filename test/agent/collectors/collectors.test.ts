@@ -187,7 +187,9 @@ test('lockViews: each queue is in order and by name, and all together are bounde
     ...Array.from({ length: 30 }, (_, number) => ({ lock: `lock-${number}`, grants: [], waiters: crowd })),
   ]);
   t.deepEqual(files, {
-    ...{ name: 'files', mode: 'shared', waiters: 2 },
+    name: 'files',
+    mode: 'shared',
+    waiters: 2,
     holders: [{ session: 1, token: 9, remainingMs: 5, client: 'backup.sh' }],
     queue: [
       { session: 7, mode: 'exclusive', address: '10.0.0.7:1', client: 'alice' },

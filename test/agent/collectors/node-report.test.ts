@@ -10,16 +10,26 @@ import { faultView, nodeView } from '../../support/cluster-view.ts';
 
 const { id, address, role, voter, commitIndex } = nodeView('n2');
 const scenario: ScenarioView = {
-  ...{ name: 'lab', state: 'running', text: '', violations: 0, recoveredAfterMs: null },
+  name: 'lab',
+  state: 'running',
+  text: '',
+  violations: 0,
+  recoveredAfterMs: null,
   operations: { ok: 1, refused: 0, unknown: 0 },
 };
 const HOLDER = { session: 1, token: 1, remainingMs: 1, address: '10.0.0.21:54182' };
 const REPORT: NodeReport = {
-  ...{ node: nodeView('n2'), cluster: 'bramble', leader: 'n1', term: 3 },
+  node: nodeView('n2'),
+  cluster: 'bramble',
+  leader: 'n1',
+  term: 3,
   members: [{ id, address, role, voter, commitIndex, reachable: true }],
   links: [{ peer: 'n1', roundTripMs: 1, sentPerSecond: 4, lossInward: null, hears: true }],
   locks: [{ name: 'a', mode: 'shared', holders: [HOLDER], waiters: 0 }],
-  ...{ faults: [faultView()], scenario, leaseExpiries: 0, lateAppendsRefused: 0 },
+  faults: [faultView()],
+  scenario,
+  leaseExpiries: 0,
+  lateAppendsRefused: 0,
 };
 
 /** Every value in it, one at a time, in the place of another kind of value. */

@@ -3,7 +3,10 @@ import type { RaftBody, RaftMessage } from '#core/raft/messages.ts';
 import { Outbox } from '#core/server/replica/outbox.ts';
 
 const message = (body: RaftBody, term = 2): RaftMessage => ({
-  ...{ from: { node: 'b', storageId: '2' }, to: 'a', term, body },
+  from: { node: 'b', storageId: '2' },
+  to: 'a',
+  term,
+  body,
 });
 const acknowledges = (durableIndex: number): RaftMessage => message({ type: 'append-reply', durableIndex });
 const held = (one: RaftMessage) => ({ message: one, followsWrite: true });

@@ -20,8 +20,11 @@ function peersWith(
   self: ServerId = { node: 'n2', storageId: 'other' },
 ): Peers {
   return new Peers({
-    ...{ self, endpoint: endpoint as Endpoint },
-    ...{ clock, counters: new Counters(), home: () => homeNow },
+    self,
+    endpoint: endpoint as Endpoint,
+    clock,
+    counters: new Counters(),
+    home: () => homeNow,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [member] }),
   });
 }
@@ -57,7 +60,10 @@ test('Peers.sendRaft: entries on their way in fragments are not sent again befor
   const peers = peersWith({ send: (_to, _message, onOver) => sent.push(onOver ?? (() => {})) > 0 });
   const append = (previousIndex: number, count: number, term = 1): RaftMessage => {
     const entries = Array.from({ length: count }, (_, at) => ({
-      ...{ index: previousIndex + 1 + at, term, type: 'command' as const, data: new Uint8Array(2_000) },
+      index: previousIndex + 1 + at,
+      term,
+      type: 'command' as const,
+      data: new Uint8Array(2_000),
     }));
     const body = { type: 'append', previousIndex, previousTerm: term, commitIndex: 0, entries } as const;
     return { from: { node: 'n2', storageId: '2'.repeat(32) }, to: 'n1', term, body };
@@ -154,8 +160,11 @@ test('Peers.moved: a member is spoken to where its name leads, and the leader ma
 test('Peers: a member whose address an earlier version has written in another form is where it is heard', (t) => {
   const written = { ...member, address: '[fd00:0::2]:7700' };
   const peers = new Peers({
-    ...{ self: { node: 'n2', storageId: 'other' }, endpoint: { suspect: () => {} } as unknown as Endpoint },
-    ...{ clock: new ManualClock(), counters: new Counters(), home: () => null },
+    self: { node: 'n2', storageId: 'other' },
+    endpoint: { suspect: () => {} } as unknown as Endpoint,
+    clock: new ManualClock(),
+    counters: new Counters(),
+    home: () => null,
     configuration: () => ({ clusterId: '', clusterName: '', version: 1, members: [written] }),
   });
   t.is(peers.addressOf('n1'), '[fd00::2]:7700');

@@ -14,7 +14,9 @@ function lastPartCame() {
   const results: boolean[] = [];
   const state = { applied: 3, lastIndex: 3 };
   const receiver = new SnapshotReceiver({
-    ...{ self: { node: 'b', storageId: '2'.repeat(32) }, clock, logger: SILENT_LOGGER },
+    self: { node: 'b', storageId: '2'.repeat(32) },
+    clock,
+    logger: SILENT_LOGGER,
     storage: { unpersistedBytes: 0 },
     appliedIndex: () => state.applied,
     termAt: (index: number) => (index <= state.lastIndex ? 1 : null),
@@ -79,9 +81,16 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
   const finished: (number | null)[] = [];
   const common = { clock, logger: SILENT_LOGGER };
   const leader = new SnapshotSender({
-    ...{ ...common, self: FROM, storage: { holdRecords: () => () => {} }, term: () => 1 },
+    ...common,
+    self: FROM,
+    storage: { holdRecords: () => () => {} },
+    term: () => 1,
     take: async () => ({
-      ...{ index: 10, term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] },
+      index: 10,
+      term: 1,
+      configuration: new Uint8Array(),
+      machine: new Uint8Array(9),
+      logs: [],
     }),
     finished: (_node: string, index: number | null) => finished.push(index),
     send: (_node: string, message: Uint8Array, over: () => void = () => {}) => {
@@ -91,8 +100,11 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
     },
   } as unknown as SnapshotSenderOptions);
   const follower = new SnapshotReceiver({
-    ...{ ...common, self: { node: 'b', storageId: '2'.repeat(32) }, storage: { unpersistedBytes: 0 } },
-    ...{ appliedIndex: () => 3, termAt: () => null },
+    ...common,
+    self: { node: 'b', storageId: '2'.repeat(32) },
+    storage: { unpersistedBytes: 0 },
+    appliedIndex: () => 3,
+    termAt: () => null,
     saving: () => clock.now() < savedAt,
     send: (_node: string, message: Uint8Array) => {
       const decoded = decodePeerMessage(message);

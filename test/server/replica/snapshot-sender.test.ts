@@ -21,8 +21,11 @@ async function offered(storage: object = {}) {
     logs: [],
   };
   const sender = new SnapshotSender({
-    ...{ self: { node: 'a', storageId: '1'.repeat(32) }, clock, logger: SILENT_LOGGER },
-    ...{ storage: { holdRecords: () => () => {}, ...storage }, term: () => 1 },
+    self: { node: 'a', storageId: '1'.repeat(32) },
+    clock,
+    logger: SILENT_LOGGER,
+    storage: { holdRecords: () => () => {}, ...storage },
+    term: () => 1,
     finished: (_node: string, index: number | null) => finished.push(index),
     take: async () => {
       taken.push(10);

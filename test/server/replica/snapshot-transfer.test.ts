@@ -98,8 +98,12 @@ async function fetchFrom(
   };
   let sender: SnapshotSender;
   const receiver = new SnapshotReceiver({
-    ...{ ...common, self: FOLLOWER, storage: follower.storage, saving: () => false },
-    ...{ appliedIndex: () => follower.applied, termAt: () => null },
+    ...common,
+    self: FOLLOWER,
+    storage: follower.storage,
+    saving: () => false,
+    appliedIndex: () => follower.applied,
+    termAt: () => null,
     send: (_node, message) => deliver(message, sender),
     install: async (payload) => {
       follower.install(payload);
@@ -130,7 +134,10 @@ async function fetchFrom(
     let present = applied;
     let isFinished = false;
     sender = new SnapshotSender({
-      ...{ ...common, self: { node: `l${at}`, storageId: '1'.repeat(32) }, storage, term: () => 1 },
+      ...common,
+      self: { node: `l${at}`, storageId: '1'.repeat(32) },
+      storage,
+      term: () => 1,
       take: async () => {
         taken += 1;
         return { ...state, index: present, logs: history.manifests[present] as readonly LogInfo[] };

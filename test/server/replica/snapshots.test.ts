@@ -33,8 +33,13 @@ async function install(
     configurationAt: () => CONFIGURATION,
   };
   const raft = {
-    ...{ role: 'follower', term: 1, leader: FROM.node, installing: false },
-    ...{ log, snapshotIndex: 0, compact: () => {} },
+    role: 'follower',
+    term: 1,
+    leader: FROM.node,
+    installing: false,
+    log,
+    snapshotIndex: 0,
+    compact: () => {},
   };
   const saved: number[] = [];
   let mayLead = true;
@@ -70,7 +75,10 @@ async function install(
     },
   } as unknown as SnapshotsOptions);
   const bytes = encodeSnapshotPayload({
-    ...{ index: 10, term: 1, logs: [], machine: encodeMachine(new Machine().image()) },
+    index: 10,
+    term: 1,
+    logs: [],
+    machine: encodeMachine(new Machine().image()),
     configuration: encodeConfiguration(CONFIGURATION),
   });
   if (saves) snapshots.saveIfDue();
@@ -118,7 +126,11 @@ test('Snapshots: none is taken while a broken-off fetch has left the files ahead
   const snapshots = new Snapshots({
     raft: { snapshotIndex: 0, log: { term: () => 1, configurationAt: () => CONFIGURATION } },
     storage: { logBytes: 0, fileStates: () => files, saveSnapshot },
-    ...{ clock, patience: clock, machine: () => new Machine(), afterEntries: 1, appliedIndex: () => APPLIED },
+    clock,
+    patience: clock,
+    machine: () => new Machine(),
+    afterEntries: 1,
+    appliedIndex: () => APPLIED,
     hasEnded: () => false,
   } as unknown as SnapshotsOptions);
   const after = async (ms: number): Promise<number> => {

@@ -17,7 +17,8 @@ import { ManualClock } from '../../support/manual-clock.ts';
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 const ENTER: Operation = {
   ...({ type: 'acquire', lock: 'a', owner: 1, mode: 'exclusive', wait: true } as const),
-  ...{ ttlMs: 2_000, resendMs: 500 },
+  ttlMs: 2_000,
+  resendMs: 500,
 };
 const RELEASE: Operation = { type: 'release', lock: 'a', owner: 1, token: 1 };
 
@@ -29,11 +30,17 @@ function leader() {
   const state = { isBusy: false };
   const parts = { machine: () => machine, memory: new SessionMemory(), clock: new ManualClock() };
   const keeper = new LeaseKeeper({
-    ...{ ...parts, patience: new Patience(parts.clock), term: () => 1, version: () => 2 },
+    ...parts,
+    patience: new Patience(parts.clock),
+    term: () => 1,
+    version: () => 2,
     propose: (command) => log.push(command),
   });
   const service = new ClientService({
-    ...{ ...parts, keeper, counters: new Counters(), telemetry: { answered: () => {} } },
+    ...parts,
+    keeper,
+    counters: new Counters(),
+    telemetry: { answered: () => {} },
     early: { isAcknowledged: () => false },
     positions: () => ({ lastIndex: log.length, appliedIndex: machine.index }),
     propose: (command: Command) =>
@@ -62,7 +69,11 @@ function leader() {
     return answers.splice(0);
   };
   return {
-    ...{ state, apply, answers, clock: parts.clock, memory: parts.memory },
+    state,
+    apply,
+    answers,
+    clock: parts.clock,
+    memory: parts.memory,
     perform: (sequence: number, operation: Operation, answeredBelow?: number) =>
       ask(sequence, { type: 'operation', operation }, answeredBelow),
     renew: () => ask(0, { type: 'renew', lock: 'a', owner: 1, token: 1 }),

@@ -23,8 +23,12 @@ function lead(machine = new Machine()) {
     return { index };
   };
   const service = new ClientService({
-    ...{ machine: () => machine, memory: new SessionMemory(), clock: new ManualClock() },
-    ...{ counters: new Counters(), keeper: { silentWaiters: () => [] }, propose: apply },
+    machine: () => machine,
+    memory: new SessionMemory(),
+    clock: new ManualClock(),
+    counters: new Counters(),
+    keeper: { silentWaiters: () => [] },
+    propose: apply,
     term: () => 1,
     positions: () => ({ lastIndex: machine.index, appliedIndex: machine.index }),
     membership: (change: ClusterChange, done: (refused: Reason | null) => void) =>

@@ -8,7 +8,8 @@ test('Backups: a request that is sent again gets the state that was taken for it
   let taken = 0;
   let finish: () => void = () => {};
   const backups = new Backups({
-    ...{ clock: new ManualClock(), storage: new MemoryStorage(new MemoryDisk()) },
+    clock: new ManualClock(),
+    storage: new MemoryStorage(new MemoryDisk()),
     take: async (): Promise<SnapshotPayload> => {
       const index = ++taken;
       await new Promise<void>((resolve) => {
@@ -40,7 +41,8 @@ test('Backups: however many ask while a state is taken, the next one is for all 
   let most = 0;
   let index = 0;
   const backups = new Backups({
-    ...{ clock: new ManualClock(), storage: new MemoryStorage(new MemoryDisk()) },
+    clock: new ManualClock(),
+    storage: new MemoryStorage(new MemoryDisk()),
     take: async (): Promise<SnapshotPayload> => {
       const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
       const taken = { index: ++index, ...parts };
@@ -77,7 +79,9 @@ test('Backups: records are held until no client has asked for half a minute', as
   const log = { id: 7, name: 'a', guard: null, start: 0, count: 1, bytes: 1, chain: 0 };
   const parts = { configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [log] };
   const backups = new Backups({
-    ...{ clock, storage, confirm: (done) => done(1) },
+    clock,
+    storage,
+    confirm: (done) => done(1),
     take: async () => ({ index: 5, term: 1, ...parts }),
   });
   const ask = (body: Parameters<Backups['serve']>[1]): Promise<string> =>

@@ -103,7 +103,11 @@ test('ClientService: a token lets its bearer renew nothing: the session and the 
       (digit) => ({ type: 'open-session', nonce: digit.repeat(32), profile: 'default' }) as const,
     ),
     {
-      ...{ type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] },
+      type: 'request',
+      session: 1,
+      sequence: 1,
+      answeredBelow: 1,
+      silent: [],
       operation: { ...acquire, ttlMs: 2_000, resendMs: 500 },
     },
   ];
@@ -120,7 +124,11 @@ test('ClientService: a token lets its bearer renew nothing: the session and the 
   });
   const answers: string[] = [];
   const service = new ClientService({
-    ...{ machine: () => machine, memory, keeper, clock, counters: new Counters() },
+    machine: () => machine,
+    memory,
+    keeper,
+    clock,
+    counters: new Counters(),
     send: (_to: Remote, message: Uint8Array) => {
       const response = decodeResponse(message);
       if (response.ok) answers.push(response.value.body.type);
@@ -151,8 +159,11 @@ test('ClientService: an append that is allowed while a majority is asked is sent
   };
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
   const service = new ClientService({
-    ...{ machine: () => machine, memory: new SessionMemory(), clock: new ManualClock() },
-    ...{ counters: new Counters(), propose: () => t.fail('it has no record to write') },
+    machine: () => machine,
+    memory: new SessionMemory(),
+    clock: new ManualClock(),
+    counters: new Counters(),
+    propose: () => t.fail('it has no record to write'),
     send: (_to: Remote, message: Uint8Array) => {
       const response = decodeResponse(message);
       if (response.ok && response.value.body.type === 'refused') answers.push(response.value.body.reason);
@@ -177,14 +188,18 @@ test('ClientService: an append that is allowed while a majority is asked is sent
 test('ClientService: an observer that names a session does not keep it alive, nor has releases written', (t) => {
   const machine = new Machine();
   machine.apply({
-    ...{ index: 1, term: 1 },
+    index: 1,
+    term: 1,
     command: { type: 'open-session', nonce: '1'.repeat(32), profile: 'default' },
   });
   const clock = new ManualClock();
   const memory = new SessionMemory();
   let writes = 0;
   const options = {
-    ...{ machine: () => machine, clock, memory, counters: new Counters() },
+    machine: () => machine,
+    clock,
+    memory,
+    counters: new Counters(),
     reads: { serve: () => {} },
     early: {
       whenApplied: () => {
@@ -211,7 +226,8 @@ test('ClientService: an observer that names a session does not keep it alive, no
 test('ClientService: what is held and waited for is bounded over all sessions, and releases go on', (t) => {
   const machine = new Machine();
   machine.apply({
-    ...{ index: 1, term: 1 },
+    index: 1,
+    term: 1,
     command: { type: 'open-session', nonce: '1'.repeat(32), profile: 'default' },
   });
   const acquire = { type: 'acquire', lock: 'a', owner: 1, mode: 'shared', wait: true } as const;
@@ -223,8 +239,11 @@ test('ClientService: what is held and waited for is bounded over all sessions, a
   const proposed: string[] = [];
   const refused: string[] = [];
   const service = new ClientService({
-    ...{ machine: () => machine, memory: new SessionMemory(), clock: new ManualClock() },
-    ...{ counters: new Counters(), keeper: { silentWaiters: () => [], noteEnding() {} } },
+    machine: () => machine,
+    memory: new SessionMemory(),
+    clock: new ManualClock(),
+    counters: new Counters(),
+    keeper: { silentWaiters: () => [], noteEnding() {} },
     positions: () => ({ lastIndex: 1, appliedIndex: 1 }),
     propose: (command: Command) => {
       if (command.type === 'request') proposed.push(command.operation.type);
@@ -262,7 +281,10 @@ test('ClientService: an append under another lock is code 2, and 4 in the state,
     return { index, effects: machine.apply({ index, term: 1, command }) };
   };
   const service = new ClientService({
-    ...{ machine: () => machine, memory, clock, counters: new Counters() },
+    machine: () => machine,
+    memory,
+    clock,
+    counters: new Counters(),
     keeper: { silentWaiters: () => [] },
     telemetry: { answered: () => {} },
     positions: () => ({ lastIndex: machine.index, appliedIndex: machine.index }),

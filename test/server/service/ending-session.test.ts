@@ -37,7 +37,11 @@ function contended(clock = new ManualClock()) {
   });
   request(2, 1, { ...acquire, ttlMs: 60_000, resendMs: 15_000 });
   const keeper = new LeaseKeeper({
-    ...{ machine: () => machine, memory, patience: new Patience(clock), term: () => 1, version: () => 2 },
+    machine: () => machine,
+    memory,
+    patience: new Patience(clock),
+    term: () => 1,
+    version: () => 2,
     propose: (command) => proposed.push(command),
   });
   const release = (): Effects =>
@@ -68,7 +72,10 @@ test('behind the end of its session a request is refused as never begun, and fre
   memory.markEnding(2);
   const answers: string[] = [];
   const service = new ClientService({
-    ...{ machine: () => machine, memory, keeper, counters: new Counters() },
+    machine: () => machine,
+    memory,
+    keeper,
+    counters: new Counters(),
     send: (_to: Remote, message: Uint8Array) => {
       const response = decodeResponse(message);
       answers.push(response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?');

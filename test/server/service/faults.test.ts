@@ -30,7 +30,10 @@ function bench(allowed = true, clock = new ManualClock()) {
   const said: string[] = [];
   const logger = { log: (_level: string, message: string) => void said.push(message) };
   const faults = new Faults({
-    ...{ hands: allowed ? hands : null, clock, logger, self: 'n1' },
+    hands: allowed ? hands : null,
+    clock,
+    logger,
+    self: 'n1',
     configuration: () => ({
       version: 1,
       clusterId: '',

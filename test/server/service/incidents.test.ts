@@ -30,7 +30,8 @@ function leader() {
   const acquire = (session: number, owner = 1) =>
     ask(session, {
       ...({ type: 'acquire', lock: 'files', owner, mode: 'exclusive', wait: true } as const),
-      ...{ ttlMs: 2_000, resendMs: 500 },
+      ttlMs: 2_000,
+      resendMs: 500,
     });
   const append = (session: number, token: number) =>
     ask(session, { type: 'append', log: 'file', data: Uint8Array.of(1), fence: { lock: 'files', token } });

@@ -19,16 +19,22 @@ function held() {
   const memory = new SessionMemory();
   const proposed: Command[] = [];
   const keeper = new LeaseKeeper({
-    ...{ machine: () => machine, memory, patience: new Patience(clock), term: () => 1, version: () => 2 },
+    machine: () => machine,
+    memory,
+    patience: new Patience(clock),
+    term: () => 1,
+    version: () => 2,
     propose: (command) => proposed.push(command),
   });
   machine.apply({
-    ...{ index: 1, term: 1 },
+    index: 1,
+    term: 1,
     command: { type: 'open-session', nonce: '1'.repeat(32), profile: 'default' },
   });
   const operation = {
     ...({ type: 'acquire', lock: 'a', owner: 1, mode: 'exclusive', wait: true } as const),
-    ...{ ttlMs: TTL_MS, resendMs: TTL_MS / 4 },
+    ttlMs: TTL_MS,
+    resendMs: TTL_MS / 4,
   };
   const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;
   const [grant] = machine.apply({ index: 2, term: 1, command: { ...request, operation } }).granted;

@@ -10,7 +10,8 @@ const asked = (request: number, attempt: number): Uint8Array =>
   encodeRequest({ request, attempt, session: 0, sequence: 0, answeredBelow: 1, body: { type: 'ping' } });
 const answer = (request: number, size: number): Uint8Array =>
   encodeResponse({
-    ...{ request, attempt: 1 },
+    request,
+    attempt: 1,
     body: { type: 'records', from: 0, count: 1, records: [new Uint8Array(size)] },
   });
 

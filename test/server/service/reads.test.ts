@@ -20,7 +20,10 @@ function watched() {
   const machine = new Machine();
   let index = 0;
   const reads = new Reads({
-    ...{ machine: () => machine, clock, counters: new Counters(), appliedIndex: () => index },
+    machine: () => machine,
+    clock,
+    counters: new Counters(),
+    appliedIndex: () => index,
     confirm: (done: (index: number | null) => void) => done(index),
   } as unknown as ReadsOptions);
   const apply = (command: Parameters<Machine['apply']>[0]['command']): void =>
@@ -35,7 +38,8 @@ function watched() {
     const operation = { type: 'kv-put', key, value: 'x' } as const;
     apply({
       ...({ type: 'request', session: 1, sequence: ++sequence, answeredBelow: sequence } as const),
-      ...{ operation, silent: [] },
+      operation,
+      silent: [],
     });
   };
   return { clock, reads, answers, put };
@@ -84,10 +88,13 @@ test('Reads: a list of locks fits a message, however many hold and wait', (t) =>
     return { locks: locks.slice(0, limit), more: locks.length > limit };
   };
   const reads = new Reads({
-    ...{ machine: () => ({ locksAfter }), clock: new ManualClock(), leases: { get: () => null } },
+    machine: () => ({ locksAfter }),
+    clock: new ManualClock(),
+    leases: { get: () => null },
     memory: { addressOf: () => `[${'f'.repeat(45)}%${'w'.repeat(15)}]:65535` },
     names: { of: () => '🐢'.repeat(CLIENT_NAME_CHARACTERS_MAX) },
-    ...{ confirm: (done: (index: number) => void) => done(0), appliedIndex: () => 0 },
+    confirm: (done: (index: number) => void) => done(0),
+    appliedIndex: () => 0,
   } as unknown as ReadsOptions);
   const caller = { remote: { boot: '1', keyClass: 'client', address: '' }, request: 1, attempt: 1 } as const;
   const listed: string[] = [];
@@ -96,7 +103,9 @@ test('Reads: a list of locks fits a message, however many hold and wait', (t) =>
       caller,
       {
         ...({ type: 'lock-list', after: listed.at(-1) ?? '', limit: 1_000 } as const),
-        ...{ addresses: true, slots: true, names: true },
+        addresses: true,
+        slots: true,
+        names: true,
       },
       (body) => {
         t.true(encodeResponse({ request: 1, attempt: 1, body }).length <= MESSAGE_BYTES_MAX);
@@ -116,7 +125,9 @@ test('Reads: a disk that gives nothing is not called trimmed', async (t) => {
   const log = { id: 1, name: 'log', start: 0, count: 5 };
   let error = new Error('EIO: i/o error, read');
   const reads = new Reads({
-    ...{ machine: () => ({ log: () => log }), counters: new Counters(), logger: SILENT_LOGGER },
+    machine: () => ({ log: () => log }),
+    counters: new Counters(),
+    logger: SILENT_LOGGER,
     storage: { readRecords: () => Promise.reject(error) },
   } as unknown as ReadsOptions);
   const read = (): Promise<ResponseBody> => {
@@ -138,7 +149,9 @@ function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];
   const reads = new Reads({
-    ...{ machine: () => ({ log: () => log }), counters: new Counters(), logger: SILENT_LOGGER },
+    machine: () => ({ log: () => log }),
+    counters: new Counters(),
+    logger: SILENT_LOGGER,
     storage: { readRecords: () => new Promise((resolve) => reading.push(() => resolve([]))) },
   } as unknown as ReadsOptions);
   const answers: ResponseBody[] = [];

@@ -19,7 +19,10 @@ function trimming() {
   /** Called while the files are read. */
   const meanwhile = { run: (): void => {} };
   const trimmer = new Trimmer({
-    ...{ clock, time, machine: () => driver.machine, appliedIndex: () => driver.index },
+    clock,
+    time,
+    machine: () => driver.machine,
+    appliedIndex: () => driver.index,
     propose: (command) => {
       proposed.push(command);
       if (disk.isStalled) return { index: driver.index + 1 };

@@ -14,7 +14,9 @@ function server(leadership: Partial<Leadership>, lagMs = 0) {
   const clock = new ManualClock();
   const answers: ResponseBody[] = [];
   const turnedAway = new TurnedAway({
-    ...{ clock, lagMs: () => lagMs, counters: new Counters() },
+    clock,
+    lagMs: () => lagMs,
+    counters: new Counters(),
     leadership: () => ({ serving: false, leader: '', reason: 'no-leader', ...leadership }),
     send: (_to, message) => {
       const response = decodeResponse(message);

@@ -3,8 +3,18 @@ import type { NodeView } from '../../../../agent/api.ts';
 import { SameMoment } from '../../../../agent/console/browser/log-strip.ts';
 
 const node = (id: string, index: number, heardMsAgo: number | null): NodeView => ({
-  ...{ id, address: '', agent: null, role: 'follower', voter: true, term: 1, health: 'ok' },
-  ...{ lastIndex: index, commitIndex: index, appliedIndex: index, snapshotIndex: 0, heardMsAgo },
+  id,
+  address: '',
+  agent: null,
+  role: 'follower',
+  voter: true,
+  term: 1,
+  health: 'ok',
+  lastIndex: index,
+  commitIndex: index,
+  appliedIndex: index,
+  snapshotIndex: 0,
+  heardMsAgo,
 });
 
 test('SameMoment: logs that grow alike are as long, whichever server reported last', (t) => {

@@ -4,7 +4,9 @@ import { RecentLocks } from '../../../../agent/console/browser/recent-locks.ts';
 import { clusterView, nodeView } from '../../../support/cluster-view.ts';
 
 const held = (name: string): LockView => ({
-  ...{ name, mode: 'exclusive', waiters: 0 },
+  name,
+  mode: 'exclusive',
+  waiters: 0,
   holders: [{ session: 1, token: 1, remainingMs: 2_000 }],
 });
 
