@@ -53,7 +53,7 @@ async function etcd({ servers }: Target): Promise<Load> {
       // Keys as well, which nobody else may have written.
       const name = work.shared ? 'lock' : `lock-${caller}`;
       for (;;) {
-        // It does not wait for a lock, so whoever does not get it tries again.
+        // It does not wait for a lock, so a caller that does not get it tries again.
         const lock = await client
           .lock(name)
           .ttl(10)

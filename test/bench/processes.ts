@@ -20,7 +20,7 @@ export function start(command: string, args: readonly string[]): ChildProcess {
   started.add(child);
   child.on('close', () => started.delete(child));
   child.stdin?.on('error', () => {});
-  // Read and dropped, so that no full pipe holds it up; whoever wants the output listens as well.
+  // Read and dropped, so that no full pipe holds it up; a caller that wants the output listens as well.
   child.stdout?.resume();
   child.stderr?.on('data', (data) => errors.set(child, `${lastWords(child)}${data}`.slice(-500)));
   return child;
@@ -31,7 +31,7 @@ export function lastWords(child: ChildProcess): string {
   return errors.get(child) ?? '';
 }
 
-/** Whoever has not ended by then when asked to is killed. */
+/** A process that was asked to end is killed after this time. */
 const STOP_MS_MAX = 15_000;
 
 /** Without a signal it was told to end in another way. */

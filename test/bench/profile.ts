@@ -30,7 +30,7 @@ const PLACES: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/node:/, "Node's own scheduling"],
 ];
 
-/** A native function counts for whoever called it. */
+/** A native function counts for its caller. */
 function placeOf({ callFrame }: Node, caller: string): string {
   if (callFrame.functionName === '(garbage collector)') return 'garbage collection';
   if (callFrame.functionName === '(program)') return 'native code (system calls, thread pool)';

@@ -77,7 +77,7 @@ export class Run {
     }
   }
 
-  /** One more cluster, which whoever asks for it stops. */
+  /** One more cluster, which the caller stops. */
   async startBramble(servers = 3, syncMs = 0): Promise<Driven> {
     const options = { programs: this.folder, servers, syncMs };
     return { name: 'bramble', cluster: await startBramble(this.newFolder('bramble'), options) };

@@ -119,7 +119,7 @@ class Service {
       if (this.#started >= operations && busy.length === 0) break;
       this.#turn(this.#prng.pick(this.#started >= operations ? busy : this.#clients));
     }
-    // Whoever still waits never got an answer.
+    // A client that still waits never got an answer.
     for (const client of this.#clients) if (client.under !== null) this.#abandon(client);
     return this.#lines.sort(
       (a, b) => Number(a.invokeNs ?? a.heldUntilNs) - Number(b.invokeNs ?? b.heldUntilNs),

@@ -119,7 +119,7 @@ function next(state: State, operation: Operation, all: readonly Operation[]): St
   }
 }
 
-/** Whoever recorded only the logs knows nothing of who was granted their lock. */
+/** A recorder of the logs alone knows nothing of who was granted their lock. */
 function isRecorded(lock: string, all: readonly Operation[]): boolean {
   return all.some(
     ({ action: { type }, key, outcome }) =>
@@ -191,7 +191,7 @@ function acquired(state: State, operation: Operation, all: readonly Operation[])
   for (const token of tokens) {
     if (token <= highest) continue;
     const grant = { token, shared: action.shared, owner: action.owner, depth: 1 };
-    // Leases of whoever is in the way are over; those beside which this one can stand stay.
+    // Leases of the holders that are in the way are over; those beside which this one can stand stay.
     const beside = action.shared ? grants.filter(({ shared }) => shared) : [];
     states.push({
       ...state,

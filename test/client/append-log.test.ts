@@ -215,7 +215,7 @@ test('tail: does not wait for another log of the same name to become as long', a
   for (const offset of [0, 1, 2]) t.is((await settled(clock, tail.next())).value?.offset, offset);
   count = 1;
   await t.throwsAsync(settled(clock, tail.next()), { instanceOf: RefusedError, message: /is no more/ });
-  // Whoever begins beyond the end waits for it.
+  // A reader that begins beyond the end waits for it.
   const later = client.tail('log', { from: 2, follow: true });
   const next = later.next();
   await pass(clock, 3_000, 10);

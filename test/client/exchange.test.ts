@@ -211,7 +211,7 @@ test('Exchange: a server whose disk does not keep up slows its callers down, and
 test('Exchange: a refusal does not speak for an attempt that was not answered', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
-      // The first may lie in the log of a leader that is cut off; whoever answers now does not know of it.
+      // The first may lie in the log of a leader that is cut off; the server that answers now does not know of it.
       append: (request, reply) => (request.attempt === 1 ? undefined : reply(refused(5, 'disk-full'))),
     }),
   });

@@ -30,7 +30,7 @@ test('leavable: a stream of a tail or a watch that waits for news closes when it
     const stream = Readable.from(waiting).on('error', () => {});
     stream.resume();
     await pass(clock, 20);
-    stream.destroy(new Error('whoever read it has gone'));
+    stream.destroy(new Error('its reader has gone'));
     await pass(clock, 20);
     t.true(stream.closed);
     const asked = servers.sent.length;

@@ -50,7 +50,7 @@ test('ping: each server in the order given, those that are silent with a problem
     ],
   );
   t.is(typeof pinged[1]?.problem, 'string');
-  // Whoever is silent is not waited for much longer than those that answer.
+  // The client waits for a silent server not much longer than for those that answer.
   t.true(clock.now() - started < 2_000);
   const { clock: other, client: alone } = scene({}, { servers: [A, B], timeoutMs: 500 });
   await t.throwsAsync(settled(other, alone.ping()), {

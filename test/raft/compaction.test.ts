@@ -24,7 +24,7 @@ function save(stage: Stage): number {
   return commitIndex;
 }
 
-/** Whoever is not among these falls silent. */
+/** Every other server falls silent. */
 function beat(stage: Stage, among: string): void {
   for (let round = 0; round < 4; round++) {
     stage.now += T / 2;

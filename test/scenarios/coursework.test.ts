@@ -62,7 +62,7 @@ async function fileOf({ file }: Stage, name: string, length: number): Promise<st
   return file(name);
 }
 
-/** Long enough for a lease of 2 s to be over on a busy machine, whoever looks at it. */
+/** Long enough for a lease of 2 s to be over on a busy machine, by any clock. */
 const leaseIsOver = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 2_600));
 
 test('basic workflow: init, acquire, append, release, close, each with code 0', async (t) => {

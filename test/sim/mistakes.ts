@@ -14,7 +14,7 @@
 // - a vote that does not put off one's own election. The request that brings the term does so before.
 // - a leader that counts itself heard from an answer's coming, not from its question's going. It gives up later by the answer's
 //   way; whatever must be right, reads and renewals, waits for a round of its own.
-// - a large message delivered twice. Whoever is not answered sends it again, so that all who take messages stand it.
+// - a large message delivered twice. A sender that gets no answer sends it again, so every receiver copes with that.
 // - elections without chance. The network's own delays break every tie within the published bound.
 // Nor is one that takes the simulator thousands of seeds: a session or grant called over by a leader that was paused while
 // it began. test/server/service/client-service.test.ts has that.
@@ -658,7 +658,7 @@ export const MISTAKES: readonly Mistake[] = [
     ...UPGRADE,
   },
   {
-    title: 'a lock refused to whoever does not wait, though its holder is gone',
+    title: 'a lock refused to a client that does not wait, though its holder is gone',
     file: 'core/server/service/operations.ts',
     from: "if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn",
     to: "if (operation.type === 'acquire' && operation.wait && keeper.mayPassOn",

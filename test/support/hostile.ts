@@ -1,4 +1,4 @@
-// Whoever floods a server: random bytes, mutations and replays of real datagrams, and, sealed as the server expects it,
+// A sender that floods a server: random bytes, mutations and replays of real datagrams, and, sealed as the server expects it,
 // messages and fragments that no client makes.
 
 import { readFileSync } from 'node:fs';

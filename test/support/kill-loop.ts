@@ -225,7 +225,7 @@ export async function killLoop(
   t.is(granted, null, 'and nobody else gets it meanwhile');
   await held.release();
   const handle = await waiting;
-  t.true(handle.token > held.token, 'whoever waited through every kill gets it then');
+  t.true(handle.token > held.token, 'the client that waited through every kill gets it then');
   await handle.release();
   t.deepEqual(workload.endedSessions, [], 'no session ends');
   t.deepEqual(workload.unexpected, [], 'nothing is refused that should not be');

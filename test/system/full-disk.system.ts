@@ -105,7 +105,7 @@ test('server: on a full disk refuses what grows with code 5, renews and releases
   t.true(held.held, 'renewals go on');
   await held.release();
   const next = await waiting;
-  t.true(next.token > held.token, 'a release goes on, and passes the lock to whoever waited');
+  t.true(next.token > held.token, 'a release goes on, and passes the lock to the client that waited');
   await next.release();
   // Far more than what the server had written ahead: the ballast gives way.
   const ballast = statSync(join(dataDir, 'reserve')).size;

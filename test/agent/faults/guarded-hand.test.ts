@@ -223,7 +223,7 @@ test('GuardedHand: the next attempt to undo what was left leaves alone what a gu
   };
   await pause('n1-b', victim.pid as number);
   clock.advance(1_000);
-  // Whoever adds a fault waits for what is being undone.
+  // A caller that adds a fault waits for what is being undone.
   await t.throwsAsync(pause('n1-c', 2 ** 30), { message: /is gone/ });
   t.true(await isStopped(victim.pid as number));
 });

@@ -268,7 +268,7 @@ test('ClientService: what is held and waited for is bounded over all sessions, a
   ask({ type: 'release', lock: 'a', owner: 1, token: 1 });
   t.deepEqual([proposed, refused], [['acquire', 'release'], ['too-many-grants']]);
   ask(held);
-  t.is(proposed.length, 3, 'whoever holds a lock may enter it again');
+  t.is(proposed.length, 3, 'a holder may enter its lock again');
 });
 
 test('ClientService: an append under another lock is code 2, and 4 in the state, as programs before this one have it', (t) => {
