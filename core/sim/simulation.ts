@@ -12,18 +12,15 @@ import { Prng } from '../base/prng.ts';
 import { checkHistory, readHistory, type Verdict } from '../check/index.ts';
 import type { Client } from '../client/client.ts';
 import { newClusterKey } from '../wire/keys.ts';
-import { afterwards } from './afterwards.ts';
+import { afterwards, atTheEnd } from './afterwards.ts';
 import { agreed, difference, positions } from './agreement.ts';
-import { breakFetchOff } from './broken-fetch.ts';
 import { ClientProcess } from './client-process.ts';
-import { startCold } from './cold-start.ts';
 import { Eavesdropper } from './eavesdropper.ts';
 import { Events, Life } from './events.ts';
 import { Extras } from './extras.ts';
 import { drawFaults, type Fault, type FaultKind, SPARE_FAULTS } from './faults.ts';
 import { drawHabits } from './habits.ts';
 import { Invariants } from './invariants.ts';
-import { leaveOneServer } from './last-server.ts';
 import { loseReleases } from './lost-release.ts';
 import { Loyalty } from './loyalty.ts';
 import { Nemesis } from './nemesis.ts';
@@ -31,14 +28,8 @@ import { Network } from './network.ts';
 import { Pool } from './pool.ts';
 import { PromisesToClients } from './promises-to-clients.ts';
 import { Recorder } from './recorder.ts';
-import { repeatChange } from './repeated-change.ts';
-import { replaceWrites } from './replaced-write.ts';
 import type { QuietTime, Run, RunOptions, Steps } from './run.ts';
-import { leadAgain } from './second-reign.ts';
 import { ServerProcess, type World } from './server-process.ts';
-import { returnSlowly } from './slow-return.ts';
-import { freeEntries } from './stuck-entries.ts';
-import { hangWithEntries } from './unapplied-entries.ts';
 import { watchDisk, watchEndpoint } from './watch.ts';
 
 /** Every run must reach these numbers, or it proves too little. */
@@ -430,16 +421,8 @@ export class Simulation {
     const lacks = (): string | null => this.#extras.lacks(machine);
     if (!(yield* this.#pass(NEWS_MS_MAX, () => lacks() === null)))
       throw new Stop(`a watcher still lacks ${lacks()}`);
-    if (this.#extras.name === 'power-cut') yield* replaceWrites(this.#quiet);
-    if (this.#extras.name === 'power-cut') yield* startCold(this.#quiet, members);
-    if (this.#extras.name === 'stale') yield* leaveOneServer(this.#quiet);
-    if (this.#extras.name === 'coursework') yield* breakFetchOff(this.#quiet);
-    if (this.#extras.name === 'errands') yield* returnSlowly(this.#quiet);
-    if (this.#extras.name === 'upgrade') yield* leadAgain(this.#quiet);
-    if (this.#extras.name === 'upgrade') yield* repeatChange(this.#quiet);
-    if (this.#extras.name !== 'watcher') return;
-    yield* this.#options.seed % 8 === 0 ? freeEntries(this.#quiet) : hangWithEntries(this.#quiet);
-    yield* this.#agree();
+    const { seed } = this.#options;
+    if (yield* atTheEnd({ seed, extra: this.#extras.name, members }, this.#quiet)) yield* this.#agree();
   }
 
   *#compare(servers: readonly ServerProcess[]): Steps {

@@ -1,7 +1,7 @@
 // Planted mistakes (mistakes.ts) of the state machine, and of what servers say of it: sessions, requests and locks.
 
 import type { Mistake } from './mistakes.ts';
-import { CROWD, ERRANDS, LONG, TEN_MINUTES } from './which-seeds.ts';
+import { CROWD, DENIAL, ERRANDS, LONG, TEN_MINUTES } from './which-seeds.ts';
 
 export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
   {
@@ -60,8 +60,8 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     file: 'core/server/service/operations.ts',
     from: 'if (isConfirmed) this.#options.refuse(caller, CODES.badRequest, reason);',
     to: "if (isConfirmed || reason !== 'none') this.#options.refuse(caller, CODES.badRequest, reason);",
-    within: 4_000,
-    first: 655,
+    within: 40,
+    ...DENIAL,
   },
   {
     title: 'a request that runs again after its client had the answer',

@@ -27,6 +27,7 @@ import { MISTAKES_OF_THE_MACHINE } from './mistakes-of-the-machine.ts';
 import {
   BROKEN_FETCH,
   CROWD,
+  EARLY_CHANGE,
   ERRANDS,
   LAST_SERVER,
   LONG,
@@ -334,8 +335,8 @@ export const MISTAKES: readonly Mistake[] = [
     file: 'core/raft/leadership.ts',
     from: "if (!this.serving) return 'not-serving';",
     to: '',
-    within: 1_000,
-    first: 78,
+    within: 40,
+    ...EARLY_CHANGE,
   },
   {
     title: 'two changes of members at once',
