@@ -59,7 +59,7 @@ test('bramble lock: what runs under the lock is its holder, or what --client-nam
     { lock: 'mine', args: ['--client-name', 'Zoë \u001b[2J', '--', 'cat'], holder: 'Zoë [2J' },
   ];
   for (const { lock, args, holder } of cases) {
-    const running = server().start(['lock', lock, ...args]);
+    const running = server().start(['lock', lock, ...args], { keepStdin: true });
     await eventually(async () => (await holderOf(lock)) !== undefined, `${lock} is held by name`);
     t.is(await holderOf(lock), holder);
     running.kill('SIGTERM');
