@@ -138,6 +138,15 @@ export class Channel {
     this.#resize();
   }
 
+  /**
+   * Behind NAT, or with two networks, a server's own messages come from one address and its acknowledgements from
+   * another. Without a key each move begins the transfers again, and none would ever end. So the route stays while this
+   * end sends to its address on its own account.
+   */
+  get #staysPut(): boolean {
+    return this.remote.keyClass === 'insecure' && this.#sender.sendsTo(this.#route.address);
+  }
+
   #move(to: Address): void {
     // The queued messages may not fit the datagrams to the new address.
     this.#sendSmall();
@@ -178,7 +187,7 @@ export class Channel {
     const plaintext = this.#keys.open(datagram);
     if (plaintext === null) return 'seal';
     const isNewest = header.counter > this.#replay.highest;
-    if (isNewest && from !== this.#route.address) this.#move(from);
+    if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);
     this.#route.heard();
     // An unproven address gets fragments only in answer to its datagrams, and one has just come.
     if (!this.#route.isProven && !this.#sender.idle) this.#flushSoon();

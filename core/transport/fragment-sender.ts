@@ -205,6 +205,11 @@ export class FragmentSender {
     return this.#active.some((transfer) => transfer.id === id);
   }
 
+  /** Returns true if a message is under way that was sent to this address, and is no reply. */
+  sendsTo(address: Address): boolean {
+    return this.#active.some(({ to }) => to === address);
+  }
+
   /** Returns the next fragment, which then counts as sent. Returns null if the window is full or nothing is left. */
   next(nowMs: number): { readonly fragment: Fragment; readonly to: Address | null } | null {
     if (this.#flights.length >= this.window) return null;

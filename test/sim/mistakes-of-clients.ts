@@ -49,7 +49,7 @@ export const MISTAKES_OF_CLIENTS: readonly Mistake[] = [
   {
     title: 'answers that go to where a client was first heard',
     file: 'core/transport/channel.ts',
-    from: 'if (isNewest && from !== this.#route.address) this.#move(from);',
+    from: 'if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);',
     to: '',
     within: 20,
     ...TRAVELLER,

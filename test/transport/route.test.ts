@@ -5,7 +5,7 @@ import { unhex } from '#core/base/bytes.ts';
 import { DATAGRAM_BYTES_MAX } from '#core/base/limits.ts';
 import { encodeHeader, HINT_BYTES, nonceOf } from '#core/wire/frame.ts';
 import { seal } from '#core/wire/seal.ts';
-import { pair, record, SERVER_ADDRESS } from '../support/endpoints.ts';
+import { pair, party, record, SERVER_ADDRESS } from '../support/endpoints.ts';
 import { encodeAckFrame, encodeMessageFrame } from '../support/frames.ts';
 
 const VICTIM = '10.0.0.66:53';
@@ -48,3 +48,28 @@ test('Endpoint.reply: insecure: a client gets all of its answer; one that preten
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   t.is(sent().length, 1);
 });
+
+for (const insecure of [true, false]) {
+  test(`Endpoint.send: ${insecure ? 'insecure' : 'keyed'}: a large message reaches a server that speaks from two addresses in turn`, (t) => {
+    const { clock, network, entropy, server } = pair({ seed: 3, insecure, delayMs: [1, 1] });
+    const socket = network.socket('10.0.0.2:7700');
+    let isOwnMessage = false;
+    // As behind NAT: acknowledgements come from the address that was asked, the server's own messages from another.
+    const send = socket.send.bind(socket);
+    socket.send = (datagram, to) =>
+      isOwnMessage ? network.send(datagram, '10.0.0.3:40000', to) : send(datagram, to);
+    const common = { network, clock, entropy, insecure, role: 'server' } as const;
+    const other = party({ ...common, address: '10.0.0.4:7700', more: { socket } });
+    other.endpoint.send(SERVER_ADDRESS, Uint8Array.of(1));
+    clock.advance(100);
+    server.endpoint.send(socket.address, new Uint8Array(500_000));
+    for (let round = 0; round < 200 && other.received.length === 0; round++) {
+      isOwnMessage = true;
+      other.endpoint.send(SERVER_ADDRESS, Uint8Array.of(1));
+      other.endpoint.flush();
+      isOwnMessage = false;
+      clock.advance(5);
+    }
+    t.is(other.received[0]?.message.length, 500_000);
+  });
+}
