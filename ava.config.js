@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { isSmall, SLOWEST } from './test/support/scale.ts';
 
 const tier = process.env.BRAMBLE_TEST_TIER ?? 'test';
 const files = `test/**/*.${tier}.ts`;
@@ -55,7 +56,7 @@ export default {
   cache: isOwn,
   // An array, not an object: Node strips the types itself, so ava needs no loader for .ts.
   extensions: ['ts'],
-  files: [files],
+  files: [files, ...(isSmall() ? SLOWEST.map((name) => `!**/${name}`) : [])],
   // Counted from the last result of any test; ava's own 10 s would cut one that is merely quiet. CI runs the simulator beside
   // the other tiers, where it may get no processor for minutes.
   timeout: { test: '2m', sim: '60m' }[tier] ?? '10m',

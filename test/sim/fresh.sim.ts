@@ -5,11 +5,14 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
+import { isSmall } from '../support/scale.ts';
 
 const SIM = fileURLToPath(new URL('../../core/cli/sim/main.ts', import.meta.url));
 
-test('simulate: a thousand fresh seeds violate nothing', (t) => {
-  const args = [SIM, '--seeds', '1000', '--jobs', String(Math.min(2, availableParallelism()))];
+const SEEDS = isSmall() ? 100 : 1_000;
+
+test(`simulate: ${SEEDS} fresh seeds violate nothing`, (t) => {
+  const args = [SIM, '--seeds', String(SEEDS), '--jobs', String(Math.min(2, availableParallelism()))];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   for (const line of stdout.trim().split('\n')) t.log(line);
   // CI's summary repeats the message of a failed assertion, and no log. So the message says which seeds failed, why, and

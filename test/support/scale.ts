@@ -5,3 +5,8 @@
 export function scale(full: number): number {
   return process.env.BRAMBLE_TEST_SCALE === 'full' ? full : Math.max(1, Math.floor(full / 10));
 }
+
+/** With BRAMBLE_TEST_SCALE=small, which CI sets on slow machines, these files are left out. */
+export const SLOWEST: readonly string[] = ['ansible-netem.system.ts', 'ansible.system.ts'];
+
+export const isSmall = (): boolean => process.env.BRAMBLE_TEST_SCALE === 'small';
