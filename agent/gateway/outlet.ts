@@ -3,18 +3,20 @@
  *
  * Invariants:
  * - A writer waits until its reader has room, so that a slow reader makes the gateway keep one piece, not many.
- * - A reader that takes nothing for BEHIND_MS_MAX is cut off, and where many take nothing, after CROWDED_MS_MAX. Each of
- *   them can resume where it was. A reader that is behind for a moment stays.
+ * - The gateway cuts off a reader that takes nothing for LOOKS_MAX looks. The reader can resume where it was.
+ * - If slow readers together keep more than BEHIND_BYTES_MAX, the gateway cuts sooner. Their number alone is no reason:
+ *   many of them use up the kernel's memory for sockets, and the kernel then delays good readers for seconds, too.
+ * - The gateway counts looks, not time. Its own standstill therefore costs a reader one look at most.
  */
 
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
 
-const BEHIND_MS_MAX = 20_000;
-const CROWDED_MS_MAX = 2_000;
-/** With the largest records, these readers keep some 100 MB in the gateway's memory. */
-const BEHIND_MAX = 64;
+const LOOK_EVERY_MS = 1_000;
+const LOOKS_MAX = 20;
+const CROWDED_LOOKS_MAX = 2;
+const BEHIND_BYTES_MAX = 96 * 1_048_576;
 
 /** The reader has gone, or was cut off. */
 export class ReaderGone extends Error {
@@ -23,24 +25,29 @@ export class ReaderGone extends Error {
 
 /** The readers of one gateway that have not yet taken what was written to them. */
 export class SlowReaders {
-  readonly #behind = new Set<Outlet>();
+  /** The bytes that wait for each reader. */
+  readonly #behind = new Map<Outlet, number>();
+  #bytes = 0;
   /** How many readers were cut off. */
   cut = 0;
 
-  add(outlet: Outlet): void {
-    this.#behind.add(outlet);
+  add(outlet: Outlet, bytes: number): void {
+    this.remove(outlet);
+    this.#behind.set(outlet, bytes);
+    this.#bytes += bytes;
   }
 
   get isCrowded(): boolean {
-    return this.#behind.size > BEHIND_MAX;
+    return this.#bytes > BEHIND_BYTES_MAX;
   }
 
   remove(outlet: Outlet): void {
+    this.#bytes -= this.#behind.get(outlet) ?? 0;
     this.#behind.delete(outlet);
   }
 
   cutOff(outlet: Outlet): void {
-    this.#behind.delete(outlet);
+    this.remove(outlet);
     this.cut += 1;
     outlet.destroy();
   }
@@ -75,11 +82,14 @@ export class Outlet {
   async write(piece: string | Uint8Array): Promise<void> {
     this.signal.throwIfAborted();
     if (this.#response.write(piece)) return;
-    this.#slow.add(this);
-    let late: Timer = this.#clock.after(CROWDED_MS_MAX, () => {
-      if (this.#slow.isCrowded) this.#slow.cutOff(this);
-      else late = this.#clock.after(BEHIND_MS_MAX - CROWDED_MS_MAX, () => this.#slow.cutOff(this));
-    });
+    this.#slow.add(this, this.#response.writableLength);
+    let looks = 0;
+    const look = (): void => {
+      looks += 1;
+      if (looks >= (this.#slow.isCrowded ? CROWDED_LOOKS_MAX : LOOKS_MAX)) this.#slow.cutOff(this);
+      else late = this.#clock.after(LOOK_EVERY_MS, look);
+    };
+    let late: Timer = this.#clock.after(LOOK_EVERY_MS, look);
     try {
       await once(this.#response, 'drain', { signal: this.signal }).catch(() => this.signal.throwIfAborted());
     } finally {

@@ -213,12 +213,13 @@ test.serial('a thousand followers that read nothing stop no one', async (t) => {
       if (end.includes('"offset":299')) return true;
     }
     return false;
-  })();
+  })().catch(() => false);
   const body = 'x'.repeat(20_000);
   for (let number = 0; number < 300; number++) {
     t.is((await gateway.ask('/logs/news', { method: 'POST', body })).status, 201);
   }
-  t.true(await isFollowed, 'a follower that reads gets every record');
+  const hasAll = await isFollowed;
   const { numbers } = await jsonOf<{ numbers: Record<string, number> }>(gateway.ask('/status'));
   t.log(JSON.stringify(numbers));
+  t.true(hasAll, `a follower that reads gets every record; the gateway said: ${gateway.running.stderr}`);
 });
