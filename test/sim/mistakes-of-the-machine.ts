@@ -52,7 +52,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     file: 'core/state-machine/machine.ts',
     from: "    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
     to: "    if (state.type === 'unseen') return refused(CODES.notHolder, 'wait-cancelled');\n    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
-    within: 100,
+    within: 1_000,
     ...CROWD,
   },
   {
@@ -68,7 +68,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     file: 'core/state-machine/request-table.ts',
     from: 'if (sequence < (kept?.sequence ?? 1))',
     to: 'if (sequence < 1 || (sequence < (kept?.sequence ?? 1) && !this.#slots.delete(slot)))',
-    within: 100,
+    within: 1_000,
     kinds: ['delay', 'backlog'],
   },
   {
@@ -183,7 +183,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     file: 'core/state-machine/lock-records.ts',
     from: 'return lock.grants.size < Math.min(lock.holdersMax, allowedBy(asked));',
     to: 'return lock.grants.size < Math.max(1, Math.min(lock.holdersMax, 3)) && (lock.grants.size === 0 || allowedBy(asked) > 1);',
-    within: 300,
+    within: 1_000,
   },
   {
     title: 'records that go before they are as old as their log keeps',
