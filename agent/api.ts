@@ -18,18 +18,9 @@
  * differ.
  */
 
-export type FaultKind =
-  | 'delay'
-  | 'loss'
-  | 'duplicate'
-  | 'reorder'
-  | 'corrupt'
-  | 'rate'
-  | 'partition'
-  | 'pause'
-  | 'kill'
-  | 'slow-disk'
-  | 'full-disk';
+import type { FaultKind } from 'bramble/faults';
+
+export type { FaultKind };
 
 /** What carries out a fault: the kernel's tc or nft, the server's own transport or disk, or a signal to its process. */
 export type FaultHand = 'tc' | 'nft' | 'transport' | 'disk' | 'process';

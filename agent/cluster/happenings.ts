@@ -1,8 +1,8 @@
 /** The time line: says in words what has changed between two looks at the cluster. Does no IO. */
 
+import { kindsWhere } from 'bramble/faults';
 import type {
   ClusterView,
-  FaultKind,
   FaultView,
   Happening,
   HappeningKind,
@@ -34,7 +34,7 @@ export interface Look {
 const news = (kind: HappeningKind, node: string | null, text: string): News => ({ kind, node, text });
 
 /** A node under one of these faults cannot take part in an election. */
-const STOPS: readonly FaultKind[] = ['partition', 'pause', 'kill'];
+const STOPS = kindsWhere(({ stopsAll }) => stopsAll === true);
 
 export function newsBetween(before: Look, after: Look): News[] {
   return [

@@ -1,9 +1,9 @@
 /** `bramble fault list | add | clear`: faults on purpose, injected through the nodes' agents. */
 
 import { type Command, CommandError, type Context, columns, EXIT, JSON_FLAG, wrongUsage } from 'bramble/cli';
+import { FAULT_KINDS, kindsWhere, type Parameter } from 'bramble/faults';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
-import { FAULT_KINDS } from '../faults/kinds.ts';
 import { folded } from '../faults/plan/sides.ts';
 import { faultWords, idleWords, insteadWords } from '../faults/words.ts';
 import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
@@ -122,6 +122,12 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
   };
 }
 
+/** "delay and slow-disk" */
+function kindsTaking(parameter: Parameter): string {
+  const kinds = kindsWhere(({ needs, takes }) => [...needs, ...takes].includes(parameter));
+  return kinds.join(', ').replace(/, (?!.*,)/, ' and ');
+}
+
 export const FAULT_ADD: Command = {
   words: ['fault', 'add'],
   family: 'client',
@@ -151,15 +157,20 @@ export const FAULT_ADD: Command = {
       placeholder: 'WAY',
       help: 'in, out or both, as seen from the node (default: both)',
     },
-    { name: 'delay', type: 'duration', placeholder: 'TIME', help: 'of delay and slow-disk' },
+    { name: 'delay', type: 'duration', placeholder: 'TIME', help: `for ${kindsTaking('delayMs')}` },
     {
       name: 'jitter',
       type: 'duration',
       placeholder: 'TIME',
-      help: 'of delay: each delay is longer or shorter by up to this',
+      help: `for ${kindsTaking('jitterMs')}: each delay is longer or shorter by up to this`,
     },
-    { name: 'percent', type: 'text', placeholder: 'N', help: 'of loss, duplicate, reorder and corrupt' },
-    { name: 'rate', type: 'text', placeholder: 'RATE', help: 'of rate, such as 500kbit or 1mbit' },
+    { name: 'percent', type: 'text', placeholder: 'N', help: `for ${kindsTaking('percent')}` },
+    {
+      name: 'rate',
+      type: 'text',
+      placeholder: 'RATE',
+      help: `for ${kindsTaking('kilobitsPerSecond')}, such as 500kbit or 1mbit`,
+    },
     { name: 'ttl', type: 'duration', placeholder: 'TIME', help: 'how long the fault lasts', default: '60s' },
     ...AGENTS_FLAGS,
     JSON_FLAG,

@@ -14,6 +14,7 @@ import {
   UnknownOutcomeError,
   UnreachableError,
 } from 'bramble';
+import { FAULT_KINDS, type FaultKind } from 'bramble/faults';
 import type { FaultView, Split } from '../api.ts';
 import { Numbers } from '../collectors/numbers.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';
@@ -144,10 +145,9 @@ export class NodeFaults {
     if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
     if (fault.peer !== null && !this.#members.includes(fault.peer)) throw this.#noServer(fault.peer);
     const id = `${node}-${randomCode()}`;
-    if (fault.kind === 'pause' || fault.kind === 'kill') return this.#signal(id, fault);
-    if (isDiskFault(fault.kind)) return this.#askServer(id, fault);
-    if (fault.kind === 'corrupt') return this.#corrupt(id, fault, standing);
-    return this.#network(id, fault);
+    const { place, tc } = FAULT_KINDS[fault.kind];
+    if (place === 'process') return this.#signal(id, fault);
+    return tc === undefined ? this.#serverOrSubstitute(id, fault, standing) : this.#network(id, fault);
   }
 
   /** Cuts all links between two sides at once. If one cut fails, the others end too. */
@@ -177,21 +177,21 @@ export class NodeFaults {
   }
 
   /**
-   * The server itself damages datagrams, and they arrive damaged. If the kernel damaged them, they would fail the
-   * receiver's checksum and be lost. So if the server does not allow faults, the kernel loses datagrams, and the
-   * fault is called a loss.
+   * Asks the server for a fault that the kernel cannot carry out. If the server does not allow faults, the kernel
+   * injects the kind's substitute, under the substitute's name.
    */
-  async #corrupt(id: string, fault: Fault, standing: readonly FaultView[]): Promise<FaultView> {
+  async #serverOrSubstitute(id: string, fault: Fault, standing: readonly FaultView[]): Promise<FaultView> {
+    const kind = FAULT_KINDS[fault.kind].substitute?.kind;
     try {
       return await this.#askServer(id, fault);
     } catch (error) {
       const mayNot = error instanceof ApiProblem && error.code === 'faults-not-allowed';
-      if (!mayNot || (await this.#options.kernel()) === null) throw error;
+      if (!mayNot || kind === undefined || (await this.#options.kernel()) === null) throw error;
     }
-    const loss: Fault = { ...fault, kind: 'loss' };
-    const obstacle = conflict(loss, standing);
+    const substitute: Fault = { ...fault, kind: kind as FaultKind };
+    const obstacle = conflict(substitute, standing);
     if (obstacle !== null) throw conflictProblem('cannot-be-combined', obstacle);
-    return this.#network(id, loss);
+    return this.#network(id, substitute);
   }
 
   /**
@@ -202,7 +202,7 @@ export class NodeFaults {
     const target = await this.#options.kernel();
     if (target === null) return this.#askServer(id, fault);
     let reasons = '';
-    if (fault.kind === 'partition') {
+    if (FAULT_KINDS[fault.kind].nft === 'drop') {
       try {
         return await this.#guard(id, fault, { hand: 'nft', target });
       } catch (error) {

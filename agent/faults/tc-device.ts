@@ -5,8 +5,8 @@
  * removing it. The root qdisc of another program is never touched.
  */
 
+import { FAULT_KINDS } from 'bramble/faults';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
-import { FAULT_KINDS } from './kinds.ts';
 import {
   banded,
   FIRST_BAND,
@@ -80,7 +80,7 @@ export class TcDevice {
         const here = qdiscs.filter(({ parent }) => parent !== undefined && bands.includes(parent));
         const sum = (count: (one: Counted) => number): number =>
           here.reduce((all, one) => all + count(one), 0);
-        const counted = FAULT_KINDS[kind].countedByTc;
+        const counted = FAULT_KINDS[kind].tc?.counter ?? null;
         return [id, counted === null ? null : sum((one) => one[counted])];
       }),
     );

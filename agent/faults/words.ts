@@ -1,7 +1,7 @@
 /** Describes a fault to people in the same words everywhere: in the console, on the command line and in reports. */
 
+import { FAULT_KINDS } from 'bramble/faults';
 import type { FaultHand, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
-import { FAULT_KINDS } from './kinds.ts';
 
 /** What carries out the fault. */
 export const HANDS: Readonly<Record<FaultHand, string>> = {
@@ -14,8 +14,7 @@ export const HANDS: Readonly<Record<FaultHand, string>> = {
 
 /** Why the agent injected another fault than the requested one; null if it did not. */
 export function insteadWords(asked: FaultKind, got: FaultKind): string | null {
-  if (asked === got) return null;
-  return 'The kernel loses datagrams that it damages, so this is a loss. A server that runs with --allow-fault-injection damages them itself.';
+  return asked === got ? null : (FAULT_KINDS[asked].substitute?.words ?? null);
 }
 
 /** Says that a fault does nothing at present, and why; nothing if it acts. */

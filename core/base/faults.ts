@@ -1,35 +1,24 @@
 /**
- * The faults that a server can inject into itself: into its datagrams to and from other servers, and into its disk. The
- * agent, the transport's shaper, the faulty disk and the simulator all use these terms.
+ * The faults that a server can inject into itself: into its datagrams to and from other servers, and into its disk. Their
+ * kinds are in fault-kinds.ts.
  *
  * Invariants:
  * - A fault has a deadline and ends by itself.
  * - A fault never touches the clients' datagrams.
  */
 
-/**
- * Where each kind acts, and which of a fault's values it needs. A datagram names a kind by its place in this table, so
- * a new kind goes to the end.
- */
-const KINDS = {
-  delay: { place: 'network', needs: 'delayMs' },
-  loss: { place: 'network', needs: 'percent' },
-  duplicate: { place: 'network', needs: 'percent' },
-  reorder: { place: 'network', needs: 'percent' },
-  corrupt: { place: 'network', needs: 'percent' },
-  rate: { place: 'network', needs: 'kilobitsPerSecond' },
-  partition: { place: 'network', needs: null },
-  'slow-disk': { place: 'disk', needs: 'delayMs' },
-  'full-disk': { place: 'disk', needs: null },
-} as const;
+import { FAULT_KINDS, type KindWith, kindsWhere, PARAMETER_RANGES } from './fault-kinds.ts';
 
-type ServerFaultKind = keyof typeof KINDS;
-export type DiskFaultKind = {
-  [Kind in ServerFaultKind]: (typeof KINDS)[Kind]['place'] extends 'disk' ? Kind : never;
-}[ServerFaultKind];
-export type NetworkFaultKind = Exclude<ServerFaultKind, DiskFaultKind>;
+export { REORDER_DELAY_MS } from './fault-kinds.ts';
 
-export const SERVER_FAULT_KINDS = Object.keys(KINDS) as readonly ServerFaultKind[];
+export type DiskFaultKind = KindWith<{ place: 'disk' }>;
+export type NetworkFaultKind = KindWith<{ place: 'network' }>;
+type ServerFaultKind = DiskFaultKind | NetworkFaultKind;
+
+/** A datagram names a kind by its position in this list. */
+export const SERVER_FAULT_KINDS = kindsWhere(
+  ({ place }) => place !== 'process',
+) as readonly ServerFaultKind[];
 
 export const FAULT_DIRECTIONS = ['in', 'out', 'both'] as const;
 type FaultDirection = (typeof FAULT_DIRECTIONS)[number];
@@ -62,38 +51,36 @@ export interface StandingFault {
 export const FAULT_TTL_MS_MAX = 3_600_000;
 /** How many faults one server may have at a time. */
 export const FAULTS_MAX = 64;
-const FAULT_DELAY_MS_MAX = 60_000;
-const FAULT_RATE_KILOBITS_MAX = 10_000_000;
+const FAULT_DELAY_MS_MAX = PARAMETER_RANGES.delayMs[1];
+const FAULT_RATE_KILOBITS_MAX = PARAMETER_RANGES.kilobitsPerSecond[1];
 export const FAULT_ID_PATTERN = /^[a-z0-9-]{1,64}$/;
-/** With reorder, all other datagrams wait this long, so that the picked ones overtake them. */
-export const REORDER_DELAY_MS = 10;
 
 export function isDiskFault(kind: string): kind is DiskFaultKind {
-  return SERVER_FAULT_KINDS.some((one) => one === kind && KINDS[one].place === 'disk');
+  return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'disk');
 }
 
 export function isNetworkFault(kind: string): kind is NetworkFaultKind {
-  return SERVER_FAULT_KINDS.some((one) => one === kind && KINDS[one].place === 'network');
+  return SERVER_FAULT_KINDS.some((one) => one === kind && FAULT_KINDS[one].place === 'network');
 }
 
 /** Returns in words what is wrong with a fault's values, or null if they are valid. */
 export function faultProblem(fault: ServerFault): string | null {
   const { kind, delayMs, jitterMs, percent, kilobitsPerSecond } = fault;
-  const { needs } = KINDS[kind];
-  if (needs === 'percent' && !(percent > 0 && percent <= 100)) {
+  const { needs, takes } = FAULT_KINDS[kind];
+  if (needs.includes('percent') && !(percent > 0 && percent <= 100)) {
     return `${kind} needs a percent above 0 and up to 100, not ${percent}`;
   }
-  if (needs === 'delayMs' && !(delayMs > 0 && delayMs <= FAULT_DELAY_MS_MAX)) {
+  if (needs.includes('delayMs') && !(delayMs > 0 && delayMs <= FAULT_DELAY_MS_MAX)) {
     return `${kind} needs a delay above 0 and up to ${FAULT_DELAY_MS_MAX} ms, not ${delayMs}`;
   }
-  if (kind === 'delay' && !(jitterMs >= 0 && jitterMs <= delayMs)) {
+  if (takes.includes('jitterMs') && !(jitterMs >= 0 && jitterMs <= delayMs)) {
     return `a jitter of ${jitterMs} ms is not between 0 and the delay of ${delayMs} ms`;
   }
   if (
-    needs === 'kilobitsPerSecond' &&
+    needs.includes('kilobitsPerSecond') &&
     !(kilobitsPerSecond >= 1 && kilobitsPerSecond <= FAULT_RATE_KILOBITS_MAX)
   ) {
-    return `rate needs 1 to ${FAULT_RATE_KILOBITS_MAX} kilobits a second, not ${kilobitsPerSecond}`;
+    return `${kind} needs 1 to ${FAULT_RATE_KILOBITS_MAX} kilobits a second, not ${kilobitsPerSecond}`;
   }
   return null;
 }

@@ -288,8 +288,6 @@ export const UNPERSISTED_BYTES_MAX = 32 * 1_048_576;
 export const PARKED_READS_MAX = 20_000;
 /** How many datagrams an injected fault holds back at once. Further ones are lost, as in a router's queue. */
 export const SHAPED_DATAGRAMS_MAX = 10_000;
-/** The longest time that a datagram waits for an injected slow line. */
-export const SHAPED_RATE_QUEUE_MS = 500;
 export const SOCKET_BUFFER_BYTES = 4 * 1_048_576;
 
 /** A snapshot's state is synced each time that so much of it is written. That takes a slow card a second. */

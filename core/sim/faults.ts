@@ -3,9 +3,15 @@
  * without changing the others. This makes it possible to shrink a failing run.
  */
 
+import {
+  type Conditions,
+  FAULT_KINDS,
+  type KindRow,
+  type KindWith,
+  kindsWhere,
+} from '../base/fault-kinds.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Remains } from './disk.ts';
-import type { Conditions } from './network.ts';
 
 /** The server or client that a fault strikes, chosen when it strikes: the leader or one of the others, by number. */
 interface Target {
@@ -35,10 +41,20 @@ interface Common {
   readonly target: Target;
 }
 
+/** The kinds that only change the conditions of the network. The table of kinds says how. */
+type WeatherKind = KindWith<{ simulator: object }>;
+
+const WEATHER_KINDS = kindsWhere(({ simulator }) => simulator !== undefined) as WeatherKind[];
+const weatherOf = (kind: WeatherKind) => FAULT_KINDS[kind].simulator as NonNullable<KindRow['simulator']>;
+
+function isWeatherKind(kind: string): kind is WeatherKind {
+  return WEATHER_KINDS.some((one) => one === kind);
+}
+
 export type Fault = Common &
   (
     | { readonly kind: 'partition'; readonly way: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
-    | { readonly kind: 'loss' | 'duplicate' | 'delay' | 'corrupt'; readonly conditions: Partial<Conditions> }
+    | { readonly kind: WeatherKind; readonly conditions: Partial<Conditions> }
     /** Delays datagrams to one server, but only the longer ones. */
     | { readonly kind: 'backlog'; readonly clearedMs: number }
     | { readonly kind: 'kill' }
@@ -65,12 +81,8 @@ export type Fault = Common &
 export type FaultKind = Fault['kind'] | 'clock-drift';
 
 /** How often each kind is drawn, relative to the other kinds that a run has. */
-const WEIGHTS: Readonly<Record<Fault['kind'], number>> = {
+const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
   partition: 5,
-  loss: 2,
-  duplicate: 1,
-  delay: 3,
-  corrupt: 1,
   backlog: 4,
   kill: 2,
   'power-cut': 4,
@@ -99,7 +111,9 @@ export const SPARE_FAULTS: readonly Fault[] = [
   { ...SPARE, kind: 'kill' },
 ];
 
-const KINDS = Object.keys(WEIGHTS) as Fault['kind'][];
+/** The order of the kinds decides what a seed draws. These come first, whatever their order in the tables. */
+const FIRST_KINDS = ['partition', 'loss', 'duplicate', 'delay'];
+const KINDS = [...new Set([...FIRST_KINDS, ...WEATHER_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
 const MOMENTS: readonly Moment[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
 
 function drawKinds(prng: Prng): Fault['kind'][] {
@@ -122,7 +136,7 @@ export function drawFaults(
   only: readonly Fault['kind'][] | null,
 ): Fault[] {
   const kinds = only === null ? drawKinds(prng) : only;
-  const weights = kinds.map((kind) => WEIGHTS[kind]);
+  const weights = kinds.map((kind) => (isWeatherKind(kind) ? weatherOf(kind).weight : WEIGHTS[kind]));
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const faults: Fault[] = [];
   const count = prng.between(6, 16);
@@ -146,6 +160,7 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
     moment: prng.chance(0.4) ? prng.pick(MOMENTS) : null,
     target: { role, pick: prng.between(0, 60) },
   };
+  if (isWeatherKind(kind)) return { ...common, kind, conditions: weatherOf(kind).conditions(prng) };
   switch (kind) {
     case 'partition': {
       const way = prng.pick(['both', 'both', 'in', 'out'] as const);
@@ -155,14 +170,6 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
       const forMs = Math.round(1_000 + prng.fraction() * 1_000);
       return { ...common, kind, way, from: 'all', forMs, moment: 'snapshot' };
     }
-    case 'loss':
-      return { ...common, kind, conditions: { loss: 0.05 + prng.fraction() * 0.3 } };
-    case 'duplicate':
-      return { ...common, kind, conditions: { duplicate: 0.1 + prng.fraction() * 0.4, delayMs: 20 } };
-    case 'delay':
-      return { ...common, kind, conditions: { delayMs: 5 + prng.fraction() * 150 } };
-    case 'corrupt':
-      return { ...common, kind, conditions: { corrupt: 0.02 + prng.fraction() * 0.1 } };
     case 'backlog':
       return {
         ...common,

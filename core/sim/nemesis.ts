@@ -6,12 +6,13 @@
  * are whole.
  */
 
+import type { Conditions } from '../base/fault-kinds.ts';
 import { findMember, votersOf } from '../raft/configuration.ts';
 import type { RaftMessage } from '../raft/messages.ts';
 import { ClientProcess } from './client-process.ts';
 import type { Disk } from './disk.ts';
 import type { Fault, FaultKind, Moment } from './faults.ts';
-import { type Conditions, FINE } from './network.ts';
+import { FINE } from './network.ts';
 import { DATA, type ServerProcess, type World } from './server-process.ts';
 
 export interface NemesisOptions {
@@ -143,13 +144,9 @@ export class Nemesis {
 
   #apply(fault: Fault, at: ServerProcess | ClientProcess | null): boolean {
     const { servers, clients, administer } = this.#options;
-    const { kind, forMs } = fault;
+    if ('conditions' in fault) return this.#weather(fault.conditions, fault.forMs);
+    const { kind } = fault;
     switch (kind) {
-      case 'loss':
-      case 'duplicate':
-      case 'delay':
-      case 'corrupt':
-        return this.#weather(fault.conditions, forMs);
       case 'member-added':
       case 'transfer':
       case 'member-removed': {

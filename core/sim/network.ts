@@ -3,19 +3,10 @@
  * direction or in both. Delayed datagrams may overtake each other.
  */
 
+import type { Conditions } from '../base/fault-kinds.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Address, DatagramSocket } from '../transport/interface.ts';
 import type { Events, Life } from './events.ts';
-
-/** What happens to the datagrams on all links. */
-export interface Conditions {
-  /** How likely it is that this happens to a datagram, from 0 to 1. */
-  readonly loss: number;
-  readonly duplicate: number;
-  readonly corrupt: number;
-  /** The longest delay on top of the usual latency, in milliseconds. It is drawn anew for each datagram. */
-  readonly delayMs: number;
-}
 
 export const FINE: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 

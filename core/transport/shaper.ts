@@ -1,7 +1,7 @@
 /**
  * Injects network faults inside the process. The shaper is a DatagramSocket in front of the real one. It delays, drops,
  * doubles, changes or holds back the datagrams between this server and its peers. It serves machines where netem is
- * missing or not allowed.
+ * missing or not allowed. What each kind does to a datagram is in base/fault-kinds.ts.
  *
  * Invariants:
  * - Without rules every datagram passes at once and unchanged.
@@ -10,9 +10,9 @@
  * - No timer is left after `close`.
  */
 
-import { unreachable } from '../base/assert.ts';
-import { REORDER_DELAY_MS, type ServerFault } from '../base/faults.ts';
-import { SHAPED_DATAGRAMS_MAX, SHAPED_RATE_QUEUE_MS } from '../base/limits.ts';
+import { FAULT_KINDS, type Fate } from '../base/fault-kinds.ts';
+import type { ServerFault } from '../base/faults.ts';
+import { SHAPED_DATAGRAMS_MAX } from '../base/limits.ts';
 import type { Clock, Entropy, Timer } from '../base/ports.ts';
 import type { Address, DatagramSocket } from './interface.ts';
 
@@ -27,13 +27,6 @@ interface Waiting {
   readonly pass: () => void;
 }
 
-/** What the faults do to a datagram that is not lost. */
-interface Fate {
-  readonly datagram: Uint8Array;
-  readonly delayMs: number;
-  readonly copies: number;
-}
-
 export class Shaper implements DatagramSocket {
   readonly #socket: DatagramSocket;
   readonly #clock: Clock;
@@ -46,7 +39,7 @@ export class Shaper implements DatagramSocket {
    * For each rule, when the line to or from each peer is free again. Each direction of each peer is a line of its own,
    * as in the kernel.
    */
-  readonly #rateFreeAt = new WeakMap<ShaperRule, Map<string, number>>();
+  readonly #lines = new WeakMap<ShaperRule, Map<string, { freeAt: number }>>();
   #timer: Timer | null = null;
   #closed = false;
 
@@ -108,54 +101,25 @@ export class Shaper implements DatagramSocket {
     return fate;
   }
 
-  #inflict(rule: ShaperRule, fate: Fate, line: string): Fate | null {
+  #inflict(rule: ShaperRule, fate: Fate, lineName: string): Fate | null {
     const { fault } = rule;
-    const { kind } = fault;
-    const struck = this.#entropy.fraction() * 100 < fault.percent;
-    switch (kind) {
-      case 'partition':
-        return null;
-      case 'loss':
-        return struck ? null : fate;
-      case 'duplicate':
-        return struck ? { ...fate, copies: fate.copies + 1 } : fate;
-      case 'corrupt':
-        return struck ? { ...fate, datagram: this.#flipped(fate.datagram) } : fate;
-      case 'reorder':
-        // As in netem, the datagrams that the fault picks overtake all others.
-        return struck ? fate : { ...fate, delayMs: fate.delayMs + REORDER_DELAY_MS };
-      case 'delay': {
-        const jitterMs = fault.jitterMs * (2 * this.#entropy.fraction() - 1);
-        return { ...fate, delayMs: fate.delayMs + fault.delayMs + jitterMs };
-      }
-      case 'rate':
-        return this.#throttled(rule, fate, line);
-      case 'slow-disk':
-      case 'full-disk':
-        return fate;
-      default:
-        return unreachable(kind);
-    }
+    const { shaper } = FAULT_KINDS[fault.kind];
+    if (shaper === undefined) return fate;
+    const fraction = (): number => this.#entropy.fraction();
+    return shaper(fault, fate, {
+      isPicked: fraction() * 100 < fault.percent,
+      fraction,
+      now: this.#clock.now(),
+      line: this.#line(rule, lineName),
+    });
   }
 
-  #flipped(datagram: Uint8Array): Uint8Array {
-    const copy = datagram.slice();
-    const bit = Math.floor(this.#entropy.fraction() * copy.length * 8);
-    const at = bit >> 3;
-    if (at < copy.length) copy[at] = (copy[at] as number) ^ (1 << (bit & 7));
-    return copy;
-  }
-
-  /** Models a line with a limited rate and a short queue in front of it. */
-  #throttled(rule: ShaperRule, fate: Fate, line: string): Fate | null {
-    const freeAt = this.#rateFreeAt.get(rule) ?? new Map<string, number>();
-    this.#rateFreeAt.set(rule, freeAt);
-    const now = this.#clock.now();
-    const startsAt = Math.max(now, freeAt.get(line) ?? now);
-    if (startsAt - now > SHAPED_RATE_QUEUE_MS) return null;
-    const endsAt = startsAt + (fate.datagram.length * 8) / rule.fault.kilobitsPerSecond;
-    freeAt.set(line, endsAt);
-    return { ...fate, delayMs: fate.delayMs + endsAt - now };
+  #line(rule: ShaperRule, name: string): { freeAt: number } {
+    const lines = this.#lines.get(rule) ?? new Map<string, { freeAt: number }>();
+    this.#lines.set(rule, lines);
+    const line = lines.get(name) ?? { freeAt: Number.NEGATIVE_INFINITY };
+    lines.set(name, line);
+    return line;
   }
 
   #later(delayMs: number, pass: () => void): void {

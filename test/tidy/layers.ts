@@ -92,7 +92,14 @@ export const layers: Record<string, Layer> = {
 };
 
 /** What agent/ may import of core: its public entries, as package.json exports them. */
-const agentEntries = ['bramble', 'bramble/cli', 'bramble/rpc', 'bramble/sim', 'bramble/wrapper'];
+const agentEntries = [
+  'bramble',
+  'bramble/cli',
+  'bramble/faults',
+  'bramble/rpc',
+  'bramble/sim',
+  'bramble/wrapper',
+];
 
 /** Parts of agent that stand by themselves, each with what it may take of the others. */
 const ownParts: Record<string, { entries: string[]; imports: string[]; why: string }> = {

@@ -1,7 +1,7 @@
 // The faults that a person can inject on this page: their names, their settings, and sentences about them.
 
+import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from 'bramble/faults';
 import type { FaultKind, FaultRequest, FaultView } from '../../api.ts';
-import { type Amount, FAULT_KINDS, type KindRow, kindsOf } from '../../faults/kinds.ts';
 import { faultWords } from '../../faults/words.ts';
 import { measure } from './format.ts';
 
@@ -13,11 +13,13 @@ export interface KindOfFault extends Pick<KindRow, 'label' | 'hint' | 'amount' |
 /** The faults of a link between two servers, the cut first. */
 export const LINK_FAULTS: readonly KindOfFault[] = [
   { kind: 'partition', ...FAULT_KINDS.partition },
-  ...offers(kindsOf(true).filter((kind) => kind !== 'partition')),
+  ...offers(kindsWhere(({ place }) => place === 'network').filter((kind) => kind !== 'partition')),
 ];
 
 /** The faults of one server. To cut it off is one of them. */
-export const SERVER_FAULTS: readonly KindOfFault[] = offers(kindsOf(false)).toSpliced(2, 0, {
+export const SERVER_FAULTS: readonly KindOfFault[] = offers(
+  kindsWhere(({ place }) => place !== 'network'),
+).toSpliced(2, 0, {
   kind: 'partition',
   ...FAULT_KINDS.partition,
   ...FAULT_KINDS.partition.offerForServer,
@@ -43,7 +45,7 @@ export function amountOf(fault: FaultRequest): string {
 
 /** Whether the fault acts on the way between servers, and not on a server itself. */
 export function isOfNetwork(kind: FaultKind): boolean {
-  return FAULT_KINDS[kind].isNetwork;
+  return FAULT_KINDS[kind].place === 'network';
 }
 
 /** "n1 → n2" or "n1 ↔ n2"; the second is "all" if the fault acts on the ways to all other servers. */
@@ -81,7 +83,7 @@ export function withoutIds(message: string, faults: readonly FaultView[]): strin
  * stands still, the other faults there have no visible effect.
  */
 export function gravestFirst(faults: readonly FaultView[]): readonly FaultView[] {
-  const stops = ({ kind }: FaultView): boolean => kind === 'partition' || kind === 'pause' || kind === 'kill';
+  const stops = ({ kind }: FaultView): boolean => FAULT_KINDS[kind].stopsAll === true;
   return [...faults.filter(stops), ...faults.filter((fault) => !stops(fault))];
 }
 

@@ -1,7 +1,7 @@
 /** The scenarios of `bramble chaos` by name. Each describes one round, which the run repeats until its time is over. */
 
 import { wrongUsage } from 'bramble/cli';
-import { FAULT_KINDS, kindsOf } from '../../faults/kinds.ts';
+import { FAULT_KINDS, kindsWhere } from 'bramble/faults';
 import type { Stage } from './stage.ts';
 
 export interface Scenario {
@@ -95,8 +95,8 @@ export const SCENARIOS: readonly Scenario[] = [
   ),
 ];
 
-const NETWORK = kindsOf(true);
-const OTHERS = kindsOf(false);
+const NETWORK = kindsWhere(({ place }) => place === 'network');
+const OTHERS = kindsWhere(({ place }) => place !== 'network');
 
 async function randomRound(stage: Stage): Promise<void> {
   const { random, nodes } = stage;
@@ -107,7 +107,7 @@ async function randomRound(stage: Stage): Promise<void> {
     const kind = random.pick([...NETWORK, ...OTHERS]);
     const peer = random.chance(0.5) ? null : random.pick([...stage.others(node), null]);
     const direction = random.pick(['in', 'out', 'both'] as const);
-    const place = FAULT_KINDS[kind].isNetwork ? { peer, direction } : {};
+    const place = NETWORK.includes(kind) ? { peer, direction } : {};
     const ttlSeconds = random.between(1, 5);
     await stage.inject({
       kind,

@@ -1,15 +1,14 @@
 /** Decides which faults cannot be in force together, whatever hand carries them out. Does no IO. */
 
+import { FAULT_KINDS } from 'bramble/faults';
 import type { FaultView } from '../../api.ts';
 import type { Fault } from './request.ts';
-
-const NODE_FAULTS = ['pause', 'kill'];
 
 /** Why a fault cannot be added to those of its node; null if it can. */
 export function conflict(fault: Fault, standing: readonly FaultView[]): string | null {
   for (const other of standing) {
     if (other.node !== fault.node) continue;
-    if (NODE_FAULTS.includes(other.kind)) {
+    if (FAULT_KINDS[other.kind].place === 'process') {
       return `Cannot add ${fault.kind} to ${fault.node}: its server is under ${other.kind} (${other.id}) and could not be asked; end that first`;
     }
     if (other.kind === fault.kind && sameLink(fault, other)) {

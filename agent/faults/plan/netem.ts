@@ -11,6 +11,7 @@
  * handles are touched.
  */
 
+import { FAULT_KINDS, kindsWhere, NETEM_OPTIONS, type NetemOptions, valuesOf } from 'bramble/faults';
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
 import { type Way, ways } from './way.ts';
 
@@ -21,16 +22,8 @@ const BANDS = 16;
 export const FIRST_BAND = 4;
 export const PEERS_MAX = BANDS - FIRST_BAND + 1;
 const PRIOMAP = '1 2 2 2 1 2 0 0 1 1 1 1 1 1 1 1'.split(' ');
-/**
- * The server's own shaper has the same three values, so that a fault does the same whatever carries it out. A test
- * compares them. They are: the delay that reordered datagrams skip, the longest wait for a narrow line before a
- * datagram is dropped, and the most datagrams that wait in all.
- */
-export const REORDER_DELAY_MS = 10;
-export const RATE_QUEUE_MS = 500;
+/** The most datagrams that wait in one netem. The server's own shaper has the same limit. */
 export const WAITING_DATAGRAMS_MAX = 10_000;
-/** The headers are included. */
-const DATAGRAM_BYTES_MAX = 1_514;
 
 /** One peer's band: which datagrams go there, and what happens to them. */
 export interface Leaf {
@@ -70,36 +63,25 @@ export function leaves(faults: readonly NetworkFault[]): Leaf[] {
   });
 }
 
-/**
- * netem limits how many datagrams wait, not how long, and would hold back a thousand of them for a minute. A
- * policer with the same rate drops each datagram that would have to wait behind more than its burst.
- */
 function policeOf(faults: readonly NetworkFault[]): string[] {
-  const rate = faults.find(({ kind }) => kind === 'rate')?.kilobitsPerSecond;
-  if (rate === undefined) return [];
-  const burst = Math.round((rate * RATE_QUEUE_MS) / 8) + DATAGRAM_BYTES_MAX;
-  return ['action', 'police', 'rate', `${rate}kbit`, 'burst', String(burst), 'conform-exceed', 'drop/ok'];
+  for (const fault of faults) {
+    const action = FAULT_KINDS[fault.kind].tc?.action?.(valuesOf(fault));
+    if (action !== undefined) return ['action', ...action.split(' ')];
+  }
+  return [];
 }
 
 function netemOf(faults: readonly NetworkFault[]): string[] {
-  const of = (kind: string) => faults.find((fault) => fault.kind === kind);
-  const share = (kind: string): string[] => {
-    const percent = of(kind)?.percent;
-    return percent === undefined ? [] : [kind, `${percent}%`];
-  };
-  const delay = of('delay');
-  const reorder = of('reorder');
-  const delayMs = delay?.delayMs ?? (reorder === undefined ? 0 : REORDER_DELAY_MS);
-  const jitterMs = delay?.jitterMs ?? 0;
-  const rate = of('rate')?.kilobitsPerSecond;
-  return [
-    ...['limit', String(WAITING_DATAGRAMS_MAX)],
-    ...(delayMs === 0 ? [] : ['delay', `${delayMs}ms`, ...(jitterMs === 0 ? [] : [`${jitterMs}ms`])]),
-    ...(of('partition') === undefined ? share('loss') : ['loss', '100%']),
-    ...share('duplicate'),
-    ...share('reorder'),
-    ...(rate === undefined ? [] : ['rate', `${rate}kbit`]),
-  ];
+  let options: NetemOptions = {};
+  for (const kind of kindsWhere(({ tc }) => tc !== undefined)) {
+    const fault = faults.find((one) => one.kind === kind);
+    if (fault !== undefined)
+      options = { ...options, ...FAULT_KINDS[kind].tc?.netem(valuesOf(fault), options) };
+  }
+  const words = NETEM_OPTIONS.flatMap((name) =>
+    options[name] === undefined ? [] : [name, ...options[name].split(' ')],
+  );
+  return ['limit', String(WAITING_DATAGRAMS_MAX), ...words];
 }
 
 const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
@@ -145,9 +127,9 @@ export function netemProblem(faults: readonly NetworkFault[]): string | null {
   const planned = leaves(faults);
   const peers = banded(faults).length;
   if (peers > PEERS_MAX) return `${peers} peers, where tc can tell ${PEERS_MAX} apart`;
-  // The kernel refuses such a tree, since a duplicated datagram could be duplicated again without end.
-  if (planned.length > 1 && faults.some(({ kind }) => kind === 'duplicate')) {
-    return 'duplicate cannot stand beside faults towards another peer (the kernel refuses such a tree)';
+  const lone = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
+  if (planned.length > 1 && lone !== undefined) {
+    return `${lone.kind} cannot stand beside faults towards another peer (the kernel refuses such a tree)`;
   }
   return null;
 }

@@ -4,8 +4,8 @@
  */
 
 import type { ServerFault } from 'bramble';
+import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from 'bramble/faults';
 import type { FaultKind, FaultRequest, FaultView, Sides } from '../../api.ts';
-import { FAULT_KINDS, type Parameter } from '../kinds.ts';
 import { readSides, readSplit } from './sides.ts';
 
 /** A complete fault before it gets its hand and its id. */
@@ -17,15 +17,7 @@ export const TTL_SECONDS_DEFAULT = 60;
 /** A pause may end sooner: a service manager's watchdog may take the silent server for dead and start it again. */
 export const TTL_SECONDS_MAX = 3_600;
 
-/** [lowest, highest], both allowed. Only the jitter may be 0. */
-const RANGES: Readonly<Record<Parameter, readonly [number, number]>> = {
-  delayMs: [1, 60_000],
-  jitterMs: [0, 60_000],
-  percent: [0.01, 100],
-  kilobitsPerSecond: [8, 10_000_000],
-};
-
-const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(RANGES)];
+const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
 /** What one agent tells another about a cut between two sides. */
 const SPLIT = 'split';
 const NODE = /^[a-z0-9-]{1,32}$/;
@@ -75,7 +67,7 @@ function readPlace(
   if (direction !== 'in' && direction !== 'out' && direction !== 'both') {
     return `"direction" is ${JSON.stringify(direction)}; it must be in, out or both`;
   }
-  if (!FAULT_KINDS[kind].isNetwork && (peer !== null || direction !== 'both')) {
+  if (FAULT_KINDS[kind].place !== 'network' && (peer !== null || direction !== 'both')) {
     return `A ${kind} acts on a node as a whole: leave "peer" and "direction" out`;
   }
   return { node, peer, direction };
@@ -87,7 +79,7 @@ function readParameters(
 ): Partial<Record<Parameter, number>> | string {
   const { needs, takes } = FAULT_KINDS[kind];
   const read: Partial<Record<Parameter, number>> = {};
-  for (const [name, [lowest, highest]] of Object.entries(RANGES) as [
+  for (const [name, [lowest, highest]] of Object.entries(PARAMETER_RANGES) as [
     Parameter,
     readonly [number, number],
   ][]) {
@@ -127,9 +119,6 @@ export function asServerFault(fault: Fault): ServerFault {
     kind: fault.kind as ServerFault['kind'],
     peer: fault.peer,
     direction: fault.direction,
-    delayMs: fault.delayMs ?? 0,
-    jitterMs: fault.jitterMs ?? 0,
-    percent: fault.percent ?? 0,
-    kilobitsPerSecond: fault.kilobitsPerSecond ?? 0,
+    ...valuesOf(fault),
   };
 }

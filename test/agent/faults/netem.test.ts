@@ -1,8 +1,7 @@
 // The exact commands by which tc plays faults of the network.
 
 import test from 'ava';
-import { REORDER_DELAY_MS } from '#core/base/faults.ts';
-import { SHAPED_DATAGRAMS_MAX, SHAPED_RATE_QUEUE_MS } from '#core/base/limits.ts';
+import { SHAPED_DATAGRAMS_MAX } from '#core/base/limits.ts';
 import * as netem from '../../../agent/faults/plan/netem.ts';
 import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
 import { devicesTo, networkFault, PEERS } from './plan-kit.ts';
@@ -40,8 +39,7 @@ test('steps: a second fault on the way makes its netem anew and leaves root and 
 test('steps: a narrow line drops what would wait for longer than half a second, as the server’s own does', (t) => {
   const [, , filter] = commands([], leaves([networkFault({ kind: 'rate', kilobitsPerSecond: 800 })]));
   t.regex(filter ?? '', / flowid b7a:4 action police rate 800kbit burst 51514 conform-exceed drop\/ok$/);
-  const ofServer = [REORDER_DELAY_MS, SHAPED_RATE_QUEUE_MS, SHAPED_DATAGRAMS_MAX];
-  t.deepEqual([netem.REORDER_DELAY_MS, netem.RATE_QUEUE_MS, netem.WAITING_DATAGRAMS_MAX], ofServer);
+  t.is(netem.WAITING_DATAGRAMS_MAX, SHAPED_DATAGRAMS_MAX);
 });
 
 test('steps: nothing is done twice', (t) => {

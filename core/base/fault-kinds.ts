@@ -1,0 +1,373 @@
+/**
+ * The kinds of faults that a person can inject, one entry for each: its parameters, its words, and what the kernel, the
+ * server's shaper and the simulator do for it. The server, the agent, the command line, the console, `bramble chaos` and
+ * the simulator all read this table. The agent imports it as `bramble/faults`.
+ *
+ * Invariants:
+ * - A datagram names a kind by its position among the network and disk kinds, so a new kind goes to the end.
+ * - This file imports only types, since the console's page contains it. Run `npm run console` after a change.
+ */
+
+import type { Prng } from './prng.ts';
+
+export type Parameter = 'delayMs' | 'jitterMs' | 'percent' | 'kilobitsPerSecond';
+
+/** The lowest and the highest value that the agent accepts for each parameter. */
+export const PARAMETER_RANGES: Readonly<Record<Parameter, readonly [number, number]>> = {
+  delayMs: [1, 60_000],
+  jitterMs: [0, 60_000],
+  percent: [0.01, 100],
+  kilobitsPerSecond: [8, 10_000_000],
+};
+
+/** A fault's parameters. Those that its kind does not take are 0. */
+export type Values = Readonly<Record<Parameter, number>>;
+
+/** With reorder, all other datagrams wait this long, so that the picked ones overtake them. */
+export const REORDER_DELAY_MS = 10;
+/** With rate, a datagram is dropped if it would wait longer than this. */
+export const RATE_QUEUE_MS = 500;
+/** The headers are included. */
+const DATAGRAM_BYTES_MAX = 1_514;
+
+/** A setting that the console offers beside place and duration. */
+export interface Amount {
+  readonly field: 'delayMs' | 'percent' | 'kilobitsPerSecond';
+  readonly label: string;
+  readonly choices: readonly number[];
+  readonly preset: number;
+}
+
+/** How the console offers the fault: its name, and what it does in a few words. */
+interface Offer {
+  readonly label: string;
+  readonly hint: string;
+}
+
+/** A fault and its place: `link` is such as "n1 → n2", `others` the other end or "the others". */
+interface Placed extends Partial<Values> {
+  readonly node: string;
+  readonly direction?: 'in' | 'out' | 'both';
+  readonly link: string;
+  readonly others: string;
+}
+
+/** What the shaper does with a datagram that is not lost. */
+export interface Fate {
+  readonly datagram: Uint8Array;
+  readonly delayMs: number;
+  readonly copies: number;
+}
+
+/** What the shaper knows when a datagram meets a fault. */
+interface Passage {
+  /** Whether the datagram is among the fault's `percent`. */
+  readonly isPicked: boolean;
+  /** Draws a random number from 0 to 1. */
+  readonly fraction: () => number;
+  readonly now: number;
+  /** When this direction to this peer is free again. The shaper keeps it for each fault. */
+  readonly line: { freeAt: number };
+}
+
+/** The options of tc-netem(8), in the order in which the agent writes them. */
+export const NETEM_OPTIONS = ['delay', 'loss', 'duplicate', 'reorder', 'rate'] as const;
+export type NetemOptions = Readonly<Partial<Record<(typeof NETEM_OPTIONS)[number], string>>>;
+
+/** What the agent tells tc. */
+interface Tc {
+  /** The options for one peer's netem. They replace those in `earlier`, which come from kinds further up the table. */
+  readonly netem: (values: Values, earlier: NetemOptions) => NetemOptions;
+  /** The action of the filter in front of that netem. */
+  readonly action?: (values: Values) => string;
+  /** The counter of netem that shows the fault's hits; null if none does. */
+  readonly counter: 'drops' | 'packets' | null;
+  /** The kernel refuses this kind while another peer has a netem, too. */
+  readonly needsOnlyNetem?: true;
+}
+
+/** What happens to the datagrams on all links of the simulated network. */
+export interface Conditions {
+  /** How likely it is that this happens to a datagram, from 0 to 1. */
+  readonly loss: number;
+  readonly duplicate: number;
+  readonly corrupt: number;
+  /** The longest delay on top of the usual latency, in milliseconds. It is drawn anew for each datagram. */
+  readonly delayMs: number;
+}
+
+export interface KindRow extends Offer {
+  /** What the fault acts on: the datagrams between servers, a server's disk, or its process. */
+  readonly place: 'network' | 'disk' | 'process';
+  /** The parameters that a request must have, and those that it may have. */
+  readonly needs: readonly Parameter[];
+  readonly takes: readonly Parameter[];
+  /** Nothing gets through while the fault lasts, so other faults in the same place have no visible effect. */
+  readonly stopsAll?: true;
+
+  /** Another offer for the way to all other servers at once. */
+  readonly offerForServer?: Offer;
+  readonly amount?: Amount;
+  /** The longest duration in seconds, if the console offers less for this kind than for others. */
+  readonly secondsMax?: number;
+  /** "n1 → n2 delayed by 40 ms" */
+  readonly sentence: (fault: Placed) => string;
+  /** Two or three words for a label beside its place: "+40 ms". */
+  readonly effect: (amount: string) => string;
+  /** The words on a button: "Delay n1 → n2 by 40 ms". */
+  readonly order: (place: string, amount: string) => string;
+  /** Its parameters in a scenario, for a strength from 0 to 1. */
+  readonly measures: (strength: number) => Partial<Values>;
+
+  /** What the server's shaper does to a datagram. Returns null to drop it, and `fate` itself to leave it alone. */
+  readonly shaper?: (values: Values, fate: Fate, passage: Passage) => Fate | null;
+  /** Absent: only the server can carry out this kind. */
+  readonly tc?: Tc;
+  /** What nft does to all datagrams on the link. The agent tries nft before tc. */
+  readonly nft?: 'drop';
+  /** For a kind without `tc`: the kind that the kernel injects if the server refuses faults, and what people are told. */
+  readonly substitute?: { readonly kind: string; readonly words: string };
+  /**
+   * How often the simulator draws this kind relative to others, and what its network then does. Faults that need a
+   * simulated machine, such as a power cut, are in core/sim/faults.ts.
+   */
+  readonly simulator?: { readonly weight: number; readonly conditions: (prng: Prng) => Partial<Conditions> };
+}
+
+/** The console's choices for the share of the datagrams that a fault hits. */
+const share = (preset: number): Amount => ({
+  field: 'percent',
+  label: 'How many',
+  choices: [1, 5, 20, 50],
+  preset,
+});
+const halfAtMost = (strength: number) => ({ percent: Math.round(5 + 45 * strength) });
+const none = () => ({});
+
+/** Returns a copy with one bit flipped. `fraction` says which one. */
+function flipped(datagram: Uint8Array, fraction: number): Uint8Array {
+  const copy = datagram.slice();
+  const bit = Math.floor(fraction * copy.length * 8);
+  const at = bit >> 3;
+  if (at < copy.length) copy[at] = (copy[at] as number) ^ (1 << (bit & 7));
+  return copy;
+}
+
+const TABLE = {
+  delay: {
+    place: 'network',
+    needs: ['delayMs'],
+    takes: ['jitterMs'],
+    label: 'Delay',
+    hint: 'Everything arrives later.',
+    amount: { field: 'delayMs', label: 'By', choices: [10, 40, 100, 400], preset: 100 },
+    sentence: ({ link, delayMs, jitterMs = 0 }) =>
+      `${link} delayed by ${delayMs}${jitterMs > 0 ? ` ± ${jitterMs}` : ''} ms`,
+    effect: (amount) => `+${amount}`,
+    order: (place, amount) => `Delay ${place} by ${amount}`,
+    measures: (strength) => ({
+      delayMs: Math.round(5 + 95 * strength),
+      jitterMs: Math.round(30 * strength),
+    }),
+    shaper: ({ delayMs, jitterMs }, fate, { fraction }) => ({
+      ...fate,
+      delayMs: fate.delayMs + delayMs + jitterMs * (2 * fraction() - 1),
+    }),
+    tc: {
+      netem: ({ delayMs, jitterMs }) => ({
+        delay: jitterMs === 0 ? `${delayMs}ms` : `${delayMs}ms ${jitterMs}ms`,
+      }),
+      counter: 'packets',
+    },
+    simulator: { weight: 3, conditions: (prng) => ({ delayMs: 5 + prng.fraction() * 150 }) },
+  },
+  loss: {
+    place: 'network',
+    needs: ['percent'],
+    takes: [],
+    label: 'Lose',
+    hint: 'Some datagrams never arrive.',
+    amount: share(20),
+    sentence: ({ link, percent }) => `${link} loses ${percent} %`,
+    effect: (amount) => `loses ${amount}`,
+    order: (place, amount) => `Lose ${amount} on ${place}`,
+    measures: halfAtMost,
+    shaper: (_, fate, { isPicked }) => (isPicked ? null : fate),
+    tc: { netem: ({ percent }) => ({ loss: `${percent}%` }), counter: 'drops' },
+    simulator: { weight: 2, conditions: (prng) => ({ loss: 0.05 + prng.fraction() * 0.3 }) },
+  },
+  duplicate: {
+    place: 'network',
+    needs: ['percent'],
+    takes: [],
+    label: 'Double',
+    hint: 'Some datagrams arrive twice.',
+    amount: share(20),
+    sentence: ({ link, percent }) => `${link} doubles ${percent} %`,
+    effect: (amount) => `doubles ${amount}`,
+    order: (place, amount) => `Double ${amount} on ${place}`,
+    measures: halfAtMost,
+    shaper: (_, fate, { isPicked }) => (isPicked ? { ...fate, copies: fate.copies + 1 } : fate),
+    // A second netem could duplicate the copy again, without end.
+    tc: { netem: ({ percent }) => ({ duplicate: `${percent}%` }), counter: null, needsOnlyNetem: true },
+    simulator: { weight: 1, conditions: (prng) => ({ duplicate: 0.1 + prng.fraction() * 0.4, delayMs: 20 }) },
+  },
+  reorder: {
+    place: 'network',
+    needs: ['percent'],
+    takes: [],
+    label: 'Reorder',
+    hint: 'Some datagrams overtake others.',
+    amount: share(20),
+    sentence: ({ link, percent }) => `${link} reorders ${percent} %`,
+    effect: (amount) => `reorders ${amount}`,
+    order: (place, amount) => `Reorder ${amount} on ${place}`,
+    measures: halfAtMost,
+    // As in netem, the picked datagrams overtake all others.
+    shaper: (_, fate, { isPicked }) =>
+      isPicked ? fate : { ...fate, delayMs: fate.delayMs + REORDER_DELAY_MS },
+    tc: {
+      netem: ({ percent }, { delay = `${REORDER_DELAY_MS}ms` }) => ({ delay, reorder: `${percent}%` }),
+      counter: 'packets',
+    },
+  },
+  corrupt: {
+    place: 'network',
+    needs: ['percent'],
+    takes: [],
+    label: 'Corrupt',
+    hint: 'Some datagrams arrive damaged.',
+    amount: share(5),
+    sentence: ({ link, percent }) => `${link} corrupts ${percent} %`,
+    effect: (amount) => `corrupts ${amount}`,
+    order: (place, amount) => `Corrupt ${amount} on ${place}`,
+    measures: halfAtMost,
+    shaper: (_, fate, { isPicked, fraction }) =>
+      isPicked ? { ...fate, datagram: flipped(fate.datagram, fraction()) } : fate,
+    // A datagram that netem damages fails the receiver's checksum, and never reaches the server.
+    substitute: {
+      kind: 'loss',
+      words:
+        'The kernel loses datagrams that it damages, so this is a loss. A server that runs with --allow-fault-injection damages them itself.',
+    },
+    simulator: { weight: 1, conditions: (prng) => ({ corrupt: 0.02 + prng.fraction() * 0.1 }) },
+  },
+  rate: {
+    place: 'network',
+    needs: ['kilobitsPerSecond'],
+    takes: [],
+    label: 'Narrow',
+    hint: 'Little fits through at a time.',
+    amount: { field: 'kilobitsPerSecond', label: 'To', choices: [64, 256, 1_000], preset: 256 },
+    sentence: ({ link, kilobitsPerSecond }) => `${link} limited to ${kilobitsPerSecond} kbit/s`,
+    effect: (amount) => `at ${amount}`,
+    order: (place, amount) => `Narrow ${place} to ${amount}`,
+    measures: (strength) => ({ kilobitsPerSecond: Math.round(2_000 - 1_700 * strength) }),
+    shaper: ({ kilobitsPerSecond }, fate, { now, line }) => {
+      const startsAt = Math.max(now, line.freeAt);
+      if (startsAt - now > RATE_QUEUE_MS) return null;
+      line.freeAt = startsAt + (fate.datagram.length * 8) / kilobitsPerSecond;
+      return { ...fate, delayMs: fate.delayMs + line.freeAt - now };
+    },
+    tc: {
+      netem: ({ kilobitsPerSecond }) => ({ rate: `${kilobitsPerSecond}kbit` }),
+      // netem limits how many datagrams wait, not how long. A policer with the same rate drops each datagram that
+      // would wait behind more than its burst.
+      action: ({ kilobitsPerSecond }) => {
+        const burst = Math.round((kilobitsPerSecond * RATE_QUEUE_MS) / 8) + DATAGRAM_BYTES_MAX;
+        return `police rate ${kilobitsPerSecond}kbit burst ${burst} conform-exceed drop/ok`;
+      },
+      counter: 'packets',
+    },
+  },
+  partition: {
+    place: 'network',
+    needs: [],
+    takes: [],
+    stopsAll: true,
+    label: 'Cut',
+    hint: 'Nothing gets through.',
+    offerForServer: {
+      label: 'Cut off',
+      hint: 'It runs, but hears no other server, is heard by none, or both.',
+    },
+    sentence: ({ node, others, direction }) => {
+      if (direction === 'in') return `${node} does not hear ${others}`;
+      if (direction === 'out') return `${node} is not heard by ${others}`;
+      return `${node} cut off from ${others}`;
+    },
+    effect: () => 'cut',
+    order: (place) => (/[↔→]/.test(place) ? `Cut ${place}` : `Cut ${place} off`),
+    measures: none,
+    shaper: () => null,
+    tc: { netem: () => ({ loss: '100%' }), counter: 'drops' },
+    nft: 'drop',
+  },
+  pause: {
+    place: 'process',
+    needs: [],
+    takes: [],
+    stopsAll: true,
+    label: 'Pause',
+    hint: 'It stands still, and knows nothing of it afterwards.',
+    secondsMax: 60,
+    sentence: ({ node }) => `${node} paused`,
+    effect: () => 'paused',
+    order: (place) => `Pause ${place}`,
+    measures: none,
+  },
+  kill: {
+    place: 'process',
+    needs: [],
+    takes: [],
+    stopsAll: true,
+    label: 'Kill',
+    hint: 'It dies at once, and is started again afterwards.',
+    sentence: ({ node }) => `${node} killed`,
+    effect: () => 'killed',
+    order: (place) => `Kill ${place}`,
+    measures: none,
+  },
+  'slow-disk': {
+    place: 'disk',
+    needs: ['delayMs'],
+    takes: [],
+    label: 'Slow disk',
+    hint: 'Each write takes longer.',
+    amount: { field: 'delayMs', label: 'By', choices: [50, 200, 1_000], preset: 200 },
+    sentence: ({ node, delayMs }) => `${node}’s disk slower by ${delayMs} ms`,
+    effect: (amount) => `disk +${amount}`,
+    order: (place, amount) => `Slow ${place}’s disk by ${amount}`,
+    measures: (strength) => ({ delayMs: Math.round(20 + 1_480 * strength) }),
+  },
+  'full-disk': {
+    place: 'disk',
+    needs: [],
+    takes: [],
+    label: 'Full disk',
+    hint: 'No room is left but a small reserve.',
+    sentence: ({ node }) => `${node}’s disk full`,
+    effect: () => 'disk full',
+    order: (place) => `Fill ${place}’s disk`,
+    measures: none,
+  },
+} satisfies Record<string, KindRow>;
+
+export type FaultKind = keyof typeof TABLE;
+export const FAULT_KINDS: Readonly<Record<FaultKind, KindRow>> = TABLE;
+
+/** The kinds whose entries fit `Row`, such as `KindWith<{ place: 'disk' }>`. */
+export type KindWith<Row> = {
+  [Kind in FaultKind]: (typeof TABLE)[Kind] extends Row ? Kind : never;
+}[FaultKind];
+
+/** The kinds whose entries pass a test, in the order of the table. */
+export function kindsWhere(test: (row: KindRow) => boolean): FaultKind[] {
+  return (Object.keys(TABLE) as FaultKind[]).filter((kind) => test(FAULT_KINDS[kind]));
+}
+
+/** Fills in 0 for each parameter that a fault does not have. */
+export function valuesOf(fault: Partial<Values>): Values {
+  const { delayMs = 0, jitterMs = 0, percent = 0, kilobitsPerSecond = 0 } = fault;
+  return { delayMs, jitterMs, percent, kilobitsPerSecond };
+}
