@@ -4,12 +4,5 @@ export { type CheckOptions, checkHistory, judge, shortest, type Verdict, verdict
 export { DRAWING_STYLE, drawing, escaped, figure } from './drawing.ts';
 export type { Finding } from './findings.ts';
 export { type History, HistoryError, HistoryReader, readHistory } from './history.ts';
-export {
-  type Asked,
-  begunLine,
-  type LostLine,
-  lostLine,
-  type OperationLine,
-  recordOperation,
-} from './recording.ts';
+export { type Asked, HistoryRecorder, type LostLine, type OperationLine } from './recording.ts';
 export { timeline } from './timeline.ts';

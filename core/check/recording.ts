@@ -29,42 +29,58 @@ export interface LostLine {
   readonly heldUntilNs: string;
 }
 
-/** The line of an operation as long as its outcome is unknown. */
-export function begunLine(asked: Asked, invokeNs: string): OperationLine {
-  return { ...asked, invokeNs, completeNs: null, result: null, code: null, definite: false };
-}
-
 /**
- * Runs an operation and passes its line to `end`. `result` turns the value from `run` into the line's result. Throws
- * what the operation throws.
+ * Numbers the clients of a history and makes its lines. A subclass has the clock and keeps the lines: the simulator in
+ * memory, the lab in a file.
  */
-export async function recordOperation<T>(
-  line: OperationLine,
-  { now, end }: { readonly now: () => string; readonly end: (line: OperationLine) => void },
-  run: () => Promise<T>,
-  result: (value: T) => unknown,
-): Promise<T> {
-  try {
-    const value = await run();
-    const completeNs = now();
-    end({ ...line, completeNs, result: result(value), code: 0, definite: true });
-    return value;
-  } catch (error) {
-    // Without a code the client began nothing, and no server answered. The table of codes has 5 for that.
-    const isKnown = error instanceof BrambleError && error.definite;
-    end(isKnown ? { ...line, completeNs: now(), code: error.code ?? 5, definite: true } : line);
-    throw error;
-  }
-}
+export abstract class HistoryRecorder {
+  #clients = 0;
 
-/** A handle gave up its lock. Its holder relied on the lock until `heldUntilMs`. */
-export function lostLine(lost: {
-  readonly client: number;
-  readonly key: string;
-  readonly token: number;
-  readonly heldUntilMs: number;
-}): LostLine {
-  const { client, key, token, heldUntilMs } = lost;
-  const heldUntilNs = String(Math.max(0, Math.floor(heldUntilMs * 1e6)));
-  return { client, op: 'lost', key, arg: { token }, heldUntilNs };
+  protected abstract nowNs(): string;
+  /** Takes the line of an operation that begins. Returns a function that takes its final line. */
+  protected abstract begin(begun: OperationLine): (ended: OperationLine) => void;
+  protected abstract addLost(line: LostLine): void;
+
+  newClient(): number {
+    return ++this.#clients;
+  }
+
+  /**
+   * Runs an operation and records its line. `result` turns the value from `run` into the line's result. Throws what the
+   * operation throws.
+   */
+  async record<T>(asked: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
+    const line = {
+      ...asked,
+      invokeNs: this.nowNs(),
+      completeNs: null,
+      result: null,
+      code: null,
+      definite: false,
+    };
+    const end = this.begin(line);
+    try {
+      const value = await run();
+      const completeNs = this.nowNs();
+      end({ ...line, completeNs, result: result(value), code: 0, definite: true });
+      return value;
+    } catch (error) {
+      // Without a code the client began nothing, and no server answered. The table of codes has 5 for that.
+      const isKnown = error instanceof BrambleError && error.definite;
+      end(isKnown ? { ...line, completeNs: this.nowNs(), code: error.code ?? 5, definite: true } : line);
+      throw error;
+    }
+  }
+
+  /** Records that a handle gave up its lock. Its holder relied on the lock until `heldUntilMs`. */
+  lost(lost: {
+    readonly client: number;
+    readonly key: string;
+    readonly token: number;
+    readonly heldUntilMs: number;
+  }): void {
+    const { client, key, token, heldUntilMs } = lost;
+    const heldUntilNs = String(Math.max(0, Math.floor(heldUntilMs * 1e6)));
+    this.addLost({ client, op: 'lost', key, arg: { token }, heldUntilNs });
+  }
 }

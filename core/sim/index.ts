@@ -1,4 +1,5 @@
-/** The package entry `bramble/sim`: the tools that judge a run from outside. */
+/** The package entry `bramble/sim`: the tools that record and judge a run from outside. */
 
 export { Prng } from '../base/prng.ts';
 export * from '../check/index.ts';
+export { RecordedClient } from './recorded-client.ts';

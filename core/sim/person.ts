@@ -5,13 +5,13 @@
 
 import { BrambleError } from '../base/errors.ts';
 import type { Prng } from '../base/prng.ts';
-import type { Asked } from '../check/recording.ts';
 import type { Client } from '../client/client.ts';
 import type { LockHandle } from '../client/lock.ts';
 import type { DriftingClock } from './clock.ts';
 import type { Habits } from './habits.ts';
 import { useLease } from './lease-user.ts';
 import { type Pool, surelyUntil } from './pool.ts';
+import { isDefinite, RecordedClient } from './recorded-client.ts';
 import type { Recorder } from './recorder.ts';
 import { askTwice, mustBeRefused } from './repeats.ts';
 import { writeAtOnce } from './write-at-once.ts';
@@ -45,14 +45,13 @@ export interface Tools {
 /** Does the work of one client number of the history. */
 export class Person {
   readonly #tools: Tools;
-  readonly #number: number;
-  #serial = 0;
+  readonly #recorded: RecordedClient;
   /** A lock that this client held before. */
   #former: { readonly lock: string; readonly token: number } | null = null;
 
   constructor(tools: Tools) {
     this.#tools = tools;
-    this.#number = tools.recorder.newClient();
+    this.#recorded = new RecordedClient(tools.client, tools.recorder);
   }
 
   /**
@@ -83,9 +82,9 @@ export class Person {
   /** Appends a record by two requests with one idempotency key. */
   async #appendOnce(): Promise<void> {
     const { client, another } = this.#tools;
-    const data = `${this.#number}.${++this.#serial}`;
+    const data = this.#recorded.unique();
     const options = { idempotencyKey: `append ${data}` };
-    await this.#record(
+    await this.#recorded.record(
       { op: 'append', key: 'open', arg: { data } },
       () => this.#twice((each) => each.append('open', data, options)),
       ({ offset }) => ({ offset }),
@@ -102,54 +101,56 @@ export class Person {
   }
 
   async #locked(): Promise<void> {
-    const { client, clock, recorder, habits, pool, prng, onGranted, onDeadline } = this.#tools;
+    const { clock, habits, pool, prng, onGranted, onDeadline } = this.#tools;
     if (prng.chance(0.2)) return pool.use(this.#tools);
     const lock = prng.chance(0.75) ? 'files' : 'ledger';
     if (prng.chance(0.1)) return this.#leased(lock);
     const shared = prng.chance(habits.shared);
-    const arg = { shared, owner: `${this.#number}.${++this.#serial}`, depth: 1 };
+    const owner = this.#recorded.unique();
     const wait = prng.chance(0.1) ? { try: true } : { waitMs: prng.between(200, 6_000) };
-    const handle = await this.#record(
-      { op: 'acquire', key: lock, arg },
-      () => client.lock(lock, { ...wait, shared, ttlMs: 1_600, autoRenew: prng.chance(0.8) }),
-      ({ token }) => ({ token }),
-    );
+    const options = { ...wait, shared, ttlMs: 1_600, autoRenew: prng.chance(0.8) };
+    const handle = await this.#recorded.lock(lock, options, owner);
     const { token } = handle;
-    const lost = (): void => {
-      recorder.lost({ client: this.#number, key: lock, token, heldUntilMs: surelyUntil(handle, clock) });
-    };
+    const heldUntilMs = (): number => surelyUntil(handle, clock);
     // If the machine has slept since the client sent the confirmed attempt, the lock may have passed on. The client
     // still believes in it, and may die before a server can tell.
     const noteSleep = (): void => {
-      if (handle.held && surelyUntil(handle, clock) < clock.toWorld(clock.now())) lost();
+      if (handle.held && heldUntilMs() < clock.toWorld(clock.now()))
+        this.#recorded.lost(handle, heldUntilMs());
     };
     noteSleep();
-    handle.signal.addEventListener('abort', lost, { once: true });
     onDeadline(handle, clock);
     handle.onRenewed(() => onDeadline(handle, clock));
     onGranted();
-    let inDoubt = false;
-    try {
-      if (prng.chance(0.1)) await this.#enterAgain(handle, arg);
-      if (prng.chance(0.1)) await this.#trespass(handle);
-      if (!shared && prng.chance(0.1)) await this.#appendSideBySide(this.#log(lock), handle);
-      for (let left = shared ? 0 : prng.between(0, 4); left > 0; left--)
-        await this.#append(this.#log(lock), handle);
-      if (prng.chance(0.3)) await clock.pause(prng.fraction() * habits.holdMs);
-      if (!shared && prng.chance(0.3)) await this.#append(this.#log(lock), handle);
-      if (!shared && prng.chance(0.2)) await this.#writeKey(handle);
-      if (prng.chance(0.2)) await client.kv.put(`here/${token}`, lock, { lock: handle, bound: true });
-    } catch (error) {
-      inDoubt = !(error instanceof BrambleError && error.definite);
-      throw error;
-    } finally {
-      noteSleep();
-      await this.#release(handle, inDoubt ? recorder.newClient() : this.#number);
-      handle.signal.removeEventListener('abort', lost);
-    }
+    await this.#recorded.hold(handle, heldUntilMs, async () => {
+      try {
+        await this.#workUnder(handle, { shared, owner });
+      } finally {
+        noteSleep();
+      }
+    });
     if (!handle.signal.aborted && !handle.held && prng.chance(0.3)) await this.#mustBeGone(token);
     await this.#comeLate({ lock, token });
     if (!handle.signal.aborted && prng.chance(0.1)) await this.#writeKeyTooLate({ lock, token });
+  }
+
+  async #workUnder(
+    handle: LockHandle,
+    grant: { readonly shared: boolean; readonly owner: string },
+  ): Promise<void> {
+    const { client, clock, habits, prng } = this.#tools;
+    const { name: lock, token } = handle;
+    const { shared } = grant;
+    if (prng.chance(0.1)) await this.#enterAgain(handle, grant);
+    if (prng.chance(0.1)) await this.#trespass(handle);
+    if (!shared && prng.chance(0.1)) await this.#appendSideBySide(this.#log(lock), handle);
+    for (let left = shared ? 0 : prng.between(0, 4); left > 0; left--)
+      await this.#append(this.#log(lock), handle);
+    if (prng.chance(0.3)) await clock.pause(prng.fraction() * habits.holdMs);
+    if (!shared && prng.chance(0.3)) await this.#append(this.#log(lock), handle);
+    if (!shared && prng.chance(0.2))
+      await this.#recorded.put(prng.pick(KEYS), this.#recorded.unique(), { lock: handle });
+    if (prng.chance(0.2)) await client.kv.put(`here/${token}`, lock, { lock: handle, bound: true });
   }
 
   #leased(lock: string): Promise<void> {
@@ -158,7 +159,7 @@ export class Person {
       clock,
       prng,
       recorder,
-      number: this.#number,
+      number: this.#recorded.number,
       lock,
       log: this.#log(lock),
       either: () => (prng.chance(0.5) ? client : another()),
@@ -173,23 +174,13 @@ export class Person {
       throw new Error(`a key of token ${token} is there after the lock ${entry.value} was left`);
   }
 
-  async #writeKey(handle: LockHandle): Promise<void> {
-    const value = `${this.#number}.${++this.#serial}`;
-    const key = this.#tools.prng.pick(KEYS);
-    await this.#record(
-      { op: 'put', key, arg: value },
-      () => this.#tools.client.kv.put(key, value, { lock: handle }),
-      () => null,
-    );
-  }
-
   /** The client has released the lock, and a server has confirmed it. So no key may be changed under its token. */
   async #writeKeyTooLate(token: { readonly lock: string; readonly token: number }): Promise<void> {
     const { client, prng } = this.#tools;
     try {
       await client.kv.put(prng.pick(KEYS), 'too late', { token });
     } catch (error) {
-      if (error instanceof BrambleError && error.definite) return;
+      if (isDefinite(error)) return;
       throw error;
     }
     throw new Error(`a key was changed under token ${token.token} of lock ${token.lock}, which was released`);
@@ -199,31 +190,18 @@ export class Person {
     return this.#tools.prng.pick(GUARDED[lock] as readonly string[]);
   }
 
-  /**
-   * Releases the lock, unless the client has lost it. `client`: after an unknown outcome, the history needs a new
-   * client number for the release.
-   */
-  async #release(handle: LockHandle, client: number): Promise<void> {
-    if (handle.signal.aborted) return;
-    await this.#tools.recorder.record(
-      { client, op: 'release', key: handle.name, arg: { token: handle.token } },
-      () => handle.release(),
-      () => null,
-    );
-  }
-
   /** Enters the lock once more and leaves it once. The client still holds the lock after that. */
   async #enterAgain(
     handle: LockHandle,
     arg: { readonly shared: boolean; readonly owner: string },
   ): Promise<void> {
     const { name: key, token } = handle;
-    await this.#record(
+    await this.#recorded.record(
       { op: 'acquire', key, arg: { ...arg, depth: 2 } },
       () => handle.reenter(),
       () => ({ token }),
     );
-    await this.#release(handle, this.#number);
+    await this.#recorded.release(handle);
   }
 
   /**
@@ -241,7 +219,7 @@ export class Person {
     try {
       await client.append(log, 'trespass', options);
     } catch (error) {
-      if (error instanceof BrambleError && error.definite) return;
+      if (isDefinite(error)) return;
       throw error;
     }
     throw new Error(`log ${log} takes a record without the exclusive token of its lock`);
@@ -252,15 +230,14 @@ export class Person {
    * them is a client of its own.
    */
   async #appendSideBySide(log: string, handle: LockHandle | null): Promise<void> {
-    const { recorder, prng } = this.#tools;
+    const { prng } = this.#tools;
     const rows = Array.from({ length: prng.between(2, 5) }, async () => {
-      const client = recorder.newClient();
-      for (let left = prng.between(1, 4); left > 0; left--) await this.#append(log, handle, client);
+      const row = this.#recorded.renumbered();
+      for (let left = prng.between(1, 4); left > 0; left--) await this.#append(log, handle, row);
     });
     const failures = (await Promise.allSettled(rows)).flatMap((row) =>
       row.status === 'rejected' ? [row.reason as unknown] : [],
     );
-    const isDefinite = (error: unknown): boolean => error instanceof BrambleError && error.definite;
     if (failures.length > 0) throw failures.find((error) => !isDefinite(error)) ?? failures[0];
   }
 
@@ -269,95 +246,48 @@ export class Person {
    * right to take or refuse the record.
    */
   async #comeLate(now: { readonly lock: string; readonly token: number }): Promise<void> {
-    const { client, prng } = this.#tools;
+    const { prng } = this.#tools;
     const token = this.#former !== null && prng.chance(0.5) ? this.#former : now;
     this.#former = now;
     if (!prng.chance(0.2)) return;
-    const data = `${this.#number}.${++this.#serial} late`;
-    const log = this.#log(token.lock);
-    await this.#record(
-      { op: 'append', key: log, arg: { data, ...token } },
-      () => client.append(log, data, { token }),
-      ({ offset }) => ({ offset }),
-    );
+    await this.#recorded.append(this.#log(token.lock), `${this.#recorded.unique()} late`, { token });
   }
 
-  async #append(log: string, handle: LockHandle | null, client = this.#number): Promise<void> {
-    const text = `${this.#number}.${++this.#serial}`;
+  async #append(log: string, handle: LockHandle | null, recorded = this.#recorded): Promise<void> {
+    const text = this.#recorded.unique();
     // Now and then the client appends a record that takes several datagrams.
     const data = this.#tools.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
-    const arg = handle === null ? { data } : { data, lock: handle.name, token: handle.token };
-    await this.#tools.recorder.record(
-      { client, op: 'append', key: log, arg },
-      () => this.#tools.client.append(log, data, handle === null ? {} : { lock: handle }),
-      ({ offset }) => ({ offset }),
-    );
+    await recorded.append(log, data, handle === null ? {} : { lock: handle });
   }
 
   async #keys(): Promise<void> {
     const { client, clock, prng } = this.#tools;
     const other = prng.fraction();
     if (other < 0.3) {
-      const value = `${this.#number}.${++this.#serial}`;
+      const value = this.#recorded.unique();
       return writeAtOnce(
         { client, clock, prng, key: prng.pick(KEYS), value },
         (ask) => this.#twice(ask),
-        (...asked) => this.#record(...asked),
+        (...asked) => this.#recorded.record(...asked),
       );
     }
     const key = prng.pick(KEYS);
-    const value = `${this.#number}.${++this.#serial}`;
+    const value = this.#recorded.unique();
     const dice = prng.fraction();
     if (dice < 0.05) {
       const options = { idempotencyKey: `put ${value}` };
-      await this.#record(
-        { op: 'put', key, arg: value },
-        () => this.#twice((each) => each.kv.put(key, value, options)),
-        () => null,
+      await this.#recorded.record({ op: 'put', key, arg: value }, () =>
+        this.#twice((each) => each.kv.put(key, value, options)),
       );
-    } else if (dice < 0.35) {
-      await this.#record(
-        { op: 'put', key, arg: value },
-        () => client.kv.put(key, value),
-        () => null,
-      );
-    } else if (dice < 0.5) {
-      const expect = await this.#get(key);
-      await this.#record(
-        { op: 'cas', key, arg: { expect, value } },
-        () => client.kv.cas(key, expect, value),
-        () => null,
-      );
-    } else if (dice < 0.55) {
-      await this.#record(
-        { op: 'delete', key, arg: null },
-        () => client.kv.delete(key),
-        () => null,
-      );
-    } else await this.#get(key);
-  }
-
-  async #get(key: string): Promise<string | null> {
-    const entry = await this.#record(
-      { op: 'get', key, arg: null },
-      () => this.#tools.client.kv.get(key),
-      (found) => found?.value ?? null,
-    );
-    return entry?.value ?? null;
+    } else if (dice < 0.35) await this.#recorded.put(key, value);
+    else if (dice < 0.5) await this.#recorded.cas(key, await this.#recorded.get(key), value);
+    else if (dice < 0.55) await this.#recorded.delete(key);
+    else await this.#recorded.get(key);
   }
 
   async #read(): Promise<void> {
-    const { client, prng } = this.#tools;
+    const { prng } = this.#tools;
     const log = prng.pick(['file_0', 'file_1', 'ledger', 'open']);
-    const arg = { from: prng.between(0, 4), limit: 1_000 };
-    await this.#record(
-      { op: 'read', key: log, arg },
-      () => client.read(log, arg),
-      ({ records }) => records.map((record) => ({ offset: record.offset, data: record.text })),
-    );
-  }
-
-  #record<T>(asked: Omit<Asked, 'client'>, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
-    return this.#tools.recorder.record({ client: this.#number, ...asked }, run, result);
+    await this.#recorded.read(log, { from: prng.between(0, 4), limit: 1_000 });
   }
 }

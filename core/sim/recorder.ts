@@ -6,30 +6,18 @@
  * outcome stays unknown.
  */
 
-import {
-  type Asked,
-  begunLine,
-  type LostLine,
-  lostLine,
-  type OperationLine,
-  recordOperation,
-} from '../check/recording.ts';
+import { HistoryRecorder, type LostLine, type OperationLine } from '../check/recording.ts';
 import type { Events } from './events.ts';
 
-export class Recorder {
+export class Recorder extends HistoryRecorder {
   unknown = 0;
   readonly #events: Events;
   readonly #lines: (OperationLine | LostLine)[] = [];
-  #clients = 0;
   #lastNs = 0;
 
   constructor(events: Events) {
+    super();
     this.#events = events;
-  }
-
-  newClient(): number {
-    this.#clients += 1;
-    return this.#clients;
   }
 
   get operations(): number {
@@ -40,25 +28,21 @@ export class Recorder {
     return this.#lines.map((line) => JSON.stringify(line));
   }
 
-  #now(): string {
+  protected nowNs(): string {
     this.#lastNs = Math.max(this.#lastNs + 1, Math.round(this.#events.now * 1e6));
     return String(this.#lastNs);
   }
 
-  /** Runs one operation and records its line. Throws what the operation throws. */
-  record<T>(asked: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
-    const line = begunLine(asked, this.#now());
-    const place = this.#lines.push(line) - 1;
+  protected begin(begun: OperationLine): (ended: OperationLine) => void {
+    const place = this.#lines.push(begun) - 1;
     this.unknown += 1;
-    const end = (ended: OperationLine): void => {
+    return (ended) => {
       this.#lines[place] = ended;
       if (ended.definite) this.unknown -= 1;
     };
-    return recordOperation(line, { now: () => this.#now(), end }, run, result);
   }
 
-  /** Records that a handle gave up its lock. */
-  lost(lost: Parameters<typeof lostLine>[0]): void {
-    this.#lines.push(lostLine(lost));
+  protected addLost(line: LostLine): void {
+    this.#lines.push(line);
   }
 }

@@ -4,15 +4,14 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from '#core/index.ts';
-import { History, type HistoryLine, type Operation } from '../../agent/experiments/clients/history.ts';
+import { RecordedClient } from '#core/sim/recorded-client.ts';
+import { History, type HistoryLine } from '../../agent/experiments/clients/history.ts';
 import type { Teardown } from './processes.ts';
 
 const GUARDED = ['file_0', 'file_1', 'file_2'];
 const OPEN = 'open';
 const KEYS = 32;
 export const LOGS = [...GUARDED, OPEN];
-
-type Recorded = Pick<Operation, 'op' | 'key' | 'arg'>;
 
 export interface Append {
   readonly data: string;
@@ -70,13 +69,13 @@ export class RecordedWork {
   }
 
   async #work(client: Client): Promise<void> {
-    let worker = new Worker(client, this.#history);
+    let recorded = new RecordedClient(client, this.#history);
     while (!this.#stopping) {
       try {
-        await worker.round();
+        await round(recorded);
       } catch (error) {
         if (!(error instanceof BrambleError)) throw error;
-        if (!error.definite) worker = new Worker(client, this.#history);
+        if (!error.definite) recorded = recorded.renumbered();
       }
       await sleep(randomInt(2, 20));
     }
@@ -90,92 +89,34 @@ export class RecordedWork {
   }
 }
 
-/** One client number of the history. */
-class Worker {
-  readonly #client: Client;
-  readonly #history: History;
-  readonly #number: number;
-  #serial = 0;
+async function round(client: RecordedClient): Promise<void> {
+  const dice = randomInt(10);
+  if (dice < 4) await appendUnderLock(client);
+  else if (dice < 7) await client.append(OPEN, nextRecord(client));
+  else await useKey(client);
+}
 
-  constructor(client: Client, history: History) {
-    this.#client = client;
-    this.#history = history;
-    this.#number = history.newClient();
-  }
+function nextRecord(client: RecordedClient): string {
+  return `client ${client.number} record ${client.nextSerial()}\n`;
+}
 
-  async round(): Promise<void> {
-    const dice = randomInt(10);
-    if (dice < 4) await this.#locked();
-    else if (dice < 7) await this.#append(OPEN, {});
-    else await this.#keys();
-  }
-
-  #record<T>(what: Recorded, run: () => Promise<T>, result: (value: T) => unknown = () => null): Promise<T> {
-    return this.#history.record({ client: this.#number, ...what }, run, result);
-  }
-
-  async #append(log: string, options: NonNullable<Parameters<Client['append']>[2]>): Promise<void> {
-    const data = `client ${this.#number} record ${++this.#serial}\n`;
-    const { lock } = options;
-    const under = typeof lock === 'object' ? { lock: lock.name, token: lock.token } : {};
-    await this.#record(
-      { op: 'append', key: log, arg: { data, ...under } },
-      () => this.#client.append(log, data, options),
-      ({ offset }) => ({ offset }),
-    );
-  }
-
-  async #locked(): Promise<void> {
-    const arg = { shared: false, owner: `${this.#number}.${++this.#serial}`, depth: 1 };
-    const lock = await this.#record(
-      { op: 'acquire', key: 'files', arg },
-      () => this.#client.lock('files'),
-      ({ token }) => ({ token }),
-    );
-    const { token } = lock;
-    const lost = (): void => {
-      this.#history.lost({ client: this.#number, key: 'files', token, heldUntilMs: lock.deadline });
-    };
-    lock.signal.addEventListener('abort', lost, { once: true });
-    let inDoubt = false;
-    try {
-      for (let left = randomInt(1, 3); left > 0; left--) {
-        await this.#append(GUARDED[randomInt(GUARDED.length)] as string, { lock });
-      }
-    } catch (error) {
-      inDoubt = !(error instanceof BrambleError && error.definite);
-      throw error;
-    } finally {
-      if (!lock.signal.aborted) {
-        // After a doubt this client number may say nothing more: another gives the lock back.
-        const client = inDoubt ? this.#history.newClient() : this.#number;
-        const release = { client, op: 'release', key: 'files', arg: { token } } as const;
-        await this.#history.record(
-          release,
-          () => lock.release(),
-          () => null,
-        );
-      }
-      lock.signal.removeEventListener('abort', lost);
+async function appendUnderLock(client: RecordedClient): Promise<void> {
+  const lock = await client.lock('files');
+  const work = async (): Promise<void> => {
+    for (let left = randomInt(1, 3); left > 0; left--) {
+      await client.append(GUARDED[randomInt(GUARDED.length)] as string, nextRecord(client), { lock });
     }
-  }
+  };
+  await client.hold(lock, () => lock.deadline, work);
+}
 
-  async #keys(): Promise<void> {
-    const { kv } = this.#client;
-    const key = `key-${randomInt(KEYS)}`;
-    const value = `${this.#number}.${++this.#serial}`;
-    const get = () =>
-      this.#record(
-        { op: 'get', key, arg: null },
-        () => kv.get(key),
-        (found) => found?.value ?? null,
-      );
-    if (randomInt(2) === 0) {
-      await this.#record({ op: 'put', key, arg: value }, () => kv.put(key, value));
-      return;
-    }
-    const expect = (await get())?.value ?? null;
-    if (randomInt(2) === 0) return;
-    await this.#record({ op: 'cas', key, arg: { expect, value } }, () => kv.cas(key, expect, value));
+async function useKey(client: RecordedClient): Promise<void> {
+  const key = `key-${randomInt(KEYS)}`;
+  const value = client.unique();
+  if (randomInt(2) === 0) {
+    await client.put(key, value);
+    return;
   }
+  const expect = await client.get(key);
+  if (randomInt(2) === 1) await client.cas(key, expect, value);
 }

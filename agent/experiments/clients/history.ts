@@ -13,14 +13,7 @@
 import { createReadStream, createWriteStream, renameSync, type WriteStream, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import {
-  type Asked,
-  begunLine,
-  type LostLine,
-  lostLine,
-  type OperationLine,
-  recordOperation,
-} from 'bramble/sim';
+import { HistoryRecorder, type LostLine, type OperationLine } from 'bramble/sim';
 
 export type Operation = OperationLine;
 
@@ -37,18 +30,18 @@ export function setAside(historyFile: string): string {
   return before;
 }
 
-export class History {
+export class History extends HistoryRecorder {
   readonly path: string;
   readonly #stream: WriteStream;
   readonly #listener: (line: HistoryLine) => void;
   /** Each with an unknown outcome, in the order of their invocations. */
   readonly #underWay = new Set<Operation>();
-  #clients = 0;
   #lines = 0;
   #sizeBytes = 0;
 
   /** `listener` sees every line as it is written. */
   constructor(path: string, listener: (line: HistoryLine) => void = () => {}) {
+    super();
     this.path = path;
     this.#stream = createWriteStream(path);
     this.#listener = listener;
@@ -58,15 +51,13 @@ export class History {
     return this.#lines;
   }
 
-  newClient(): number {
-    return ++this.#clients;
+  protected nowNs(): string {
+    return String(process.hrtime.bigint());
   }
 
-  /** Runs one operation and writes its line. Throws what the operation throws. */
-  record<T>(asked: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
-    const begun = begunLine(asked, nowNs());
+  protected begin(begun: Operation): (ended: Operation) => void {
     this.#underWay.add(begun);
-    return recordOperation(begun, { now: nowNs, end: (line) => this.#end(begun, line) }, run, result);
+    return (ended) => this.#end(begun, ended);
   }
 
   #end(begun: Operation, line: Operation): void {
@@ -74,8 +65,8 @@ export class History {
     this.#write(line);
   }
 
-  lost(lost: Parameters<typeof lostLine>[0]): void {
-    this.#write(lostLine(lost));
+  protected addLost(line: LostLine): void {
+    this.#write(line);
   }
 
   /**
@@ -109,10 +100,6 @@ export class History {
     this.#stream.write(text);
     this.#listener(line);
   }
-}
-
-function nowNs(): string {
-  return String(process.hrtime.bigint());
 }
 
 function lineOf(line: HistoryLine): string {

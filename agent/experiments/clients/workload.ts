@@ -7,6 +7,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client, type LockHandle } from 'bramble';
+import { RecordedClient } from 'bramble/sim';
 import { type Access, connectTo } from './access.ts';
 import type { History } from './history.ts';
 
@@ -89,9 +90,14 @@ export class Workload {
 
 /** Reads everything that the clients wrote, so that the history shows what is there at the end. */
 export async function readAll(client: Client, history: History, names: Names): Promise<void> {
-  const worker = new Worker(client, history, names, new Map());
-  for (const log of Object.values(names.locks).flat()) await worker.readWhole(log);
-  for (const key of names.keys) await worker.get(key);
+  const reader = new RecordedClient(client, history);
+  const limit = 500;
+  for (const log of Object.values(names.locks).flat()) {
+    for (let from = 0, read = limit; read === limit; from += read) {
+      read = (await reader.read(log, { from, limit })).records.length;
+    }
+  }
+  for (const key of names.keys) await reader.get(key);
 }
 
 /** For each log, the offset after the last record that any client knows. */
@@ -99,19 +105,14 @@ type Ends = Map<string, number>;
 
 /** A client under one of the history's client numbers. */
 class Worker {
-  readonly #client: Client;
-  readonly #history: History;
-  readonly #number: number;
+  readonly #client: RecordedClient;
   readonly #names: Names;
   readonly #ends: Ends;
-  #serial = 0;
 
   constructor(client: Client, history: History, names: Names, ends: Ends) {
-    this.#client = client;
-    this.#history = history;
+    this.#client = new RecordedClient(client, history);
     this.#names = names;
     this.#ends = ends;
-    this.#number = history.newClient();
   }
 
   /** Resolves to false if an outcome is unknown; this client number must then not be used again. */
@@ -129,95 +130,30 @@ class Worker {
   }
 
   async #locked(lock: string): Promise<void> {
-    const arg = { shared: false, owner: `${this.#number}.${++this.#serial}`, depth: 1 };
-    const handle = await this.#record(
-      { op: 'acquire', key: lock, arg },
-      () => this.#client.lock(lock, { waitMs: WAIT_MS_MAX }),
-      ({ token }) => ({ token }),
-    );
-    const lost = (): void => {
-      const { token, deadline } = handle;
-      this.#history.lost({ client: this.#number, key: lock, token, heldUntilMs: deadline });
-    };
-    if (handle.signal.aborted) lost();
-    else handle.signal.addEventListener('abort', lost, { once: true });
-    let inDoubt = false;
-    try {
+    const handle = await this.#client.lock(lock, { waitMs: WAIT_MS_MAX });
+    if (handle.signal.aborted) this.#client.lost(handle, handle.deadline);
+    const work = async (): Promise<void> => {
       for (let left = randomInt(1, 4); left > 0; left--) await this.#append(handle);
-    } catch (error) {
-      inDoubt = !(error instanceof BrambleError && error.definite);
-      throw error;
-    } finally {
-      await this.#release(handle, inDoubt ? this.#history.newClient() : this.#number);
-      handle.signal.removeEventListener('abort', lost);
-    }
+    };
+    await this.#client.hold(handle, () => handle.deadline, work);
   }
 
   async #append(handle: LockHandle): Promise<void> {
     const log = pick(this.#names.locks[handle.name] as readonly string[]);
-    const data = `client ${this.#number} record ${++this.#serial}\n`;
-    const { offset } = await this.#record(
-      { op: 'append', key: log, arg: { data, lock: handle.name, token: handle.token } },
-      () => this.#client.append(log, data, { lock: handle }),
-      ({ offset }) => ({ offset }),
-    );
+    const data = `client ${this.#client.number} record ${this.#client.nextSerial()}\n`;
+    const { offset } = await this.#client.append(log, data, { lock: handle });
     this.#ends.set(log, Math.max(offset + 1, this.#ends.get(log) ?? 0));
   }
 
-  /**
-   * Does not release a lock that was lost, since the client no longer holds it. If an append has an unknown
-   * outcome, the release has another client number.
-   */
-  async #release(handle: LockHandle, client: number): Promise<void> {
-    if (handle.signal.aborted) return;
-    await this.#history.record(
-      { client, op: 'release', key: handle.name, arg: { token: handle.token } },
-      () => handle.release(),
-      () => null,
-    );
-  }
-
   async #keys(): Promise<void> {
-    const { kv } = this.#client;
+    const client = this.#client;
     const key = pick(this.#names.keys);
-    const value = `${this.#number}.${++this.#serial}`;
-    switch (randomInt(4)) {
-      case 0:
-        await this.#record(
-          { op: 'put', key, arg: value },
-          () => kv.put(key, value),
-          () => null,
-        );
-        return;
-      case 1: {
-        const found = await this.get(key);
-        const arg = { expect: found, value };
-        await this.#record(
-          { op: 'cas', key, arg },
-          () => kv.cas(key, found, value),
-          () => null,
-        );
-        return;
-      }
-      case 2:
-        await this.#record(
-          { op: 'delete', key, arg: null },
-          () => kv.delete(key),
-          () => null,
-        );
-        return;
-      default:
-        await this.get(key);
-    }
-  }
-
-  async get(key: string): Promise<string | null> {
-    const entry = await this.#record(
-      { op: 'get', key, arg: null },
-      () => this.#client.kv.get(key),
-      (found) => found?.value ?? null,
-    );
-    return entry?.value ?? null;
+    const value = client.unique();
+    const dice = randomInt(4);
+    if (dice === 0) await client.put(key, value);
+    else if (dice === 1) await client.cas(key, await client.get(key), value);
+    else if (dice === 2) await client.delete(key);
+    else await client.get(key);
   }
 
   async #read(): Promise<void> {
@@ -225,35 +161,7 @@ class Worker {
     const end = this.#ends.get(log) ?? 0;
     // A fault is most likely to lose the newest records. Older ones can be lost with a snapshot.
     const from = randomInt(2) === 0 ? Math.max(0, end - randomInt(10)) : randomInt(end + 1);
-    await this.#page(log, from, 10);
-  }
-
-  async readWhole(log: string): Promise<void> {
-    const limit = 500;
-    for (let from = 0, read = limit; read === limit; from += read) read = await this.#page(log, from, limit);
-  }
-
-  /** Reads some records, and resolves to how many there were. */
-  async #page(log: string, from: number, limit: number): Promise<number> {
-    const arg = { from, limit };
-    const { records } = await this.#record(
-      { op: 'read', key: log, arg },
-      () => this.#client.read(log, arg),
-      (page) => page.records.map((record) => ({ offset: record.offset, data: record.text })),
-    );
-    return records.length;
-  }
-
-  #record<T>(
-    what: {
-      readonly op: 'acquire' | 'release' | 'append' | 'read' | 'put' | 'get' | 'cas' | 'delete';
-      readonly key: string;
-      readonly arg: unknown;
-    },
-    run: () => Promise<T>,
-    result: (value: T) => unknown,
-  ): Promise<T> {
-    return this.#history.record({ client: this.#number, ...what }, run, result);
+    await this.#client.read(log, { from, limit: 10 });
   }
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { type Client, RefusedError } from 'bramble';
+import { RecordedClient } from 'bramble/sim';
 import type { Access } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import { StoppedHolder } from '../clients/stopped-holder.ts';
@@ -36,21 +37,16 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
     say('fault', `the holder of a lock (token ${late}) is paused for longer than its lease`);
     const { awake } = holder.stop();
     options.onPaused();
-    const number = history.newClient();
-    const next = await history.record(
-      { client: number, op: 'acquire', key: lock, arg: { shared: false, owner: `${number}.1`, depth: 1 } },
-      () => client.lock(lock, { waitMs: WAIT_MS_MAX }),
-      ({ token }) => ({ token }),
-    );
+    const successor = new RecordedClient(client, history);
+    const next = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
     say('granted', `its lease is over: the next one has the lock (token ${next.token})`);
-    await append(options, { client: number, data: `next, token ${next.token}\n`, token: next.token });
+    await successor.append(log, `next, token ${next.token}\n`, { token: { lock, token: next.token } });
     await awake;
     options.onAwake();
-    const refused = await append(options, {
-      client: history.newClient(),
-      data: `late, token ${late}\n`,
-      token: late,
-    }).then(
+    const lateAppend = successor
+      .renumbered()
+      .append(log, `late, token ${late}\n`, { token: { lock, token: late } });
+    const refused = await lateAppend.then(
       () => null,
       (error: unknown) => {
         if (error instanceof RefusedError) return error;
@@ -59,11 +55,7 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
     );
     if (refused !== null)
       say('refused', `the first one wakes; its late append is refused with code ${refused.code}`);
-    await history.record(
-      { client: number, op: 'release', key: lock, arg: { token: next.token } },
-      () => next.release(),
-      () => null,
-    );
+    await successor.record({ op: 'release', key: lock, arg: { token: next.token } }, () => next.release());
     const exit = await holder.exited;
     if (refused === null) {
       return `log ${log} took an append under token ${late} although token ${next.token} held the lock`;
@@ -72,16 +64,4 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
   } finally {
     holder.end();
   }
-}
-
-function append(
-  { history, client, lock, log }: LateHolderOptions,
-  what: { readonly client: number; readonly data: string; readonly token: number },
-): Promise<unknown> {
-  const { data, token } = what;
-  return history.record(
-    { client: what.client, op: 'append', key: log, arg: { data, lock, token } },
-    () => client.append(log, data, { token: { lock, token } }),
-    ({ offset }) => ({ offset }),
-  );
 }

@@ -9,7 +9,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 import { CommandError, EXIT, humanDuration } from 'bramble/cli';
-import type { Prng } from 'bramble/sim';
+import { type Prng, RecordedClient } from 'bramble/sim';
 import type { FaultRequest } from '../../api.ts';
 import { stillWords } from '../../cluster/still-words.ts';
 import { faultWords } from '../../faults/words.ts';
@@ -260,7 +260,7 @@ export class Stage {
       return deaf;
     };
     const client = await connectTo(access, ANSWER_MS_MAX, { loseArriving });
-    const number = history.newClient();
+    const recorded = new RecordedClient(client, history);
     const log = `${prefix}lost-${++this.#holders}`;
     await client.logs.create(log);
     try {
@@ -268,11 +268,7 @@ export class Stage {
         deaf = true;
         const over = this.#befallClient('a client hears nothing', 'client');
         const data = `record ${record}, asked for again and again\n`;
-        const appended = history.record(
-          { client: number, op: 'append', key: log, arg: { data } },
-          () => client.append(log, data),
-          ({ offset }) => ({ offset }),
-        );
+        const appended = recorded.append(log, data);
         // If the run is stopped meanwhile, nothing awaits this promise, and its rejection must not end the process.
         appended.catch(() => {});
         await sleep(DEAF_MS, undefined, { signal }).finally(() => {
@@ -283,12 +279,7 @@ export class Stage {
         say('retried', `${lost} answers to an append were lost; asked again, it stands at offset ${offset}`);
         lost = 0;
       }
-      const arg = { from: 0, limit: 100 };
-      await history.record(
-        { client: number, op: 'read', key: log, arg },
-        () => client.read(log, arg),
-        ({ records }) => records.map(({ offset, text }) => ({ offset, data: text })),
-      );
+      await recorded.read(log, { from: 0, limit: 100 });
     } finally {
       await client.close();
     }
