@@ -31,8 +31,9 @@ test('Tally: what did not match, or was not there to delete, is an answer; other
 });
 
 test('Tally: the longest still time is the gap that touches the fault, however far it reaches out of it', (t) => {
-  const startMs = nowMs();
   const tally = new Tally();
+  // The tally's own start, however long this process stood still before or after it.
+  const startMs = -tally.at('0');
   for (const at of [0, 100, 150, 950, 1_000, 3_000]) tally.add(put(startMs, at, at + 10));
   t.is(Math.round(tally.longestStill(200, 300)), 800);
   t.is(Math.round(tally.longestStill(20, 100)), 100);
