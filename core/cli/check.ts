@@ -18,10 +18,10 @@ import {
   verdictJson,
 } from '../check/index.ts';
 import { nodeClock } from '../node/clock.ts';
-import type { Context } from './command.ts';
-import { formatDuration } from './durations.ts';
-import { EXIT, wrongUsage } from './exit.ts';
-import { fromFolder } from './paths.ts';
+import type { Context } from './parsing/command.ts';
+import { formatDuration } from './parsing/durations.ts';
+import { fromFolder } from './parsing/paths.ts';
+import { EXIT, wrongUsage } from './process/exit.ts';
 
 const EXITS = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
 

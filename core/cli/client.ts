@@ -2,12 +2,12 @@
 
 import type { Logger } from '../base/ports.ts';
 import type { Client } from '../index.ts';
-import { ADDRESS_FORM, parseAddress } from './addresses.ts';
-import type { Context } from './command.ts';
-import { CommandError, EXIT } from './exit.ts';
-import { onInterrupt } from './interrupt.ts';
-import { fromFolder } from './paths.ts';
-import { readInsecure } from './server-config.ts';
+import { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
+import type { Context } from './parsing/command.ts';
+import { fromFolder } from './parsing/paths.ts';
+import { CommandError, EXIT } from './process/exit.ts';
+import { onInterrupt } from './process/interrupt.ts';
+import { readInsecure } from './server/server-config.ts';
 
 /** The exit codes that every command with requests to servers can end with. */
 export const CONNECTION_EXITS: readonly number[] = [EXIT.unknown, EXIT.refused, EXIT.unreachable];

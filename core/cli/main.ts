@@ -6,13 +6,13 @@
  * assertion, an unexpected exception) leaves `main` as an exception.
  */
 
-import { findCommand, flagsLast, parseArguments, unknownCommand } from './arguments.ts';
-import type { Context, Surroundings } from './command.ts';
-import { EXIT, ending, wrongUsage } from './exit.ts';
-import { commandHelp, groupOverview, overview } from './help.ts';
-import { readTextFile } from './paths.ts';
-import { readSettings } from './settings.ts';
-import { refuseOnWindows } from './windows.ts';
+import { findCommand, flagsLast, parseArguments, unknownCommand } from './parsing/arguments.ts';
+import type { Context, Surroundings } from './parsing/command.ts';
+import { commandHelp, groupOverview, overview } from './parsing/help.ts';
+import { readTextFile } from './parsing/paths.ts';
+import { readSettings } from './parsing/settings.ts';
+import { EXIT, ending, wrongUsage } from './process/exit.ts';
+import { refuseOnWindows } from './process/windows.ts';
 
 interface State {
   /** What to do when stdout is closed; null: the command ends. */

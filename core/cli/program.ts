@@ -3,14 +3,14 @@
  */
 
 import process from 'node:process';
-import type { Command, Surroundings } from './command.ts';
-import { endProcess } from './end-process.ts';
-import { openStdin } from './input.ts';
+import { openStdin } from './io/input.ts';
+import { streamOutput } from './io/output.ts';
+import { linkToWrapper } from './job/wrapped-command.ts';
 import { main } from './main.ts';
-import { streamOutput } from './output.ts';
-import { startFolder } from './paths.ts';
+import type { Command, Surroundings } from './parsing/command.ts';
+import { startFolder } from './parsing/paths.ts';
+import { endProcess } from './process/end-process.ts';
 import { startWrapper } from './start-wrapper.ts';
-import { linkToWrapper } from './wrapped-command.ts';
 
 export interface Program {
   readonly argv: readonly string[];

@@ -6,12 +6,12 @@
 
 import process from 'node:process';
 import { ELECT, LOCK, LOCK_LIST, LOCK_RELEASE } from './commands/lock.ts';
-import { endProcess } from './end-process.ts';
-import { inheritedDescriptors } from './inherited.ts';
-import { streamOutput } from './output.ts';
-import { startFolder } from './paths.ts';
-import { commandToWrap } from './wrapped-command.ts';
-import { Wrapper } from './wrapper.ts';
+import { streamOutput } from './io/output.ts';
+import { inheritedDescriptors } from './job/inherited.ts';
+import { commandToWrap } from './job/wrapped-command.ts';
+import { Wrapper } from './job/wrapper.ts';
+import { startFolder } from './parsing/paths.ts';
+import { endProcess } from './process/end-process.ts';
 
 const COMMANDS = [LOCK, LOCK_LIST, LOCK_RELEASE, ELECT];
 

@@ -1,6 +1,5 @@
 /** The command table of core, in the order in which help lists it. */
 
-import type { Command } from './command.ts';
 import { BACKUP, RESTORE } from './commands/backup.ts';
 import { CHECK } from './commands/check.ts';
 import { PING, STATUS } from './commands/cluster.ts';
@@ -16,6 +15,7 @@ import { APPEND, READ, TAIL } from './commands/records.ts';
 import { SERVER } from './commands/server.ts';
 import { VERSION } from './commands/version.ts';
 import { KV_ADD, WRITE } from './commands/writes.ts';
+import type { Command } from './parsing/command.ts';
 
 export const COMMANDS: readonly Command[] = [
   SERVER,

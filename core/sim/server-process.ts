@@ -1,6 +1,6 @@
 /**
  * One server of a simulated cluster. Its disk and its address stay. The shipped program runs on them, dies, and is
- * started again. This file puts the program together as core/cli/server-command.ts does for real.
+ * started again. This file puts the program together as core/cli/server/server-command.ts does for real.
  */
 
 import { hex, unhex } from '../base/bytes.ts';

@@ -3,13 +3,13 @@
 import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import type { Context } from '#core/cli/command.ts';
 import { DOCTOR, runDoctor } from '#core/cli/commands/doctor.ts';
 import { judgeCluster } from '#core/cli/doctor/cluster.ts';
 import { examineDisk, judgeMedium, judgeSpace, judgeSyncs } from '#core/cli/doctor/disk.ts';
 import type { Finding } from '#core/cli/doctor/finding.ts';
 import { judgeBuffers, judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
 import { COMMANDS } from '#core/cli/index.ts';
+import type { Context } from '#core/cli/parsing/command.ts';
 import type { ClusterStatus } from '#core/index.ts';
 import manifest from '../../agent/package.json' with { type: 'json' };
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';

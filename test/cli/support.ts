@@ -1,8 +1,8 @@
 // A command line without a process: surroundings whose output is kept in memory.
 
-import type { Command, Surroundings } from '#core/cli/command.ts';
+import { type Output, streamOutput } from '#core/cli/io/output.ts';
 import { main } from '#core/cli/main.ts';
-import { type Output, streamOutput } from '#core/cli/output.ts';
+import type { Command, Surroundings } from '#core/cli/parsing/command.ts';
 
 export interface Said {
   readonly exit: number;

@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
-import { copyLogs } from '#core/cli/backup.ts';
+import { copyLogs } from '#core/cli/backup/backup.ts';
 import { connect } from '#core/index.ts';
 import type { LogInfo } from '#core/state-machine/commands.ts';
 import { decodeSnapshotPayload } from '#core/wire/peer-codec.ts';

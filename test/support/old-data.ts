@@ -10,7 +10,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import { crc32c } from '#core/base/crc32c.ts';
 import { Prng } from '#core/base/prng.ts';
-import { writeBackup } from '#core/cli/backup-file.ts';
+import { writeBackup } from '#core/cli/backup/backup-file.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { foundingEntry } from '#core/server/replica/initial-state.ts';

@@ -3,10 +3,10 @@
  */
 
 import { CONNECTION_EXITS } from '../client.ts';
-import type { Command, Flag } from '../command.ts';
-import { EXIT } from '../exit.ts';
-import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../flags.ts';
-import { SERVER_FLAGS } from '../server-config.ts';
+import type { Command, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS, CONFIG_FLAG, JSON_FLAG } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
+import { SERVER_FLAGS } from '../server/server-config.ts';
 
 const DIRECTORY_FLAG: Flag = {
   name: 'data',
@@ -32,7 +32,7 @@ export const BACKUP: Command = {
     'sudo bramble backup last.backup --data /var/lib/bramble',
   ],
   async run(context) {
-    return (await import('../backup.ts')).backUp(context);
+    return (await import('../backup/backup.ts')).backUp(context);
   },
 };
 
@@ -52,6 +52,6 @@ export const RESTORE: Command = {
   exits: [EXIT.refused],
   examples: ['bramble restore /mnt/usb/bramble.backup --data /var/lib/bramble --listen 10.0.0.11:7700'],
   async run(context) {
-    return (await import('../backup.ts')).restore(context);
+    return (await import('../backup/backup.ts')).restore(context);
   },
 };

@@ -1,10 +1,10 @@
 /** `bramble check` in the command table. The code that checks is loaded only when the command runs. */
 
 import { CHECK_TIMEOUT_MS } from '../../base/limits.ts';
-import type { Command } from '../command.ts';
-import { formatDuration } from '../durations.ts';
-import { EXIT } from '../exit.ts';
-import { JSON_FLAG } from '../flags.ts';
+import type { Command } from '../parsing/command.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { JSON_FLAG } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
 
 export const CHECK: Command = {
   words: ['check'],

@@ -1,10 +1,10 @@
 /** `bramble cluster-version` shows which version of its formats the cluster writes. `raise` makes an upgrade final. */
 
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command, Context } from '../command.ts';
-import { EXIT } from '../exit.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { type Versions, versionsOf } from '../versions.ts';
+import { type Versions, versionsOf } from '../io/versions.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
 
 async function show({ output, settings }: Context, versions: Versions): Promise<number> {
   if (settings.switch('json')) {

@@ -2,13 +2,13 @@
 
 import type { ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command } from '../command.ts';
-import { humanDuration } from '../durations.ts';
-import { EXIT } from '../exit.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { describeSize, pathSizes } from '../path-sizes.ts';
-import { columns } from '../record-text.ts';
-import { dueRaise } from '../versions.ts';
+import { describeSize, pathSizes } from '../io/path-sizes.ts';
+import { columns } from '../io/record-text.ts';
+import { dueRaise } from '../io/versions.ts';
+import type { Command } from '../parsing/command.ts';
+import { humanDuration } from '../parsing/durations.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
 
 export const PING: Command = {
   words: ['ping'],

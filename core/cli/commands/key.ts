@@ -3,10 +3,10 @@
 import { nodeCrypto, nodeEntropy } from '../../node/crypto.ts';
 import { KeyFileError, readKeyFile, writeKeyFile } from '../../node/keys-file.ts';
 import { deriveKey, type Key, type KeyRole, newClusterKey } from '../../wire/keys.ts';
-import type { Command } from '../command.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
-import { JSON_FLAG } from '../flags.ts';
-import { fromFolder } from '../paths.ts';
+import type { Command } from '../parsing/command.ts';
+import { JSON_FLAG } from '../parsing/flags.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const KEY_NEW: Command = {
   words: ['key', 'new'],

@@ -3,16 +3,16 @@
 import process from 'node:process';
 import { TTL_MAX_MS } from '../../base/limits.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command, Context, Flag } from '../command.ts';
-import { formatDuration } from '../durations.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { isGivenAsText } from '../given-bytes.ts';
-import { CLIENT_NAME } from '../holder-name.ts';
-import { lockRows } from '../lock-rows.ts';
-import type { HoldOptions } from '../obtain.ts';
-import { columns } from '../record-text.ts';
-import { needsWsl } from '../windows.ts';
+import { columns } from '../io/record-text.ts';
+import { CLIENT_NAME } from '../lock/holder-name.ts';
+import { lockRows } from '../lock/lock-rows.ts';
+import type { HoldOptions } from '../lock/obtain.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { isGivenAsText } from '../parsing/given-bytes.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import { needsWsl } from '../process/windows.ts';
 
 export const TTL: Flag = {
   name: 'ttl',
@@ -145,7 +145,7 @@ function readTtl({ command, settings }: Context): number {
 async function hold(context: Context, options: HoldOptions): Promise<number> {
   const { child, command } = context;
   // Loaded only here: the wrapper loads this file too, and needs none of it.
-  const { holdFor, holdOpen } = await import('../hold.ts');
+  const { holdFor, holdOpen } = await import('../lock/hold.ts');
   if (child === null) return holdOpen(context, options);
   if (process.platform === 'win32') throw needsWsl(`bramble ${command.words[0]} NAME -- CMD`);
   const changed = child.find((argument) => !isGivenAsText(argument, process.ppid));

@@ -2,11 +2,11 @@
 
 import type { KeepOptions } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command, Context, Flag } from '../command.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
-import { ONCE_FLAG, onceOptions } from '../fence.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { columns } from '../record-text.ts';
+import { columns } from '../io/record-text.ts';
+import { ONCE_FLAG, onceOptions } from '../lock/fence.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const LOG_LIST: Command = {
   words: ['log', 'list'],

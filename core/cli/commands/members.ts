@@ -2,12 +2,12 @@
 
 import { NODE_ID_PATTERN } from '../../base/limits.ts';
 import type { Client, ClusterStatus } from '../../index.ts';
-import { parseServerAddress } from '../addresses.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command, Context } from '../command.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { columns } from '../record-text.ts';
+import { columns } from '../io/record-text.ts';
+import { parseServerAddress } from '../parsing/addresses.ts';
+import type { Command, Context } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const MEMBERS_LIST: Command = {
   words: ['members', 'list'],

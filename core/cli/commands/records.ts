@@ -3,8 +3,9 @@
 import { UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
 import { CONNECTION_EXITS, stillTrying, withClient } from '../client.ts';
-import type { Command, Context, Flag } from '../command.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
+import { readInput } from '../io/input.ts';
+import { linesOf } from '../io/lines.ts';
+import { recordJson, recordLine } from '../io/record-text.ts';
 import {
   FENCE_FLAGS,
   FENCE_FORM,
@@ -13,12 +14,11 @@ import {
   onceOptions,
   readFence,
   underFence,
-} from '../fence.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { givenBytes } from '../given-bytes.ts';
-import { readInput } from '../input.ts';
-import { linesOf } from '../lines.ts';
-import { recordJson, recordLine } from '../record-text.ts';
+} from '../lock/fence.ts';
+import type { Command, Context, Flag } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { givenBytes } from '../parsing/given-bytes.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const APPEND: Command = {
   words: ['append'],

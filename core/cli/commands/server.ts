@@ -1,8 +1,8 @@
 /** `bramble server` in the command table. server-command.ts puts the server together. */
 
-import type { Command } from '../command.ts';
-import { JSON_FLAG } from '../flags.ts';
-import { readServerConfig, SERVER_FLAGS } from '../server-config.ts';
+import type { Command } from '../parsing/command.ts';
+import { JSON_FLAG } from '../parsing/flags.ts';
+import { readServerConfig, SERVER_FLAGS } from '../server/server-config.ts';
 
 export const SERVER: Command = {
   words: ['server'],
@@ -24,7 +24,7 @@ export const SERVER: Command = {
   ],
   async run(context) {
     const config = readServerConfig(context.settings, context.folder);
-    const { runServer } = await import('../server-command.ts');
+    const { runServer } = await import('../server/server-command.ts');
     return runServer(config, context);
   },
 };

@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
-import type { Command } from '../command.ts';
-import { EXIT } from '../exit.ts';
-import { JSON_FLAG } from '../flags.ts';
+import type { Command } from '../parsing/command.ts';
+import { JSON_FLAG } from '../parsing/flags.ts';
+import { EXIT } from '../process/exit.ts';
 
 export const VERSION: Command = {
   words: ['version'],

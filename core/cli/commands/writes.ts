@@ -3,11 +3,11 @@
 import { RECORD_BYTES_MAX } from '../../base/limits.ts';
 import type { Write } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import type { Command } from '../command.ts';
-import { EXIT, wrongUsage } from '../exit.ts';
-import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../fence.ts';
-import { CLIENT_FLAGS } from '../flags.ts';
-import { readInput } from '../input.ts';
+import { readInput } from '../io/input.ts';
+import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../lock/fence.ts';
+import type { Command } from '../parsing/command.ts';
+import { CLIENT_FLAGS } from '../parsing/flags.ts';
+import { EXIT, wrongUsage } from '../process/exit.ts';
 
 const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
 

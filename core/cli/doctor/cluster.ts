@@ -4,10 +4,10 @@
 
 import { UnreachableError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../index.ts';
-import { describeSize, pathSizes } from '../path-sizes.ts';
-import { checkableAddress } from '../self-check.ts';
-import type { ServerConfig } from '../server-config.ts';
-import { dueRaise } from '../versions.ts';
+import { describeSize, pathSizes } from '../io/path-sizes.ts';
+import { dueRaise } from '../io/versions.ts';
+import { checkableAddress } from '../server/self-check.ts';
+import type { ServerConfig } from '../server/server-config.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 
 const ANSWER_MS_MAX = 3_000;

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { SOCKET_BUFFER_BYTES } from '../../base/limits.ts';
-import { readThrottled } from '../firmware.ts';
 import { type Finding, ok, warning } from './finding.ts';
+import { readThrottled } from './firmware.ts';
 
 const BUFFER_LIMIT = '/proc/sys/net/core/rmem_max';
 /** The firmware's bits for too low a voltage: bit 0 for now, bit 16 for any time since the start. */

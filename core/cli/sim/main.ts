@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { findCommit } from '../commands/version.ts';
-import { DURATION_FORM, parseDuration } from '../durations.ts';
+import { DURATION_FORM, parseDuration } from '../parsing/durations.ts';
 import { addressOf } from './playground.ts';
 import { reportOf, type SeedReport, Summary } from './report.ts';
 import { runSeed } from './run-seed.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { RefusedError, UnknownOutcomeError } from 'bramble';
-import { ownProcessNumbers } from '#core/cli/own-process.ts';
+import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import type { OwnServer } from '../../../agent/collectors/own-server.ts';

@@ -2,7 +2,7 @@
 
 import process from 'node:process';
 import test from 'ava';
-import { ownProcessNumbers } from '#core/cli/own-process.ts';
+import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
 import { Numbers } from '../../../agent/collectors/numbers.ts';
 import { isSame, serverProcess } from '../../../agent/faults/server-process.ts';
 

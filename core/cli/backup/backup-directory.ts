@@ -1,0 +1,163 @@
+/**
+ * `bramble backup --data DIR` copies what one stopped server has. It is for a cluster that has lost so many servers
+ * that the others cannot elect a leader.
+ *
+ * The copy includes the server's whole log, even entries that it does not know to be committed. A leader that is gone
+ * may have acknowledged some of them. If it did not, the clients have no certain answer, so the entries may count or
+ * not.
+ *
+ * Invariant: the directory stays as it is. The server can still be started on it, and the disk may be read-only.
+ */
+
+import { assert } from '../../base/assert.ts';
+import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../base/limits.ts';
+import type { Logger } from '../../base/ports.ts';
+import { encodeConfiguration } from '../../raft/configuration.ts';
+import { snapshotMachine, storedConfiguration } from '../../server/replica/initial-state.ts';
+import type { FileEffect } from '../../state-machine/commands.ts';
+import type { Machine } from '../../state-machine/machine.ts';
+import { type Contents, readContents } from '../../storage/contents.ts';
+import { DirectoryInUseError, lockDirectory } from '../../storage/directory-lock.ts';
+import { errorCode, rootedFileSystem } from '../../storage/file-system.ts';
+import { IDENTITY_NAME, readIdentity } from '../../storage/identity.ts';
+import { DamageError } from '../../storage/interface.ts';
+import { readOnlyFileSystem } from '../../storage/read-only.ts';
+import { realFileSystem } from '../../storage/real-file-system.ts';
+import { readRecordRange } from '../../storage/record-file.ts';
+import { decodeCommand } from '../../wire/command-codec.ts';
+import type { SnapshotPayload } from '../../wire/peer-codec.ts';
+import { encodeMachine } from '../../wire/snapshot-codec.ts';
+import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+import { VERSION_MAX } from '../server/data-directory.ts';
+
+/** Drops log messages about what an ended process left behind: they do not concern a user who only makes a copy. */
+const SILENT: Logger = { log: () => {} };
+
+export interface StoppedServer {
+  /** The state after the last entry of the server's log. */
+  readonly payload: SnapshotPayload;
+  /** The records of the payload's logs, one log after the other. */
+  records(): AsyncGenerator<Uint8Array>;
+  close(): Promise<void>;
+}
+
+/** Throws a CommandError if a server runs on the directory, if it holds no cluster's data, or if it is damaged. */
+export async function openStopped(directory: string): Promise<StoppedServer> {
+  const release = await keepServersAway(directory);
+  try {
+    const contents = await read(directory);
+    const close = async (): Promise<void> => {
+      await contents.handles.close();
+      await release();
+    };
+    try {
+      return { ...replay(contents), close };
+    } catch (error) {
+      await contents.handles.close();
+      throw error;
+    }
+  } catch (error) {
+    await release();
+    if (error instanceof CommandError) throw error;
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!(error instanceof DamageError) && code === undefined) throw error;
+    throw new CommandError(`Cannot copy ${directory}: ${message}`, EXIT.refused);
+  }
+}
+
+async function keepServersAway(directory: string): Promise<() => Promise<void>> {
+  const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});
+  if ((await fileSystem.status(IDENTITY_NAME).catch(() => null)) === null) throw noServer(directory);
+  try {
+    const lock = await lockDirectory({ fileSystem, directory, logger: SILENT });
+    return () => lock.release();
+  } catch (error) {
+    if (error instanceof DirectoryInUseError) {
+      const advice = 'stop it first, or leave --data away to copy what its cluster has';
+      throw new CommandError(`Cannot copy ${directory}: a server runs on it; ${advice}`, EXIT.no);
+    }
+    // No server can run on a read-only file system, so no lock is needed.
+    if (errorCode(error) === 'EROFS') return async () => {};
+    throw new CommandError(`Cannot copy ${directory}: ${(error as Error).message}`, EXIT.no);
+  }
+}
+
+function noServer(directory: string): CommandError {
+  return badConfiguration(`${directory} holds nothing of a cluster; give --data the directory of a server`);
+}
+
+async function read(directory: string): Promise<Contents & { readonly storageId: string }> {
+  const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
+  const storageId = await readIdentity(fileSystem);
+  if (storageId === null) throw noServer(directory);
+  const contents = await readContents(fileSystem, { storageId, logger: SILENT });
+  if (contents.snapshot !== null || contents.log.entries.length > 0) return { ...contents, storageId };
+  await contents.handles.close();
+  throw noServer(directory);
+}
+
+function replay(contents: Contents & { readonly storageId: string }): Omit<StoppedServer, 'close'> {
+  const { storageId, snapshot, log } = contents;
+  const { hardState, entries, sealed, cutBytes } = log;
+  const recovered = { storageId, fresh: false, hardState, snapshot, entries, sealed, cutBytes };
+  const configuration = storedConfiguration(recovered);
+  if (configuration === null) throw new CommandError('The log names no members', EXIT.refused);
+  if (configuration.version > VERSION_MAX) {
+    const problem = `cluster version ${configuration.version}, and this program knows ${VERSION_MAX}`;
+    throw badConfiguration(`The directory has ${problem}; use the program that wrote it`);
+  }
+  const machine = snapshotMachine(recovered);
+  const tails = new Tails();
+  for (const { index, term, type, data } of entries) {
+    if (type !== 'command') continue;
+    const decoded = decodeCommand(data);
+    assert(decoded.ok, () => `entry ${index} cannot be read`);
+    for (const effect of machine.apply({ index, term, command: decoded.value }).files) tails.apply(effect);
+  }
+  const last = entries.at(-1) ?? snapshot;
+  assert(last !== null, 'a log with a configuration has an entry');
+  const payload = {
+    index: last.index,
+    term: last.term,
+    configuration: encodeConfiguration(configuration),
+    machine: encodeMachine(machine.image()),
+    logs: machine.logsAfter('', LOGS_MAX).logs,
+  };
+  return { payload, records: () => recordsOf(machine, contents, tails) };
+}
+
+/**
+ * The records that were appended after the snapshot, taken from the Raft log. The records' files may have some of them
+ * as well; those copies are not read.
+ */
+class Tails {
+  readonly #logs = new Map<number, Uint8Array[]>();
+
+  apply(effect: FileEffect): void {
+    if (effect.type === 'append') {
+      const records = this.#logs.get(effect.id);
+      if (records === undefined) this.#logs.set(effect.id, [effect.data]);
+      else records.push(effect.data);
+    } else if (effect.type === 'delete') this.#logs.delete(effect.id);
+  }
+
+  of(id: number): readonly Uint8Array[] {
+    return this.#logs.get(id) ?? [];
+  }
+}
+
+async function* recordsOf(machine: Machine, contents: Contents, tails: Tails): AsyncGenerator<Uint8Array> {
+  const stored = new Map(contents.records.logs.map(({ info, file }) => [info.id, { info, file }]));
+  for (const { id, start, count } of machine.logsAfter('', LOGS_MAX).logs) {
+    const tail = tails.of(id);
+    const before = count - tail.length;
+    const file = stored.get(id)?.file;
+    for (let from = start; file !== undefined && from < before; ) {
+      const range = { from, to: before, bytesMax: FILE_CHUNK_BYTES };
+      const records = await readRecordRange(contents.handles, file, range);
+      yield* records;
+      from += records.length;
+    }
+    yield* tail.slice(Math.max(0, start - before));
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * The file of `bramble backup`:
+ *
+ *   "bramble backup 1\n"
+ *   block: the state, a snapshot's payload (wire/peer-codec.ts); its manifest says which records follow
+ *   for each log of the manifest, in its order, for each record: block
+ *   block of 0 bytes: the end
+ *   block := length u32 | bytes | CRC-32C of the bytes u32
+ *
+ * The file appears whole or not at all: a backup is written under a temporary name, synced, and then renamed. A file
+ * that was cut off lacks the block of 0 bytes.
+ *
+ * If two backups write to the same path, the later one takes the temporary name, and the earlier one fails. A backup
+ * that is stopped by a signal removes its temporary file. After kill -9 the file stays, and the next backup to the same
+ * path removes it.
+ */
+
+import { fstatSync, lstatSync, rmSync, statSync } from 'node:fs';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import process from 'node:process';
+import { Reader, utf8, Writer } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
+import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
+
+const MAGIC = utf8('bramble backup 1\n');
+const CHUNK_BYTES = 1_048_576;
+const FRAME_BYTES = 8;
+/** The state can be this large if it reaches every limit. */
+const BLOCK_BYTES_MAX = 1_073_741_824;
+const STOPPING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/**
+ * Writes a backup to `path`. `fill` gets two functions: the first writes one block, the second takes back all blocks
+ * that were written so far.
+ */
+export async function writeBackup(
+  path: string,
+  fill: (block: (bytes: Uint8Array) => Promise<void>, restart: () => Promise<void>) => Promise<void>,
+): Promise<void> {
+  // The rename would replace whatever is at `path`. Replacing /dev/stdout would affect the whole machine.
+  if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false) {
+    throw wrongUsage(`Cannot write ${path}: a link, folder or device is there; give the name of a file`);
+  }
+  const temporary = `${path}.new`;
+  // The temporary name may belong to a backup that was killed, or to one that is still running.
+  const opened = rm(temporary, { force: true }).then(() => open(temporary, 'ax', 0o600));
+  const isOurs = ({ fd }: FileHandle): boolean =>
+    statSync(temporary, { throwIfNoEntry: false })?.ino === fstatSync(fd).ino;
+  const remove = (file: FileHandle): void => {
+    if (isOurs(file)) rmSync(temporary, { force: true });
+  };
+  const stop = async (signal: NodeJS.Signals): Promise<void> => {
+    await opened.then(remove).catch(() => {});
+    process.kill(process.pid, signal);
+  };
+  for (const signal of STOPPING) process.once(signal, stop);
+  const file = await opened.catch((error: Error) => {
+    throw wrongUsage(`Cannot write ${path}: ${error.message}`);
+  });
+  try {
+    await file.appendFile(MAGIC);
+    // Small blocks share one write. A write for each record would take most of the time.
+    const waiting = new Writer();
+    const flush = (): Promise<void> => waiting.lend((bytes) => file.appendFile(bytes));
+    const block = async (bytes: Uint8Array): Promise<void> => {
+      waiting.u32(bytes.length);
+      if (bytes.length < CHUNK_BYTES) waiting.raw(bytes);
+      else {
+        // The state may fill much of the memory, so it is written without another copy.
+        await flush();
+        await file.appendFile(bytes);
+      }
+      waiting.u32(crc32c(bytes));
+      if (waiting.size >= CHUNK_BYTES) await flush();
+    };
+    const restart = async (): Promise<void> => {
+      waiting.clear(() => {});
+      await file.truncate(MAGIC.length);
+    };
+    await fill(block, restart);
+    await block(new Uint8Array());
+    await flush();
+    await file.sync();
+    if (!isOurs(file)) {
+      const problem = 'another backup to this file has begun meanwhile';
+      throw new CommandError(`Cannot write ${path}: ${problem}; let one end before the next`, EXIT.refused);
+    }
+    await rename(temporary, path);
+  } catch (error) {
+    remove(file);
+    // Errors of the file system, such as a full disk, get this message. Other errors have their own.
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+    throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.refused);
+  } finally {
+    for (const signal of STOPPING) process.off(signal, stop);
+    await file.close();
+  }
+}
+
+/** Reads the blocks of a backup, one after the other. */
+export class BackupReader {
+  readonly #path: string;
+  readonly #file: FileHandle;
+  #buffer: Uint8Array = new Uint8Array();
+  #at = 0;
+
+  private constructor(path: string, file: FileHandle) {
+    this.#path = path;
+    this.#file = file;
+  }
+
+  static async open(path: string): Promise<BackupReader> {
+    const file = await open(path, 'r').catch((error: Error) => {
+      throw wrongUsage(`Cannot read ${path}: ${error.message}`);
+    });
+    const reader = new BackupReader(path, file);
+    const magic = await reader.#take(MAGIC.length);
+    if (magic.every((byte, at) => byte === MAGIC[at])) return reader;
+    throw reader.#damaged('it is no backup of bramble');
+  }
+
+  #damaged(problem: string): CommandError {
+    return new CommandError(`Cannot restore from ${this.#path}: ${problem}`, EXIT.refused);
+  }
+
+  async #take(size: number): Promise<Uint8Array> {
+    while (this.#buffer.length - this.#at < size) {
+      const rest = this.#buffer.subarray(this.#at);
+      const next = new Uint8Array(rest.length + Math.max(CHUNK_BYTES, size));
+      next.set(rest);
+      const { bytesRead } = await this.#file.read(next, rest.length).catch((error: Error) => {
+        throw wrongUsage(`Cannot read ${this.#path}: ${error.message}`);
+      });
+      if (bytesRead === 0) throw this.#damaged('it ends too early');
+      this.#buffer = next.subarray(0, rest.length + bytesRead);
+      this.#at = 0;
+    }
+    this.#at += size;
+    return this.#buffer.slice(this.#at - size, this.#at);
+  }
+
+  /** Returns the next block; an empty one is the end. */
+  async block(): Promise<Uint8Array> {
+    const size = new Reader(await this.#take(FRAME_BYTES / 2)).u32();
+    if (size > BLOCK_BYTES_MAX) throw this.#damaged('a length in it is damaged');
+    const bytes = await this.#take(size);
+    if (new Reader(await this.#take(FRAME_BYTES / 2)).u32() !== crc32c(bytes)) {
+      throw this.#damaged('it does not match its checksum');
+    }
+    return bytes;
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}

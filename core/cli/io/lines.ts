@@ -1,0 +1,45 @@
+/** Splits stdin into lines as they come. */
+
+import { wrongUsage } from '../process/exit.ts';
+
+const NEWLINE = 0x0a;
+
+/**
+ * Yields each line with its newline, as soon as that has arrived. What follows the last newline is a line, too.
+ *
+ * @throws CommandError (wrong usage) if a line has more than `sizeMax` bytes, or if stdin cannot be read to its end
+ */
+export async function* linesOf(
+  stream: NodeJS.ReadableStream,
+  sizeMax: number,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  let parts: Buffer[] = [];
+  let size = 0;
+  let count = 1;
+  const add = (part: Buffer): void => {
+    size += part.length;
+    if (size > sizeMax) throw wrongUsage(`Line ${count} of stdin has more than ${sizeMax} bytes`);
+    parts.push(part);
+  };
+  for await (const chunk of readable(stream)) {
+    let from = 0;
+    for (let at = chunk.indexOf(NEWLINE); at >= 0; at = chunk.indexOf(NEWLINE, from)) {
+      add(chunk.subarray(from, at + 1));
+      yield Buffer.concat(parts);
+      parts = [];
+      size = 0;
+      count += 1;
+      from = at + 1;
+    }
+    if (from < chunk.length) add(chunk.subarray(from));
+  }
+  if (size > 0) yield Buffer.concat(parts);
+}
+
+async function* readable(stream: NodeJS.ReadableStream): AsyncGenerator<Buffer, void, undefined> {
+  try {
+    for await (const chunk of stream) yield chunk as Buffer;
+  } catch (error) {
+    throw wrongUsage(`Cannot read stdin: ${(error as Error).message}`);
+  }
+}

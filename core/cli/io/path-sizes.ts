@@ -1,0 +1,39 @@
+/** Describes how large the datagrams are that arrive on the paths between servers, for `status` and `doctor`. */
+
+import type { ClusterStatus } from '../../index.ts';
+
+interface Size {
+  readonly bytes: number;
+  /** The size of the smallest datagram that was lost again and again; 0: none was. */
+  readonly lostBytes: number;
+  /** Such as `n1 → n2`. */
+  readonly paths: string[];
+}
+
+/**
+ * Groups the paths by the size that they carry, the smallest size first. Servers that do not report it are left out.
+ * So are the paths to a member that the leader does not reach: their sizes were measured before it fell silent.
+ */
+export function pathSizes(status: ClusterStatus): readonly Size[] {
+  const sizes = new Map<string, Size>();
+  for (const { status: view } of status.servers) {
+    const numbers = new Map(view?.metrics.map(({ name, value }) => [name, value]));
+    for (const { id, reachable } of status.members) {
+      if (status.leader !== null && !reachable) continue;
+      const bytes = numbers.get(`peer_datagram_bytes.${id}`);
+      if (view === null || bytes === undefined) continue;
+      const lostBytes = numbers.get(`peer_datagram_lost_bytes.${id}`) ?? 0;
+      const key = `${bytes} ${lostBytes}`;
+      const size = sizes.get(key) ?? { bytes, lostBytes, paths: [] };
+      size.paths.push(`${view.node} → ${id}`);
+      sizes.set(key, size);
+    }
+  }
+  return [...sizes.values()].sort((one, other) => one.bytes - other.bytes);
+}
+
+/** `datagrams of 1232 bytes arrive, of 1452 bytes get lost: n1 → n2` */
+export function describeSize({ bytes, lostBytes, paths }: Size): string {
+  const lost = lostBytes === 0 ? '' : `, of ${lostBytes} bytes get lost`;
+  return `datagrams of ${bytes} bytes arrive${lost}: ${paths.join(', ')}`;
+}

@@ -1,0 +1,59 @@
+/** Runs the CMD of `kv watch PREFIX -- CMD`, once for each change. */
+
+import { spawn } from 'node:child_process';
+import process from 'node:process';
+import type { KvChange } from '../../index.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { connectionVariables } from './job-environment.ts';
+
+/** Runs CMD and waits for its end. If it fails, says so. Throws if it cannot be run at all. */
+export async function runForChange(
+  context: Context,
+  argv: readonly string[],
+  change: KvChange,
+): Promise<void> {
+  const [program, ...rest] = argv as [string, ...string[]];
+  const { key, value } = change;
+  const child = spawn(program, rest, {
+    env: environmentOf(context, change),
+    stdio: ['pipe', 'inherit', 'inherit'],
+  });
+  // A signal to this process alone (`kill`) is meant for CMD, too. A terminal signals both.
+  const pass = (): void => void child.kill('SIGTERM');
+  process.on('SIGTERM', pass);
+  // CMD need not read its input.
+  child.stdin.on('error', () => {});
+  child.stdin.end(value ?? '');
+  try {
+    const problem = await new Promise<string | null>((resolve, reject) => {
+      child.on('error', (error: NodeJS.ErrnoException) => reject(cannotRun(program, error)));
+      child.on('close', (code, signal) => {
+        const how = signal === null ? `ended with ${code}` : `was ended by ${signal}`;
+        resolve(code === 0 ? null : how);
+      });
+    });
+    if (problem !== null) context.output.message(`${program} ${problem}, for the change of "${key}"`);
+  } finally {
+    process.off('SIGTERM', pass);
+  }
+}
+
+function cannotRun(program: string, { code, message }: NodeJS.ErrnoException): CommandError {
+  const exit = code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable;
+  return new CommandError(`Cannot run ${program}: ${message}`, exit);
+}
+
+function environmentOf(context: Context, { key, value, revision }: KvChange): NodeJS.ProcessEnv {
+  const environment: NodeJS.ProcessEnv = { ...process.env };
+  for (const [name, text] of Object.entries(connectionVariables(context))) {
+    if (text === null) delete environment[name];
+    else environment[name] = text;
+  }
+  environment.BRAMBLE_KEY = key;
+  environment.BRAMBLE_REVISION = String(revision);
+  // No variable can hold a zero byte. CMD's input has every value.
+  if (value === null || value.includes('\0')) delete environment.BRAMBLE_VALUE;
+  else environment.BRAMBLE_VALUE = value;
+  return environment;
+}

@@ -1,0 +1,32 @@
+/** Recognizes the command line of a wrapper (`lock NAME -- CMD` or the like), and the one of its watcher. */
+
+import process from 'node:process';
+import { findCommand, flagsLast, parseArguments } from '../parsing/arguments.ts';
+import type { Command } from '../parsing/command.ts';
+import { WATCH_WORD, type WrapperLink } from './watch-protocol.ts';
+
+/**
+ * Returns the CMD of a command line. Null if there is no CMD, or if the command line has a mistake: it then needs no
+ * wrapper.
+ */
+export function commandToWrap(
+  commands: readonly Command[],
+  argv: readonly string[],
+): readonly string[] | null {
+  const words = findCommand(commands, argv) === null ? flagsLast(commands, argv) : argv;
+  const command = findCommand(commands, words);
+  // On Windows, the command itself refuses a CMD.
+  if (command?.child === undefined || process.platform === 'win32') return null;
+  try {
+    const { help, child } = parseArguments(command, words.slice(command.words.length));
+    return help ? null : child;
+  } catch {
+    // `main` reads the command line again, and reports the mistake.
+    return null;
+  }
+}
+
+export function linkToWrapper(argv: readonly string[]): WrapperLink | undefined {
+  const [word, descriptor, mark] = argv;
+  return word === WATCH_WORD ? { descriptor: Number(descriptor), mark: mark as string } : undefined;
+}

@@ -1,0 +1,174 @@
+/**
+ * Holds a lock for a person or for a CMD: waits for the lock, shows which session holds it, and releases it in the end.
+ *
+ * Invariant: CMD runs only between the grant and the end of the lease. The lock is released only when CMD has ended,
+ * and so have the processes that it left behind.
+ */
+
+import { constants } from 'node:os';
+import process from 'node:process';
+import { assert } from '../../base/assert.ts';
+import { LockLostError } from '../../base/errors.ts';
+import type { LockHandle } from '../../index.ts';
+import { withClient } from '../client.ts';
+import { givingWay } from '../job/giving-way.ts';
+import { Job } from '../job/job.ts';
+import { variablesOfCommand } from '../job/job-environment.ts';
+import { JobStory, lostError } from '../job/job-story.ts';
+import type { Context } from '../parsing/command.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
+import { watchParentPipe } from '../process/parent-pipe.ts';
+import { Signals } from '../process/signals.ts';
+import { holderName } from './holder-name.ts';
+import { type HoldOptions, obtain } from './obtain.ts';
+
+/**
+ * How long a release may still take after another signal. If the servers answer, two signals in a row then have the
+ * same effect as one.
+ */
+const RELEASE_GRACE_MS = 500;
+
+/** Holds the lock until a signal comes (exit code 0) or the lock is lost (exit code 75). */
+export async function holdOpen(context: Context, options: HoldOptions): Promise<number> {
+  const signals = new Signals();
+  const stopListening = signals.listen();
+  // If another program started this one to hold a lock, the lock is released when that program dies.
+  watchParentPipe(() => process.kill(process.pid, 'SIGTERM'));
+  try {
+    return await withClient(
+      context,
+      async (client) => {
+        const lock = await obtain({ context, client, options, signals });
+        const released = context.onEnd(() => lock.release({ durable: true }));
+        const interrupted = new Promise<'interrupted'>((done) => signals.take(() => done('interrupted')));
+        const lost = new Promise<'lost'>((done) => whenLost(lock, () => done('lost')));
+        const runsOn = keepRunning(context, options.name);
+        if (context.settings.switch('json')) {
+          await context.output.json({ lock: options.name, token: lock.token });
+        } else {
+          await context.output.line(String(lock.token));
+          if (context.output.errorIsTerminal) context.output.message('Held until Ctrl-C.');
+        }
+        const end = await Promise.race([interrupted, lost]);
+        runsOn();
+        released();
+        if (end === 'lost') throw lostError(options.name, lock);
+        await leave(lock, signals);
+        return EXIT.fine;
+      },
+      { endless: true, handlesSignals: true, name: holderName(context) },
+    );
+  } finally {
+    stopListening();
+  }
+}
+
+/**
+ * Ignores Ctrl-Z until the caller calls the returned function: a process that stands still cannot renew its lock, and
+ * would lose it within the ttl.
+ */
+function keepRunning({ output }: Context, name: string): () => void {
+  const explain = (): void =>
+    output.message(
+      `Lock "${name}" would be lost if this stood still, so it goes on. Ctrl-C releases the lock; to hold it in the background, end the command with &`,
+    );
+  process.on('SIGTSTP', explain);
+  return () => process.off('SIGTSTP', explain);
+}
+
+/** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
+export async function holdFor(
+  context: Context,
+  options: HoldOptions,
+  argv: readonly string[],
+): Promise<number> {
+  const { wrapper } = context;
+  assert(wrapper !== undefined, 'CMD has a wrapper that runs it');
+  context.outliveStdout();
+  // Signals to this process are ignored. The wrapper gets them as well and handles them: a service manager signals each
+  // process.
+  const stopListening = new Signals().listen();
+  const signals = new Signals();
+  const program = argv[0] as string;
+  const story = new JobStory({ output: context.output, name: options.name, program });
+  const job = new Job({
+    link: wrapper,
+    program,
+    signals,
+    onStuck: (processes) => story.stuck(processes),
+    onOtherUser: (other) => story.otherUser(other),
+  });
+  try {
+    return await withClient(
+      context,
+      async (client) => {
+        const lock = await obtain({ context, client, options, signals, user: job });
+        story.lock = lock;
+        signals.take((signal) => job.signal(signal));
+        if (context.settings.switch('json')) {
+          await context.output.json({ lock: options.name, token: lock.token });
+        }
+        job.run({
+          variables: variablesOfCommand(context, options.name, lock.token),
+          ttlMs: lock.ttlMs,
+          deadlineMs: lock.deadline,
+        });
+        whenLost(lock, () => job.lost());
+        const isToGiveWay = givingWay({ client, lock, isStopped: () => job.isStopped });
+        lock.onRenewed((deadlineMs) => {
+          job.deadline(deadlineMs);
+          void isToGiveWay().then((isToGive) => {
+            if (!isToGive) return;
+            story.gaveWay();
+            job.lost();
+          });
+        });
+        const end = await job.ended;
+        const lost = lock.signal.aborted;
+        const isStopped = end.type === 'ended' && end.stopped;
+        // If CMD was stopped, the servers mostly do not answer. The wait for the release then ends with the lease, so
+        // that the caller gets the exit code at once.
+        const patienceMs = isStopped ? lock.remainingMs : null;
+        await leave(lock, signals, patienceMs).catch((error: Error) => {
+          // In these cases `exitOf` tells the user below that the lock was lost.
+          if (lost || isStopped) return;
+          const isOver = error instanceof LockLostError;
+          const what = isOver
+            ? 'was over before it was released'
+            : 'was not released and ends with its lease';
+          context.output.message(`The lock ${what}: ${error.message}`);
+        });
+        return story.exitOf(end, lost);
+      },
+      { endless: true, handlesSignals: true, name: holderName(context) },
+    );
+  } finally {
+    job.close();
+    stopListening();
+  }
+}
+
+/**
+ * Releases the lock. In an outage this takes as long as a server may take to answer (--timeout). Another signal ends
+ * the wait earlier, and so does the end of `patienceMs`. The release must be durable, since this process ends and cannot
+ * repeat it.
+ */
+function leave(lock: LockHandle, signals: Signals, patienceMs: number | null = null): Promise<void> {
+  const tired = new Promise<never>((_resolve, giveUp) => {
+    if (patienceMs !== null) setTimeout(giveUp, patienceMs).unref();
+    signals.take((signal) => {
+      const exit = EXIT.signalBase + constants.signals[signal];
+      const error = new CommandError(
+        `Cannot release lock "${lock.name}": ${signal} came before an answer`,
+        exit,
+      );
+      setTimeout(() => giveUp(error), RELEASE_GRACE_MS).unref();
+    });
+  });
+  return Promise.race([lock.release({ durable: true }), tired]);
+}
+
+function whenLost(lock: LockHandle, tell: () => void): void {
+  if (lock.signal.aborted) tell();
+  else lock.signal.addEventListener('abort', tell, { once: true });
+}

@@ -1,0 +1,29 @@
+/** The table of locks that `bramble lock list` prints. */
+
+import type { LockInfo } from '../../index.ts';
+import { formatDuration } from '../parsing/durations.ts';
+import { clientShown } from './holder-name.ts';
+
+const COLUMNS = ['LOCK', 'MODE', 'TOKEN', 'SESSION', 'HEARD FROM', 'LEASE LEFT', 'WAITERS'];
+/** A longer queue would not fit a line. */
+const WAITERS_SHOWN = 5;
+
+/** `isForPeople`: with the names of holders and waiters. Programs that read the table count on the first columns alone. */
+export function lockRows(locks: readonly LockInfo[], isForPeople: boolean): string[][] {
+  const rows = [[...COLUMNS, 'HOLDER', 'QUEUE'], ...locks.flatMap(rowsOf)];
+  return isForPeople ? rows : rows.map((row) => row.slice(0, COLUMNS.length));
+}
+
+function rowsOf({ lock, grants, waiters }: LockInfo): string[][] {
+  const count = String(waiters.length);
+  const more = waiters.length - WAITERS_SHOWN;
+  const first = waiters.slice(0, WAITERS_SHOWN).map(clientShown);
+  const queue = waiters.length === 0 ? '-' : `${first.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  if (grants.length === 0) return [[lock, '-', '-', '-', '-', '-', count, '-', queue]];
+  return grants.map((grant) => {
+    const left = grant.remainingMs <= 0 ? 'over' : formatDuration(Math.round(grant.remainingMs));
+    const { mode, slots, token, session, address = '-', client = '-' } = grant;
+    const kind = slots === undefined ? mode : `${slots} slots`;
+    return [lock, kind, String(token), String(session), address, left, count, client, queue];
+  });
+}

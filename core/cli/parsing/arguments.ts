@@ -1,0 +1,253 @@
+/**
+ * Splits a command line into a command, its flags, its arguments and the CMD after `--`. Each mistake is reported as
+ * wrong usage, with the closest correct word if there is one.
+ */
+
+import { parseArgs } from 'node:util';
+import { EXIT, wrongUsage } from '../process/exit.ts';
+import type { Command, Flag } from './command.ts';
+
+export interface Parsed {
+  readonly positionals: readonly string[];
+  readonly child: readonly string[] | null;
+  /** The values by flag name; a switch has 'true'. If a flag is given twice, the last value counts. */
+  readonly flags: ReadonlyMap<string, string>;
+  readonly help: boolean;
+}
+
+/**
+ * Returns the command whose words begin `argv`. If several match, the one with the most words wins; null if none does.
+ */
+export function findCommand(commands: readonly Command[], argv: readonly string[]): Command | null {
+  let found: Command | null = null;
+  for (const command of commands) {
+    // `lock list -- CMD` runs CMD under a lock named "list". So `lock list`, which takes no CMD, does not match here.
+    if (command.words.length > 1 && command.child === undefined && argv[command.words.length] === '--') {
+      const parent = commands.find((other) => other.words.join(' ') === command.words[0]);
+      if (parent?.child !== undefined) continue;
+    }
+    const matches = command.words.every((word, index) => argv[index] === word);
+    if (matches && (found === null || command.words.length > found.words.length)) found = command;
+  }
+  return found;
+}
+
+/**
+ * Moves flags behind the command's words: `--json kv get k` and `kv --json get k` become `kv get --json k`. Callers use
+ * it only if `argv` begins with no command: `lock --shared list` is about a lock named "list".
+ */
+export function flagsLast(commands: readonly Command[], argv: readonly string[]): readonly string[] {
+  const withValue = new Set<string>();
+  for (const flag of commands.flatMap((command) => command.flags)) {
+    if (flag.type !== 'switch') withValue.add(`--${flag.name}`);
+  }
+  const words: string[] = [];
+  const flags: string[] = [];
+  let at = 0;
+  for (; at < argv.length; at++) {
+    const argument = argv[at] as string;
+    const next = [...words, argument];
+    if (/^--./.test(argument)) {
+      flags.push(argument);
+      if (withValue.has(argument) && at + 1 < argv.length) flags.push(argv[++at] as string);
+    } else if (commands.some((command) => next.every((word, index) => command.words[index] === word))) {
+      words.push(argument);
+    } else break;
+  }
+  return [...words, ...flags, ...argv.slice(at)];
+}
+
+/** Splits the arguments that follow the command's words. Throws wrong usage. */
+export function parseArguments(command: Command, rest: readonly string[]): Parsed {
+  const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {
+    help: { type: 'boolean', short: 'h' },
+  };
+  const flagsByName = new Map<string, Flag>();
+  for (const flag of command.flags) {
+    flagsByName.set(flag.name, flag);
+    options[flag.name] = { type: flag.type === 'switch' ? 'boolean' : 'string' };
+  }
+  const { tokens } = parseArgs({
+    args: rest.map(hideValue),
+    options,
+    strict: false,
+    tokens: true,
+    allowPositionals: true,
+  });
+  const positionals: string[] = [];
+  const flags = new Map<string, string>();
+  let child: string[] | null = null;
+  let help = false;
+  for (const token of tokens) {
+    if (token.kind === 'option-terminator') {
+      // The lock's name may begin with a dash. It then has a `--` of its own, as in `lock -- -x -- CMD`. No CMD begins
+      // with a dash. If both the argument and CMD may be left out, the argument comes first: `kv watch -- app/`.
+      const isOptional = command.child === 'optional' && command.positionals[0]?.optional === true;
+      const isName =
+        positionals.length === 0 && (isOptional || /^-(?!-$)./.test(rest[token.index + 1] ?? ''));
+      if (command.child !== undefined && !isName) child = [];
+    } else if (token.kind === 'positional') {
+      if (token.value === '--' && command.child !== undefined && child === null) child = [];
+      else (child ?? positionals).push(showValue(token.value));
+    } else if (token.name === 'help') {
+      help = true;
+    } else {
+      const flag = flagsByName.get(token.name);
+      if (flag === undefined || token.rawName !== `--${flag.name}`) throw unknownFlag(command, token.rawName);
+      const value = token.value === undefined ? undefined : showValue(token.value);
+      flags.set(flag.name, flagValue(command, flag, value, token.inlineValue === true));
+    }
+  }
+  if (!help) checkPositionals(command, positionals, child);
+  return { positionals, child, flags, help };
+}
+
+/** Stands before an argument that is a value and not a flag. No argument of a process can contain a zero byte. */
+const VALUE_MARK = '\0';
+
+/**
+ * Marks a value that begins with a dash, so that parseArgs does not read it as a flag: `kv put celsius -5` or `append
+ * notes "- milk"`. A flag has a letter or a second dash after the first.
+ */
+function hideValue(argument: string): string {
+  return /^-[^-a-z]/i.test(argument) ? VALUE_MARK + argument : argument;
+}
+
+function showValue(argument: string): string {
+  return argument.startsWith(VALUE_MARK) ? argument.slice(VALUE_MARK.length) : argument;
+}
+
+function flagValue(command: Command, flag: Flag, value: string | undefined, inline: boolean): string {
+  if (flag.type === 'switch') {
+    if (value === undefined) return 'true';
+    throw valueError(command, `--${flag.name} takes no value, but has ${JSON.stringify(value)}`);
+  }
+  if (value === undefined) {
+    throw valueError(command, `--${flag.name} needs a value: --${flag.name} ${flag.placeholder ?? 'VALUE'}`);
+  }
+  if (!inline && value.startsWith('--')) {
+    throw valueError(
+      command,
+      `--${flag.name} needs a value, but ${JSON.stringify(value)} follows; ` +
+        `if that is the value, write --${flag.name}=${value}`,
+    );
+  }
+  return value;
+}
+
+function valueError(command: Command, problem: string): Error {
+  return wrongUsage(`${name(command)}: ${problem}`);
+}
+
+function unknownFlag(command: Command, rawName: string): Error {
+  const known = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
+  const near = nearest(rawName, known);
+  const value = command.positionals.length > 0 ? '; if it is a value, write -- before it' : '';
+  const hint = near === null ? `it takes ${known.join(', ')}${value}` : `did you mean ${near}?`;
+  return wrongUsage(`${name(command)}: unknown flag ${rawName}; ${hint}`);
+}
+
+function checkPositionals(command: Command, given: readonly string[], child: readonly string[] | null): void {
+  const most = command.positionals.length;
+  const least = command.positionals.filter((positional) => positional.optional !== true).length;
+  if (given.length < least) {
+    throw wrongUsage(
+      `${name(command)}: ${command.positionals[given.length]?.name} is missing; usage: ${usageLine(command)}`,
+    );
+  }
+  if (given.length > most) {
+    const hint = command.child === undefined ? '' : '; put -- before the command to run';
+    throw wrongUsage(
+      `${name(command)}: ${JSON.stringify(given[most])} is one argument too many${hint}; usage: ${usageLine(command)}`,
+    );
+  }
+  if (command.child === 'required' && child === null) {
+    throw wrongUsage(`${name(command)}: the command to run is missing; usage: ${usageLine(command)}`);
+  }
+  if (child !== null && child.length === 0) {
+    throw wrongUsage(`${name(command)}: nothing follows --; usage: ${usageLine(command)}`);
+  }
+}
+
+/** The error for an unknown command, with the closest command that exists. */
+export function unknownCommand(commands: readonly Command[], argv: readonly string[]): Error {
+  const visible = commands.filter((command) => command.hidden !== true);
+  const first = argv[0] as string;
+  const group = visible.filter((command) => command.words[0] === first);
+  if (group.length > 0) {
+    const words = group.map((command) => command.words[1] ?? '');
+    const given = argv[1];
+    if (given === undefined || given.startsWith('-')) {
+      return wrongUsage(`bramble ${first}: say what to do: ${words.join(', ')}`);
+    }
+    return wrongUsage(`bramble ${first}: there is no "${given}"; there are ${words.join(', ')}`);
+  }
+  // A user may know `get` and `put` as commands of their own from other programs, and mean `kv get`.
+  const inGroups = visible
+    .filter((command) => command.words[1] === first)
+    .map(({ words }) => words.join(' '));
+  const near = nearest(first, [...new Set(visible.map((command) => command.words[0] as string))]);
+  const meant = inGroups.length > 0 ? inGroups.join(' or ') : near;
+  const hint = meant === null ? 'bramble help lists the commands' : `did you mean ${meant}?`;
+  return wrongUsage(`bramble: there is no command "${first}"; ${hint}`);
+}
+
+export function name(command: Command): string {
+  return `bramble ${command.words.join(' ')}`;
+}
+
+export function usageLine(command: Command): string {
+  const parts = [name(command)];
+  for (const positional of command.positionals) {
+    parts.push(positional.optional === true ? `[${positional.name}]` : positional.name);
+  }
+  if (command.flags.length > 0) parts.push('[FLAGS]');
+  if (command.child === 'optional') parts.push('[-- CMD…]');
+  if (command.child === 'required') parts.push('-- CMD…');
+  return parts.join(' ');
+}
+
+/**
+ * Returns the candidate that needs the fewest single edits to become `word`: at most a third of the candidate's length,
+ * but one edit is always allowed. Null if no candidate is that close.
+ */
+export function nearest(word: string, candidates: readonly string[]): string | null {
+  let best: string | null = null;
+  let bestDistance = Number.POSITIVE_INFINITY;
+  for (const candidate of candidates) {
+    const distance = editDistance(word, candidate);
+    if (distance <= Math.max(1, Math.ceil(candidate.length / 3)) && distance < bestDistance) {
+      best = candidate;
+      bestDistance = distance;
+    }
+  }
+  return best;
+}
+
+/** Counts insertions, deletions, replacements and swaps of neighbours (optimal string alignment). */
+function editDistance(a: string, b: string): number {
+  let beforeLast: number[] = [];
+  let last = Array.from({ length: b.length + 1 }, (_, index) => index);
+  for (let i = 1; i <= a.length; i++) {
+    const row = [i];
+    for (let j = 1; j <= b.length; j++) {
+      const replaced = (last[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      let least = Math.min(replaced, (last[j] as number) + 1, (row[j - 1] as number) + 1);
+      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
+        least = Math.min(least, (beforeLast[j - 2] as number) + 1);
+      }
+      row.push(least);
+    }
+    beforeLast = last;
+    last = row;
+  }
+  return last[b.length] as number;
+}
+
+/**
+ * The exit code for an unacceptable value on the command line. For a server, an agent or a gateway it is the code of a bad
+ * configuration, as it is for values from elsewhere, so that a service manager can tell it from a failure.
+ */
+export function badValueExit(command: Command): number {
+  return ['server', 'agent', 'gateway'].includes(command.family) ? EXIT.configuration : EXIT.usage;
+}

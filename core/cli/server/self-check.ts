@@ -1,0 +1,41 @@
+/**
+ * Checks whether a server answers on its own address. This tests its socket, its keys and its loop, and does not depend
+ * on other servers.
+ */
+
+import { parseAddress } from '../../transport/address.ts';
+import type { ServerConfig } from './server-config.ts';
+
+const ANSWER_MS_MAX = 10_000;
+
+/** Resolves to what is wrong, or to null. `address` is the one that the server listens on. */
+export async function checkServer(
+  config: Pick<ServerConfig, 'keyFile' | 'insecure'>,
+  address: string,
+): Promise<string | null> {
+  const { connect } = await import('../../index.ts');
+  const security = config.keyFile === null ? { insecure: true } : { keyFile: config.keyFile };
+  try {
+    const client = await connect({
+      servers: [checkableAddress(address)],
+      timeoutMs: ANSWER_MS_MAX,
+      ...security,
+    });
+    try {
+      await client.ping();
+      return null;
+    } finally {
+      await client.close();
+    }
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** A server that listens on all addresses is asked on the loopback address. */
+export function checkableAddress(address: string): string {
+  const parsed = parseAddress(address);
+  if (parsed?.host === '0.0.0.0') return `127.0.0.1:${parsed.port}`;
+  if (parsed?.host === '::') return `[::1]:${parsed.port}`;
+  return address;
+}

@@ -1,0 +1,86 @@
+// What `bramble backup` does about logs that change while they are copied, and `bramble restore` about a file that lies.
+
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import test from 'ava';
+import { utf8 } from '#core/base/bytes.ts';
+import { crc32c } from '#core/base/crc32c.ts';
+import { RefusedError } from '#core/base/errors.ts';
+import { untilWhole } from '#core/cli/backup/backup.ts';
+import { writeBackup } from '#core/cli/backup/backup-file.ts';
+import { BACKUP, RESTORE } from '#core/cli/commands/backup.ts';
+import { Machine } from '#core/state-machine/machine.ts';
+import { encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
+import { encodeMachine } from '#core/wire/snapshot-codec.ts';
+import { say } from '../support.ts';
+
+const trimmed = () => new RefusedError('Cannot read "queue"', 8, 'trimmed-away');
+
+test('untilWhole: a copy that trims outran begins anew, and ends with advice after ten', async (t) => {
+  let copies = 0;
+  const problems: string[] = [];
+  const outrun = async (problem: string) => void problems.push(problem);
+  const failing = (times: number) => async () => {
+    if (++copies <= times) throw trimmed();
+  };
+  await untilWhole(failing(3), outrun);
+  t.deepEqual([copies, problems.length], [4, 3]);
+  copies = 0;
+  await t.throwsAsync(untilWhole(failing(100), outrun), {
+    name: 'CommandError',
+    message: /So ended 10 copies; run/,
+  });
+  copies = 0;
+  const other = new RefusedError('Cannot read "queue"', 4, 'damaged');
+  await t.throwsAsync(
+    untilWhole(() => Promise.reject(other), outrun),
+    { is: other },
+  );
+});
+
+test('restore: a log whose name is a path writes nothing outside of the data directory', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'bramble-restore-'));
+  t.teardown(() => rm(folder, { recursive: true }));
+  const data = utf8('* * * * * somebody else’s command');
+  for (const name of ['../../planted', '.hidden', 'a/b', '']) {
+    const log = { id: 1, name, guard: null, start: 0, count: 1, bytes: data.length, chain: crc32c(data) };
+    const machine = encodeMachine({ ...new Machine().image(), nextLog: 2, logs: [log] });
+    const payload = { index: 1, term: 1, configuration: new Uint8Array(), machine, logs: [log] };
+    await writeBackup(join(folder, 'crafted'), async (block) => {
+      await block(encodeSnapshotPayload(payload));
+      await block(data);
+    });
+    const words = ['restore', 'crafted', '--data', 'data', '--listen', '127.0.0.1:7700'];
+    const { exit, stderr } = await say(words, { commands: [RESTORE], folder });
+    t.is(exit, 4);
+    t.regex(stderr, /Cannot restore .*: .* is no name of a log/);
+    t.deepEqual(await readdir(folder), ['crafted', 'data']);
+  }
+});
+
+test('restore: on a terminal it says how far it is, in a pipe nothing', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'bramble-restore-'));
+  t.teardown(() => rm(folder, { recursive: true }));
+  const data = new Uint8Array(1_048_576).fill(7);
+  const [bytes, chain] = [2 * data.length, crc32c(data, crc32c(data))];
+  const log = { id: 1, name: 'large', guard: null, start: 0, count: 2, bytes, chain };
+  const machine = encodeMachine({ ...new Machine().image(), nextLog: 2, logs: [log] });
+  const payload = { index: 1, term: 1, configuration: new Uint8Array(), machine, logs: [log] };
+  await writeBackup(join(folder, 'copy'), async (block) => {
+    for (const part of [encodeSnapshotPayload(payload), data, data]) await block(part);
+  });
+  for (const isTerminal of [true, false]) {
+    const words = ['restore', 'copy', '--data', `${isTerminal}`, '--listen', '127.0.0.1:7700'];
+    const { exit, stderr } = await say(words, { commands: [RESTORE], folder, isTerminal });
+    t.is(exit, 0, stderr);
+    if (isTerminal) t.regex(stderr, /^Restored 1 MiB\r.*Restored 2 MiB\r/);
+    else t.is(stderr, '');
+  }
+});
+
+test('backup: to - is refused: a pipe would get no copy, without any sign', async (t) => {
+  const { exit, stderr } = await say(['backup', '-', '--insecure'], { commands: [BACKUP] });
+  t.is(exit, 2);
+  t.regex(stderr, /give the name of a file/);
+});

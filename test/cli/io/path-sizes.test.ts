@@ -1,0 +1,19 @@
+// What `status` and `doctor` say of the paths between servers.
+
+import test from 'ava';
+import { describeSize, pathSizes } from '#core/cli/io/path-sizes.ts';
+import type { ClusterStatus } from '#core/index.ts';
+
+test('pathSizes: does not say that datagrams arrive at a server that is dead', (t) => {
+  const metrics = ['n1', 'n3'].map((peer) => ({ name: `peer_datagram_bytes.${peer}`, value: 1_452 }));
+  const status = {
+    leader: 'n2',
+    members: [
+      { id: 'n1', reachable: false },
+      { id: 'n2', reachable: true },
+      { id: 'n3', reachable: true },
+    ],
+    servers: [{ address: 'b:1', status: { node: 'n2', metrics }, problem: null }],
+  } as unknown as ClusterStatus;
+  t.deepEqual(pathSizes(status).map(describeSize), ['datagrams of 1452 bytes arrive: n2 → n3']);
+});

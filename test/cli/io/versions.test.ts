@@ -1,0 +1,39 @@
+import test from 'ava';
+import { judgeCluster } from '#core/cli/doctor/cluster.ts';
+import { dueRaise } from '#core/cli/io/versions.ts';
+import type { ClusterStatus } from '#core/index.ts';
+
+/** A cluster at version 2, led by n1; `supported`: what each server's program can write, or null if it is silent. */
+function cluster(supported: readonly (number | null)[]): ClusterStatus {
+  const servers = supported.map((max, at) => {
+    if (max === null) return { address: `${at}`, status: null, problem: 'no answer' };
+    const metrics = [
+      { name: 'cluster_version', value: 2 },
+      { name: 'cluster_version_max', value: max },
+    ];
+    return {
+      address: `${at}`,
+      problem: null,
+      status: { node: `n${at + 1}`, version: '1', health: 'ok', metrics },
+    };
+  });
+  const members = supported.map((_, at) => ({ id: `n${at + 1}`, address: `${at}`, reachable: true }));
+  return { leader: 'n1', members, servers } as unknown as ClusterStatus;
+}
+
+test('dueRaise: only once every server answers and supports more', (t) => {
+  t.is(dueRaise(cluster([2, 2, 2])), null);
+  t.is(dueRaise(cluster([3, 2, 3])), null);
+  t.is(dueRaise(cluster([3, null, 3])), null);
+  t.is(dueRaise({ ...cluster([3, 3, 3]), leader: null }), null);
+  t.regex(dueRaise(cluster([3, 4, 3])) ?? '', /supports cluster version 3, and 2 is in force.*10,000 locks/);
+});
+
+test('judgeCluster: a raise that is due is a warning, with its command', (t) => {
+  const about = (status: ClusterStatus) =>
+    judgeCluster(status, null, '1').filter((finding) => finding.about === 'formats');
+  const [due] = about(cluster([3, 3, 3]));
+  t.is(due?.state, 'warning');
+  t.regex(due?.remedy ?? '', /bramble cluster-version raise/);
+  t.deepEqual(about(cluster([2, 2, 2])), []);
+});

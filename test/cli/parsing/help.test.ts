@@ -1,0 +1,78 @@
+// Help is made from the table: every command has a page that names its flags, exit codes and an example.
+
+import test from 'ava';
+import { COMMANDS } from '#core/cli/table.ts';
+import { say } from '../support.ts';
+
+for (const command of COMMANDS.filter((each) => each.hidden !== true)) {
+  const words = command.words.join(' ');
+  test(`help: ${words} has usage, every flag, exit codes and an example`, async (t) => {
+    const page = await say([...command.words, '--help'], { commands: COMMANDS });
+    t.is(page.exit, 0);
+    t.true(page.stdout.startsWith(`Usage: bramble ${words}`));
+    for (const flag of command.flags) t.true(page.stdout.includes(`  --${flag.name}`), flag.name);
+    t.regex(page.stdout, /Exit codes:\n {2}0 /);
+    t.true(command.examples.length > 0);
+    for (const example of command.examples) t.true(example.includes(`bramble ${words}`), example);
+    t.true(
+      (await say(['help', ...command.words], { commands: COMMANDS })).stdout.startsWith(
+        page.stdout.trimEnd(),
+      ),
+    );
+  });
+}
+
+test('help: lock fits one screen, and the page that it points to explains the other flags', async (t) => {
+  const lines = (await say(['lock', '--help'], { commands: COMMANDS })).stdout.trimEnd().split('\n');
+  t.true(lines.length <= 30, `${lines.length} lines`);
+  t.true(lines.every((line) => line.length <= 80));
+  t.regex(
+    (await say(['status', '--help'], { commands: COMMANDS })).stdout,
+    /--key-file FILE +the client’s key/,
+  );
+});
+
+test('help: a command’s own meaning of an exit code takes the place of the general one', async (t) => {
+  const { stdout } = await say(['check', '--help'], { commands: COMMANDS });
+  t.regex(
+    stdout,
+    /\n {2}1 +not linearizable\n {2}2 +not a history\n {2}3 +the checker could not tell\n {2}78 /,
+  );
+});
+
+test('help: each command that a person or a script calls takes --json', (t) => {
+  const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === 'json'));
+  t.deepEqual(
+    without.filter(({ hidden }) => hidden !== true).map(({ words }) => words.join(' ')),
+    [],
+  );
+});
+
+test('help: bramble alone, help and --help list every command but the hidden ones', async (t) => {
+  for (const words of [[], ['help'], ['--help'], ['-h']]) {
+    const overview = await say(words, { commands: COMMANDS });
+    t.is(overview.exit, 0);
+    t.deepEqual(
+      overview.stdout.split('\n').filter((line) => line.length > 80),
+      [],
+      'fits a terminal',
+    );
+    for (const command of COMMANDS) {
+      const listed = overview.stdout.includes(`\n  ${command.words.join(' ')} `);
+      t.is(listed, command.hidden !== true, command.words.join(' '));
+    }
+  }
+});
+
+test('help: of a word that begins several commands lists them, of an unknown one is wrong usage', async (t) => {
+  t.regex((await say(['help', 'kv'], { commands: COMMANDS })).stdout, /kv get KEY[\s\S]*kv watch/);
+  t.regex((await say(['kv', '--help'], { commands: COMMANDS })).stdout, /kv get KEY/);
+  t.is((await say(['help', 'kvv'], { commands: COMMANDS })).exit, 2);
+});
+
+test('version: --version and -v are short for it', async (t) => {
+  const setting = { commands: COMMANDS };
+  const said = await say(['version'], setting);
+  t.regex(said.stdout, /^bramble 0\.0\.0, commit /);
+  for (const short of ['--version', '-v']) t.deepEqual(await say([short], setting), said);
+});

@@ -1,0 +1,32 @@
+import test from 'ava';
+import {
+  BrambleError,
+  LockLostError,
+  RefusedError,
+  UnknownOutcomeError,
+  UnreachableError,
+  UsageError,
+} from '#core/base/errors.ts';
+import { cannotListen, ending } from '#core/cli/process/exit.ts';
+
+test('ending: an outcome that is not certain ends with 3, and no other does', (t) => {
+  const exits = [
+    new UnknownOutcomeError('a'),
+    new BrambleError('a', { code: null, definite: false }),
+    new BrambleError('a', { code: null, definite: true }),
+    new RefusedError('a', 1, 'no-such-log'),
+    new UnreachableError('a'),
+    new LockLostError('a'),
+    new UsageError('a'),
+  ].map((error) => ending(error)?.exit);
+  t.deepEqual(exits, [3, 3, 4, 4, 5, 75, 2]);
+  t.is(ending(new Error('a fault of the program')), null);
+});
+
+test('cannotListen: says what to do where that is known', (t) => {
+  const about = (code: string): string =>
+    cannotListen('10.0.0.1:7700', Object.assign(new Error(`bind ${code}`), { code })).message;
+  t.regex(about('EADDRINUSE'), /bind EADDRINUSE; another program does: stop it/);
+  t.regex(about('EADDRNOTAVAIL'), /; this machine does not have that address: give another --listen$/);
+  t.is(about('EACCES'), 'Cannot listen on 10.0.0.1:7700: bind EACCES');
+});
