@@ -6,18 +6,18 @@
 import type { Client } from '../client/client.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Machine } from '../state-machine/machine.ts';
-import { BackupKeeper } from './backup-keeper.ts';
-import type { ClientProcess } from './client-process.ts';
-import { useCoursework } from './coursework.ts';
-import { Crowd } from './crowd.ts';
-import { runErrands } from './errands.ts';
-import { type Events, Life } from './events.ts';
-import type { Recorder } from './recorder.ts';
-import { publish, subscribe } from './serial.ts';
-import type { ServerProcess } from './server-process.ts';
-import { readStale } from './stale-reader.ts';
-import { Upgrade } from './upgrade.ts';
-import { Watcher } from './watcher.ts';
+import { BackupKeeper } from './clients/backup-keeper.ts';
+import { useCoursework } from './clients/coursework.ts';
+import { Crowd } from './clients/crowd.ts';
+import { runErrands } from './clients/errands.ts';
+import type { Recorder } from './clients/recorder.ts';
+import { publish, subscribe } from './clients/serial.ts';
+import { readStale } from './clients/stale-reader.ts';
+import { Watcher } from './clients/watcher.ts';
+import { Upgrade } from './scenarios/upgrade.ts';
+import type { ClientProcess } from './world/client-process.ts';
+import { type Events, Life } from './world/events.ts';
+import type { ServerProcess } from './world/server-process.ts';
 
 /** Each run has one of these, chosen by its seed modulo eight. */
 const EXTRAS = [

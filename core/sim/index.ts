@@ -2,4 +2,4 @@
 
 export { Prng } from '../base/prng.ts';
 export * from '../check/index.ts';
-export { RecordedClient } from './recorded-client.ts';
+export { RecordedClient } from './clients/recorded-client.ts';

@@ -2,11 +2,11 @@
 
 import type { Verdict } from '../check/index.ts';
 import type { Client } from '../client/client.ts';
-import type { ClientProcess } from './client-process.ts';
-import type { Events } from './events.ts';
-import type { Fault, FaultKind } from './faults.ts';
-import type { Network } from './network.ts';
-import type { ServerProcess } from './server-process.ts';
+import type { Fault, FaultKind } from './faults/schedule.ts';
+import type { ClientProcess } from './world/client-process.ts';
+import type { Events } from './world/events.ts';
+import type { Network } from './world/network.ts';
+import type { ServerProcess } from './world/server-process.ts';
 
 /**
  * A part of a run that lets time pass. If the caller gave a `settle`, it runs to its end at once. If not, it stops after

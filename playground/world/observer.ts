@@ -5,9 +5,9 @@
 
 import type { Raft } from '#core/raft/raft.ts';
 import type { LogEntry } from '#core/raft/types.ts';
-import type { Events } from '#core/sim/events.ts';
-import type { Network } from '#core/sim/network.ts';
-import { DATA, type ServerProcess } from '#core/sim/server-process.ts';
+import type { Events } from '#core/sim/world/events.ts';
+import type { Network } from '#core/sim/world/network.ts';
+import { DATA, type ServerProcess } from '#core/sim/world/server-process.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { Outcomes } from './outcomes.ts';
 import type { Person } from './person.ts';

@@ -7,9 +7,9 @@
 
 import { SEGMENT_BYTES } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { Events } from '#core/sim/events.ts';
-import { Network } from '#core/sim/network.ts';
-import { ServerProcess, type World } from '#core/sim/server-process.ts';
+import { Events } from '#core/sim/world/events.ts';
+import { Network } from '#core/sim/world/network.ts';
+import { ServerProcess, type World } from '#core/sim/world/server-process.ts';
 import { newClusterKey } from '#core/wire/keys.ts';
 import type { Act } from './interventions.ts';
 import { Person } from './person.ts';

@@ -1,7 +1,7 @@
 // One client's appends to three shipped servers on the simulated network, which loses datagrams: what each takes in simulated
 // time, and what it costs the network. Neither depends on the machine or its load.
 
-import { FINE } from '#core/sim/network.ts';
+import { FINE } from '#core/sim/world/network.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
 
 export interface Appends extends Times {

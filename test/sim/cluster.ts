@@ -6,11 +6,11 @@ import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import { settle } from '#core/cli/sim/run-seed.ts';
 import { Client } from '#core/client/client.ts';
-import { DriftingClock } from '#core/sim/clock.ts';
-import { simulatedCrypto } from '#core/sim/crypto.ts';
-import { Events, Life } from '#core/sim/events.ts';
-import { Network } from '#core/sim/network.ts';
-import { ServerProcess } from '#core/sim/server-process.ts';
+import { DriftingClock } from '#core/sim/world/clock.ts';
+import { simulatedCrypto } from '#core/sim/world/crypto.ts';
+import { Events, Life } from '#core/sim/world/events.ts';
+import { Network } from '#core/sim/world/network.ts';
+import { ServerProcess } from '#core/sim/world/server-process.ts';
 import { createEndpoint } from '#core/transport/endpoint.ts';
 import { clientKeyRing, newClusterKey } from '#core/wire/keys.ts';
 

@@ -1,12 +1,12 @@
-// Releases that a leader acknowledges before it writes them, on simulated servers. core/sim/lost-release.ts has the
+// Releases that a leader acknowledges before it writes them, on simulated servers. core/sim/scenarios/lost-release.ts has the
 // leaders that die in between.
 
 import test, { type ExecutionContext } from 'ava';
 import { EARLY_RELEASE_KEPT_MS } from '#core/base/limits.ts';
 import { runSeed } from '#core/cli/sim/run-seed.ts';
 import type { Client } from '#core/client/client.ts';
-import type { Life } from '#core/sim/events.ts';
-import type { ServerProcess } from '#core/sim/server-process.ts';
+import type { Life } from '#core/sim/world/events.ts';
+import type { ServerProcess } from '#core/sim/world/server-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 const TTL_MS = 60_000;

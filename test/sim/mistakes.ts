@@ -21,7 +21,7 @@
 // Nor is a queue that loses its order after a standstill, since its clients have yet to find out that their server goes on:
 // test/server/service/lease-keeper.test.ts has that.
 
-import type { Fault } from '#core/sim/faults.ts';
+import type { Fault } from '#core/sim/faults/schedule.ts';
 import { MISTAKES_OF_CLIENTS } from './mistakes-of-clients.ts';
 import { MISTAKES_OF_THE_MACHINE } from './mistakes-of-the-machine.ts';
 import {

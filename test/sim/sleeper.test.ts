@@ -4,10 +4,10 @@
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import type { LockHandle } from '#core/client/lock-handle.ts';
-import { ClientProcess } from '#core/sim/client-process.ts';
+import { Pool } from '#core/sim/clients/pool.ts';
+import { Recorder } from '#core/sim/clients/recorder.ts';
 import { checkHistory, readHistory } from '#core/sim/index.ts';
-import { Pool } from '#core/sim/pool.ts';
-import { Recorder } from '#core/sim/recorder.ts';
+import { ClientProcess } from '#core/sim/world/client-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 const LOCK = 'files';

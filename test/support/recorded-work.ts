@@ -4,7 +4,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from '#core/index.ts';
-import { RecordedClient } from '#core/sim/recorded-client.ts';
+import { RecordedClient } from '#core/sim/clients/recorded-client.ts';
 import { History, type HistoryLine } from '../../agent/experiments/clients/history.ts';
 import type { Teardown } from './processes.ts';
 

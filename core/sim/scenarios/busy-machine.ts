@@ -1,0 +1,58 @@
+/**
+ * Scenario: the servers get little processor time, and many clients wait for locks when the leader dies. The waiting
+ * clients must leave the servers enough time to elect a new leader, so that writes go on.
+ */
+
+import type { QuietTime, Steps } from '../run.ts';
+import type { Somebody } from './start-client.ts';
+
+/** How long a server works on one datagram if it gets a hundredth of a core. */
+const DATAGRAM_MS = 8;
+const PEOPLE = 150;
+const LOCKS = 10;
+const QUEUED_MS_MAX = 20_000;
+/** Many times what an election takes while no client waits. */
+const ELECTED_MS_MAX = 60_000;
+
+export function* waitOnBusyMachine(options: QuietTime, somebody: Somebody): Steps {
+  const { servers, leader, pass, fail } = options;
+  const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
+  // If the faults have left fewer voters, the others cannot elect a leader while this one is down.
+  if (voters.length < 3) return;
+  let queued = 0;
+  const crowd = somebody(async ({ client, clock }) => {
+    const wait = async (number: number): Promise<void> => {
+      for (;;) {
+        const onQueued = (): void => {
+          queued += 1;
+        };
+        await client
+          .lock(`busy_${number % LOCKS}`, { ttlMs: 10_000, onQueued })
+          .then(() => clock.pause(3_600_000))
+          .catch(() => clock.pause(100));
+      }
+    };
+    await Promise.all(Array.from({ length: PEOPLE }, (_, number) => wait(number)));
+  });
+  yield* pass(QUEUED_MS_MAX, () => queued >= PEOPLE - LOCKS);
+  for (const { life } of servers) if (life !== null) life.datagramMs = DATAGRAM_MS;
+  const dead = leader();
+  dead?.kill();
+  let isWritten = false;
+  const writer = somebody(async ({ client }) => {
+    while (!isWritten)
+      await client.kv.put('busy', 'yes').then(
+        () => {
+          isWritten = true;
+        },
+        () => {},
+      );
+  });
+  if (!(yield* pass(ELECTED_MS_MAX, () => isWritten)))
+    fail(`${PEOPLE} people wait for locks, and slow servers write nothing for ${ELECTED_MS_MAX} ms`);
+  crowd.dead = true;
+  writer.dead = true;
+  for (const { life } of servers) if (life !== null) life.datagramMs = 0;
+  dead?.start();
+  yield* pass(ELECTED_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+}

@@ -1,0 +1,16 @@
+/** Scenario: all servers lose power at once. They must start from what the run has left on their disks, and serve. */
+
+import { positions } from '../checks/agreement.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+
+const SERVED_MS_MAX = 60_000;
+
+export function* startCold({ leader, pass, fail }: QuietTime, members: readonly ServerProcess[]): Steps {
+  for (const server of members) server.powerCut('synced');
+  for (const server of members) server.start();
+  const serve = (): boolean =>
+    members.every(({ server }) => server !== null) && leader()?.server?.inside.raft.serving === true;
+  if (!(yield* pass(SERVED_MS_MAX, serve)))
+    fail(`the servers do not serve a minute after a power cut: ${positions(members)}`);
+}

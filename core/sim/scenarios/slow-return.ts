@@ -1,0 +1,50 @@
+/**
+ * Scenario: a server with a slow disk comes back while clients write. The leader makes new snapshots faster than this
+ * server can install one. The server needs only the first of them; after that the leader must send it entries.
+ */
+
+import type { QuietTime, Steps } from '../run.ts';
+
+const WRITERS = 3;
+const SLOW_MS = [15, 25] as const;
+const AWAY_MS = 300;
+/** If snapshots are rarer than this, the server needs none. */
+const SNAPSHOT_AFTER_MAX = 100;
+const INSTALLED_MS_MAX = 5_000;
+const WATCHED_MS = 400;
+
+export function* returnSlowly(quiet: QuietTime): Steps {
+  const { servers, leader, administer, pass, fail, snapshotAfterEntries } = quiet;
+  if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
+  const leads = leader();
+  const raft = leads?.server?.inside.raft;
+  const away = servers.find((one) => one !== leads && raft?.progress(one.node)?.member.voter === true);
+  // With only two members, the one that is left could not serve.
+  if (raft === undefined || away === undefined || raft.configuration.members.length < 3) return;
+  const usualMs = away.disk.syncMs;
+  let isOver = false;
+  away.kill();
+  for (let writer = 0; writer < WRITERS; writer++)
+    administer(async ({ kv }) => {
+      while (!isOver) await kv.put(`slow-${writer}`, 'x');
+    });
+  yield* pass(AWAY_MS, () => false);
+  away.disk.syncMs = SLOW_MS;
+  away.start();
+  const missed = raft.commitIndex;
+  const state = (): string | undefined => raft.progress(away.node)?.state;
+  // If the leader still has all entries that this server missed, the server comes back without a snapshot.
+  let hasFetched = false;
+  const isBack = (): boolean => {
+    hasFetched ||= state() === 'snapshot';
+    return (away.server?.inside.appliedIndex ?? 0) >= missed && state() === 'replicate';
+  };
+  // An earlier fault may still have the server removed from the cluster. A removed one gets no entries.
+  const isMember = (): boolean => raft.progress(away.node) !== null;
+  if (!(yield* pass(INSTALLED_MS_MAX, () => isBack() || !isMember())))
+    fail(`${away.node} is back, and gets no entries`);
+  if ((yield* pass(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
+    fail(`${away.node} has got a snapshot, and needs the next one already, since clients write`);
+  isOver = true;
+  away.disk.syncMs = usualMs;
+}
