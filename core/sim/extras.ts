@@ -67,16 +67,16 @@ export class Extras {
     const { people, recorder, servers } = this.#options;
     switch (this.name) {
       case 'watcher':
-        this.#somebody((life, host) => {
+        this.#startProcess((life, host) => {
           this.#watcher = new Watcher('open', people.connect(life, host));
           return this.#watcher.watch();
         });
-        this.#life = this.#somebody(async (life, host) => {
+        this.#life = this.#startProcess(async (life, host) => {
           await Promise.all([publish(people.connect(life, host)), subscribe(people.connect(life, host))]);
         });
         break;
       case 'errands':
-        this.#life = this.#somebody(async (life, host) => {
+        this.#life = this.#startProcess(async (life, host) => {
           await Promise.all([
             runErrands(people.connect(life, host)),
             this.#backups?.work(people.connect(life, host)),
@@ -84,12 +84,12 @@ export class Extras {
         });
         break;
       case 'coursework':
-        this.#life = this.#somebody((life, host) =>
+        this.#life = this.#startProcess((life, host) =>
           useCoursework({ open: () => people.open(life, host), recorder, servers }),
         );
         break;
       case 'stale':
-        this.#life = this.#somebody((life, host) =>
+        this.#life = this.#startProcess((life, host) =>
           readStale(
             people.connect(life, host),
             servers.map(({ address }) => people.connect(life, host, [address]).client),
@@ -97,7 +97,7 @@ export class Extras {
         );
         break;
       case 'crowd':
-        this.#life = this.#somebody((life, host) => {
+        this.#life = this.#startProcess((life, host) => {
           this.#crowd = new Crowd(
             () => people.connect(life, host),
             recorder,
@@ -118,7 +118,7 @@ export class Extras {
    * Runs `work` in a process of its own, on a host that no fault cuts off. Set `dead` on the life that it returns to
    * end the process.
    */
-  #somebody(work: (life: Life, host: string) => Promise<void>): Life {
+  #startProcess(work: (life: Life, host: string) => Promise<void>): Life {
     const { events, fail } = this.#options;
     const life = new Life(this.name);
     events.soon(life, () => {

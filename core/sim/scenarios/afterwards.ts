@@ -14,7 +14,7 @@ import { repeatChange } from './repeated-change.ts';
 import { replaceWrites } from './replaced-write.ts';
 import { leadAgain } from './second-reign.ts';
 import { returnSlowly } from './slow-return.ts';
-import { somebodyAmong } from './start-client.ts';
+import { clientStarter } from './start-client.ts';
 import { freeEntries } from './stuck-entries.ts';
 import { repeatAfterTenMinutes } from './ten-minutes.ts';
 import { travel } from './traveller.ts';
@@ -32,7 +32,7 @@ export function* afterwards(seed: number, quiet: QuietTime): Steps {
   if (seed % TRAVEL_EVERY === 0) yield* travel(quiet);
   if (seed % LOST_RELEASES_EVERY === 0) yield* loseReleases(seed, quiet);
   if (seed % DENIAL_EVERY === 0) yield* denyFromMemory(quiet);
-  if (seed % TEN_MINUTES_EVERY === 0) yield* repeatAfterTenMinutes(quiet, somebodyAmong(quiet));
+  if (seed % TEN_MINUTES_EVERY === 0) yield* repeatAfterTenMinutes(quiet, clientStarter(quiet));
 }
 
 interface Agreed {

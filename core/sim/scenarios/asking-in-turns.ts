@@ -6,7 +6,7 @@
 
 import type { QuietTime, Steps } from '../run.ts';
 import { FINE } from '../world/network.ts';
-import type { Somebody } from './start-client.ts';
+import type { StartClient } from './start-client.ts';
 
 const WAITERS = 100;
 const QUEUED_MS_MAX = 20_000;
@@ -18,11 +18,11 @@ const COUNTED_MS = 5_000;
 /** Requests that take turns ask some 50 times. Those that ask for themselves mostly do so over 400 times. */
 const ASKED_MAX = 300;
 
-export function* askInTurns(options: QuietTime, somebody: Somebody): Steps {
+export function* askInTurns(options: QuietTime, startClient: StartClient): Steps {
   const { network, servers, leader, pass, fail } = options;
   let queued = 0;
   let sent = (): number => 0;
-  const crowd = somebody(async ({ client, endpoint }) => {
+  const crowd = startClient(async ({ client, endpoint }) => {
     sent = () => endpoint.counters.messagesSent;
     const onQueued = (): void => {
       queued += 1;

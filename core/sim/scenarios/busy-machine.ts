@@ -4,7 +4,7 @@
  */
 
 import type { QuietTime, Steps } from '../run.ts';
-import type { Somebody } from './start-client.ts';
+import type { StartClient } from './start-client.ts';
 
 /** How long a server works on one datagram if it gets a hundredth of a core. */
 const DATAGRAM_MS = 8;
@@ -14,13 +14,13 @@ const QUEUED_MS_MAX = 20_000;
 /** Many times what an election takes while no client waits. */
 const ELECTED_MS_MAX = 60_000;
 
-export function* waitOnBusyMachine(options: QuietTime, somebody: Somebody): Steps {
+export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient): Steps {
   const { servers, leader, pass, fail } = options;
   const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
   // If the faults have left fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
   let queued = 0;
-  const crowd = somebody(async ({ client, clock }) => {
+  const crowd = startClient(async ({ client, clock }) => {
     const wait = async (number: number): Promise<void> => {
       for (;;) {
         const onQueued = (): void => {
@@ -39,7 +39,7 @@ export function* waitOnBusyMachine(options: QuietTime, somebody: Somebody): Step
   const dead = leader();
   dead?.kill();
   let isWritten = false;
-  const writer = somebody(async ({ client }) => {
+  const writer = startClient(async ({ client }) => {
     while (!isWritten)
       await client.kv.put('busy', 'yes').then(
         () => {

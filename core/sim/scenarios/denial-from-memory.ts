@@ -7,7 +7,7 @@
 import { votersOf } from '../../raft/configuration.ts';
 import type { QuietTime, Steps } from '../run.ts';
 import { Life } from '../world/events.ts';
-import { somebodyAmong } from './start-client.ts';
+import { clientStarter } from './start-client.ts';
 
 const LOCK = 'awaited';
 const TTL_MS = 1_600;
@@ -29,7 +29,7 @@ export function* denyFromMemory(quiet: QuietTime): Steps {
     }
   };
   const ignore = (): void => {};
-  const holder = somebodyAmong(quiet)(({ client }) =>
+  const holder = clientStarter(quiet)(({ client }) =>
     client.lock(LOCK, { ttlMs: TTL_MS }).then(ignore, ignore),
   );
   yield* pass(PATIENCE_MS, () => server.inside.machine.lock(LOCK) !== null);

@@ -10,7 +10,7 @@ import type { Life } from '../world/events.ts';
 import { askInTurns } from './asking-in-turns.ts';
 import { waitOnBusyMachine } from './busy-machine.ts';
 import { standStill } from './standstill.ts';
-import { type Somebody, somebodyAmong } from './start-client.ts';
+import { clientStarter, type StartClient } from './start-client.ts';
 
 /** Longer than a session may be silent, so that only this lease keeps the session. */
 const TTL_MS = SESSION_TIMEOUT_MS + 5_000;
@@ -28,26 +28,26 @@ const SHORT_TTL_MS = 1_600;
 export function* longRun(options: QuietTime): Steps {
   const { leader, pass } = options;
   yield* pass(ELECTED_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
-  const somebody = somebodyAmong(options);
-  yield* waitInVain(options, somebody);
-  yield* waitBehindWriter(options, somebody);
-  yield* waitLong(options, somebody);
-  yield* standStill(options, somebody);
-  yield* askInTurns(options, somebody);
-  yield* waitOnBusyMachine(options, somebody);
+  const startClient = clientStarter(options);
+  yield* waitInVain(options, startClient);
+  yield* waitBehindWriter(options, startClient);
+  yield* waitLong(options, startClient);
+  yield* standStill(options, startClient);
+  yield* askInTurns(options, startClient);
+  yield* waitOnBusyMachine(options, startClient);
 }
 
 /**
  * The leader must not end a grant for a waiting client that is gone, and must not give that client the lock. A client
  * that wants the lock at once or not at all must get it when the holder's lease is over.
  */
-function* waitInVain({ leader, pass, fail }: QuietTime, somebody: Somebody): Steps {
+function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
   const tokens = (): string =>
     Array.from(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [], ({ token }) => token).join();
   let isQueued = false;
   let isHeld = false;
   let isGranted = false;
-  const holder = somebody(async ({ client }) => {
+  const holder = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false });
     isHeld = true;
   });
@@ -56,7 +56,7 @@ function* waitInVain({ leader, pass, fail }: QuietTime, somebody: Somebody): Ste
   const onQueued = (): void => {
     isQueued = true;
   };
-  const waiter = somebody(({ client }) =>
+  const waiter = startClient(({ client }) =>
     client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS, onQueued }).then(() => {}),
   );
   yield* pass(SLACK_MS, () => isQueued);
@@ -65,7 +65,7 @@ function* waitInVain({ leader, pass, fail }: QuietTime, somebody: Somebody): Ste
   yield* pass(2 * SLACK_MS, () => false);
   if (held === '' || tokens() !== held)
     return fail(`token ${held} of lock ${SHORT_LOCK} is ended for one who waits no more`);
-  const next = somebody(async ({ client }) => {
+  const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS });
     isGranted = true;
   });
@@ -75,7 +75,7 @@ function* waitInVain({ leader, pass, fail }: QuietTime, somebody: Somebody): Ste
   yield* pass(2 * SLACK_MS, () => false);
   // If the lock were refused because of the client that is gone, the error would fail the run.
   let isTaken = false;
-  const hasty = somebody(async ({ client }) => {
+  const hasty = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });
     isTaken = true;
   });
@@ -87,17 +87,17 @@ function* waitInVain({ leader, pass, fail }: QuietTime, somebody: Somebody): Ste
  * A reader holds a lock, a writer waits for it, and a second reader waits behind the writer. The second reader must not
  * get the lock while the writer waits. It must get the lock once the writer is gone, although no grant ends.
  */
-function* waitBehindWriter({ leader, pass, fail }: QuietTime, somebody: Somebody): Steps {
+function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
   let arrived = 0;
   let isJoined = false;
   const onQueued = (): void => {
     arrived += 1;
   };
-  const holder = somebody(({ client }) => client.lock(SHORT_LOCK, { shared: true }).then(onQueued));
+  const holder = startClient(({ client }) => client.lock(SHORT_LOCK, { shared: true }).then(onQueued));
   yield* pass(SLACK_MS, () => arrived === 1);
-  const writer = somebody(({ client }) => client.lock(SHORT_LOCK, { onQueued }).then(() => {}));
+  const writer = startClient(({ client }) => client.lock(SHORT_LOCK, { onQueued }).then(() => {}));
   yield* pass(SLACK_MS, () => arrived === 2);
-  const reader = somebody(async ({ client }) => {
+  const reader = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { shared: true, onQueued });
     isJoined = true;
   });
@@ -114,7 +114,7 @@ function* waitBehindWriter({ leader, pass, fail }: QuietTime, somebody: Somebody
   // The lease of the first reader runs out. The second one goes on reading.
   holder.dead = true;
   let isTaken = false;
-  const next = somebody(async ({ client }) => {
+  const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK);
     isTaken = true;
   });
@@ -123,9 +123,9 @@ function* waitBehindWriter({ leader, pass, fail }: QuietTime, somebody: Somebody
   for (const life of [reader, next]) life.dead = true;
 }
 
-function* waitLong({ events, leader, pass, fail }: QuietTime, somebody: Somebody): Steps {
+function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
   let heldUntil = 0;
-  const holder = somebody(async ({ client, clock }) => {
+  const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS, autoRenew: false });
     heldUntil = clock.toWorld(handle.deadline);
   });
@@ -139,16 +139,16 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, somebody: Somebody
   let takenAt = 0;
   let behind: Life | null = null;
   const onQueued = (): void => {
-    behind ??= somebody(async ({ client }) => {
+    behind ??= startClient(async ({ client }) => {
       await client.lock(LOCK);
       takenAt = events.now;
     });
   };
-  const waiter = somebody(async ({ client }) => {
+  const waiter = startClient(async ({ client }) => {
     await client.lock(LOCK, { onQueued });
     grantedAt = events.now;
   });
-  const idle = somebody(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   const come = (): number[] => sessions().filter((session) => !known.has(session));
   yield* pass(SLACK_MS, () => come().length === 3);
   const opened = come();
@@ -165,7 +165,7 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, somebody: Somebody
     return fail(`only the sessions ${opened.join(', ')} were heard, and there are ${left() || 'none'}`);
   // A new leader has not heard any client yet. It must not end their sessions for that.
   let isOver = false;
-  somebody(async ({ client }) => {
+  startClient(async ({ client }) => {
     // The leader refuses this if the faults have left only one server.
     await client.members.transferLeader('').catch(() => {});
     await client.close();

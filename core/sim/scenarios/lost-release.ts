@@ -13,7 +13,7 @@ import type { LockHandle } from '../../client/lock.ts';
 import { votersOf } from '../../raft/configuration.ts';
 import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
-import { somebodyAmong } from './start-client.ts';
+import { clientStarter } from './start-client.ts';
 
 const TTL_MS = 600_000;
 const PATIENCE_MS = 30_000;
@@ -35,11 +35,11 @@ function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
   const raft = leader()?.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
   const lock = `let-go-${blow}`;
-  const somebody = somebodyAmong(quiet);
+  const startClient = clientStarter(quiet);
   const next = prng.pick([tryAgain, writeLate, async () => {}]);
   const pauseMs = prng.pick([0, 1, 50, 400]) * prng.fraction();
   const first = { handle: null as LockHandle | null, hasLetGo: false, isThrough: false };
-  const firstLife = somebody(async ({ client, clock }) => {
+  const firstLife = startClient(async ({ client, clock }) => {
     first.handle = await hold(client, lock);
     const isAcknowledged = await first.handle.release().then(() => true, ignoreGivingUp);
     first.hasLetGo = true;
@@ -56,7 +56,7 @@ function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
   if (!(yield* pass(PATIENCE_MS, () => first.isThrough))) fail(`the client of lock ${lock} gets no answer`);
 
   let isTaken = false;
-  const secondLife = somebody(async ({ client }) => {
+  const secondLife = startClient(async ({ client }) => {
     const { token } = await hold(client, lock);
     if (token <= (first.handle?.token ?? 0))
       throw new Error(`lock ${lock} is granted again with token ${token}`);

@@ -8,7 +8,7 @@ import { CLOCK_DRIFT_MAX } from '../../base/limits.ts';
 import { votersOf } from '../../raft/configuration.ts';
 import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
-import { somebodyAmong } from './start-client.ts';
+import { clientStarter } from './start-client.ts';
 
 const LOCK = 'files';
 const TTL_MS = 1_600;
@@ -25,10 +25,10 @@ export function* leadAgain(quiet: QuietTime): Steps {
   const old = leader() as ServerProcess;
   const raft = old.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
-  const somebody = somebodyAmong(quiet);
+  const startClient = clientStarter(quiet);
   let isHeld = false;
   let isReleasing = false;
-  const holder = somebody(async ({ client, clock }) => {
+  const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
     isHeld = true;
     while (!isReleasing) await clock.pause(1);
@@ -53,7 +53,7 @@ export function* leadAgain(quiet: QuietTime): Steps {
   if (leader() !== old) return;
 
   let isTaken = false;
-  const next = somebody(async ({ client }) => {
+  const next = startClient(async ({ client }) => {
     await client.lock(LOCK, { ttlMs: TTL_MS });
     isTaken = true;
   });

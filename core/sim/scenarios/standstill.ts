@@ -9,7 +9,7 @@ import { SESSION_TIMEOUT_MS } from '../../base/limits.ts';
 import type { QuietTime, Steps } from '../run.ts';
 import type { Life } from '../world/events.ts';
 import { FINE } from '../world/network.ts';
-import type { Somebody } from './start-client.ts';
+import type { StartClient } from './start-client.ts';
 
 const STANDSTILL_MS = SESSION_TIMEOUT_MS + 3_000;
 /** The holder's lease outlasts the standstill. */
@@ -22,7 +22,7 @@ const AFTERWARDS_MS = 15_000;
 /** The other servers go on this much later than the leader, so that it stays the leader. */
 const FIRST_MS = 20;
 
-export function* standStill(options: QuietTime, somebody: Somebody): Steps {
+export function* standStill(options: QuietTime, startClient: StartClient): Steps {
   const { events, network, servers, leader, pass, fail } = options;
   const served: number[] = [];
   let arrived = 0;
@@ -33,7 +33,7 @@ export function* standStill(options: QuietTime, somebody: Somebody): Steps {
     if (!(error instanceof BrambleError)) throw error;
     isInDoubt = true;
   };
-  const holder = somebody(async ({ client, clock }) => {
+  const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
     arrived += 1;
     while (!isReleasing) await clock.pause(10);
@@ -45,7 +45,7 @@ export function* standStill(options: QuietTime, somebody: Somebody): Steps {
     const onQueued = (): void => {
       arrived += 1;
     };
-    const waiter = somebody(async ({ client }) => {
+    const waiter = startClient(async ({ client }) => {
       try {
         const handle = await client.lock(LOCK, { ttlMs: 1_600, onQueued });
         served.push(number);
@@ -57,7 +57,7 @@ export function* standStill(options: QuietTime, somebody: Somebody): Steps {
     yield* pass(SLACK_MS, () => arrived === 2 + number);
     waiters.push(waiter);
   }
-  const idle = somebody(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   yield* pass(SLACK_MS, () => false);
   const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
   const known = sessions();

@@ -7,7 +7,7 @@
 import { votersOf } from '../../raft/configuration.ts';
 import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
-import { somebodyAmong } from './start-client.ts';
+import { clientStarter } from './start-client.ts';
 
 const LOG = 'late';
 const WRITERS = 4;
@@ -30,7 +30,7 @@ export function* freeEntries(quiet: QuietTime): Steps {
   const raft = old.server?.inside.raft;
   const behind = servers.find((one) => one !== old && raft?.progress(one.node)?.member.voter === true);
   if (raft === undefined || behind === undefined || votersOf(raft.configuration).length < 3) return;
-  const somebody = somebodyAmong(quiet);
+  const startClient = clientStarter(quiet);
   let isOver = false;
 
   network.cut(behind.node, old.node, 1);
@@ -44,9 +44,9 @@ export function* freeEntries(quiet: QuietTime): Steps {
   const stick = (untilMs: number): void => void network.backlogs.set(behind.node, { untilMs, clearedMs: 0 });
   stick(freeAt);
   const missing = raft.log.lastIndex;
-  const made = somebody(({ client }) => client.logs.create(LOG).then(() => {}));
+  const made = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
   const writers = Array.from({ length: WRITERS }, () =>
-    somebody(async ({ client, clock }) => {
+    startClient(async ({ client, clock }) => {
       while (!isOver) {
         await clock.pause(WRITE_EVERY_MS);
         await client.append(LOG, 'x').catch(() => {});

@@ -6,7 +6,7 @@
 import { UnavailableError, UnknownOutcomeError } from '../../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../../base/limits.ts';
 import type { QuietTime, Steps } from '../run.ts';
-import type { Somebody } from './start-client.ts';
+import type { StartClient } from './start-client.ts';
 
 const SLACK_MS = 10_000;
 
@@ -22,11 +22,11 @@ async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
   }
 }
 
-export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, somebody: Somebody): Steps {
+export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: StartClient): Steps {
   const offsets: number[] = [];
   const ask = function* (): Steps {
     const asked = offsets.length;
-    const life = somebody(async ({ client }) => {
+    const life = startClient(async ({ client }) => {
       // Another key's request tells the time, as a busy cluster's requests do.
       await untilAnswered(() => client.append('open', 'now', { idempotencyKey: `${asked}` }));
       const once = { idempotencyKey: 'long ago' };
