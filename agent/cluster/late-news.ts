@@ -48,7 +48,7 @@ function writeWords(late: LateView): string {
 /** What is known of a server of an earlier release. */
 function countNews(before: NodeReport, after: NodeReport): News[] {
   const node = after.node.id;
-  // A restarted server counts from 0 again. The difference is then negative and makes no news.
+  // A restarted server counts from 0 again. The difference is then negative, and the agent reports nothing.
   const expired = after.leaseExpiries - before.leaseExpiries;
   const refused = after.lateAppendsRefused - before.lateAppendsRefused;
   const lease = `a lease ran out, and its lock passed on${times(expired)}`;

@@ -115,7 +115,7 @@ export class Tape {
   read(node: string, clockMs: number): ServerRecording {
     const oldestMs = clockMs - RECORDED_MS;
     this.#trim(oldestMs);
-    // To the microsecond: on one machine a message takes about a hundred of them.
+    // Rounds to the microsecond, since a message on one machine takes only about 100 µs.
     const told = (ms: number): number => Math.round((ms - clockMs) * 1_000) / 1_000;
     const spans = <Span extends RecordedSpan>(all: readonly Span[]): Span[] =>
       all

@@ -21,7 +21,7 @@ export const AGENT: Command = {
   summary: 'Run a node’s agent: metrics, faults and the console',
   details: [
     'The agent observes the node’s server. It answers Prometheus on /metrics, programs on /api/status, and browsers with the console on /. It runs on while the server is down.',
-    'To inject faults, clients need the token of --token-file. Without that flag, the agent only shows.',
+    'To inject faults, clients need the token of --token-file. Without that flag, the agent refuses all faults.',
     'Once ready it prints one line, {"event":"listening","node","address","pid"}, and writes bramble.pid in its directory.',
   ],
   positionals: [],
@@ -101,7 +101,7 @@ export const AGENT: Command = {
     CONFIG_FLAG,
     JSON_FLAG,
   ],
-  exitNotes: ['1 for a failure while running (an address in use); stderr says which.'],
+  exitNotes: ['1 a failure while running (an address in use); stderr says which.'],
   examples: [
     'bramble agent --node n1 --server 10.0.0.11:7700 --listen 10.0.0.11:7710 --key-file observer.key --token-file agent.token',
   ],
@@ -116,7 +116,7 @@ export const AGENT_GUARD: Command = {
   family: 'agent',
   summary: 'End faults in time even if the agent is dead (the agent starts it)',
   details: [
-    'The agent starts its guard with the first fault that needs one. With --clear it only undoes what is left and ends: for a service manager, before the agent starts and after it has stopped.',
+    'The agent starts its guard with the first fault that needs one. With --clear the guard undoes all remaining faults and exits. A service manager runs that before the agent starts and after it has stopped.',
   ],
   positionals: [],
   flags: [DATA_FLAG, { name: 'clear', type: 'switch', help: 'undo all that is left of faults, and end' }],

@@ -134,8 +134,8 @@ export const FAULT_ADD: Command = {
   summary: 'Inject a fault that ends by itself',
   details: [
     `KIND is one of ${Object.keys(FAULT_KINDS).join(', ')}.`,
-    'Faults of the network act between servers only: clients, ssh and metrics are never touched. A killed server is started again by its service manager once the time is over.',
-    'Prints the fault with its id, by which it can be ended early.',
+    'Network faults act only between servers, never on clients, ssh or metrics. After a kill, the service manager starts the server again when the time is over.',
+    'Prints the fault with its id. bramble fault clear ID ends it early.',
   ],
   positionals: [{ name: 'KIND' }],
   flags: [

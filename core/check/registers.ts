@@ -159,7 +159,7 @@ class RegisterSearch {
     );
   }
 
-  /** Returns whether any order is left after this return. */
+  /** Takes the end of an operation. Returns whether some order still explains all answers. */
   return(at: number): boolean | 'too-many' {
     let found: Configuration[] = [];
     const attempts = this.#pass.hurried && this.#unknowns.length > 0 ? [false, true] : [true];

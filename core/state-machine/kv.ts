@@ -232,7 +232,7 @@ export class Kv {
   }
 }
 
-/** From this length on, a page is worth the exact size of a value. */
+/** A page counts the exact bytes of values from this length on, and estimates those of shorter ones. */
 const COUNTED_CHARACTERS_MIN = 1_024;
 
 /**

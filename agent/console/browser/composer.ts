@@ -97,7 +97,7 @@ function nameOf(place: Place): string {
   return place.type === 'link' ? `${place.from} ↔ ${place.to}` : place.node;
 }
 
-/** Fewer than half of the servers, the leader among them. It then has to give way, which is worth watching. */
+/** Picks a minority that includes the leader, so that the person sees the leader step down. */
 function minorityOf(ids: readonly string[], leader: string | null): string[] {
   const first = leader !== null && ids.includes(leader) ? [leader] : [];
   const rest = ids.filter((id) => id !== leader);

@@ -8,7 +8,7 @@ export const LAB: Command = {
   family: 'lab',
   summary: 'Run a whole cluster on this machine, with clients at work and a console',
   details: [
-    'Starts a server and an agent process for each node, with a key and a token of their own, a gateway for HTTP, and clients that lock, append, read and change keys over UDP. Says where the console is, and then what happens: who leads, what fails and comes back. What the clients ask and are told goes into a history (JSON lines), DIR/history.jsonl; when it has grown long they begin it anew, and the one before is DIR/history-before.jsonl. DIR/lab.json says what runs where. Ctrl-C stops everything. With the same DIR, the next lab goes on with the same data.',
+    'The lab starts a server and an agent for each node, with a new key and token. It also starts an HTTP gateway, and clients that lock, append, read and change keys. It prints the console’s address, and then each new leader, failure and recovery. The clients record their calls in DIR/history.jsonl. When that file grows long, the lab moves it to DIR/history-before.jsonl. DIR/lab.json says what runs where. Ctrl-C stops everything. With the same DIR, the next lab goes on with the same data.',
     'With --smoke it injects one fault of each kind within a minute, checks every promise against what the clients were told, prints a summary, and exits 0 or 1.',
     'With --json the first line is the object of lab.json; each further line is one event.',
   ],

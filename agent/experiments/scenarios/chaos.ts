@@ -9,11 +9,11 @@ import { AGENTS_FLAGS } from '../../commands/agents-flags.ts';
 export const CHAOS: Command = {
   words: ['chaos'],
   family: 'client',
-  summary: 'Work and faults on a cluster, and a verdict on whether it kept its promises',
+  summary: 'Inject faults while clients work, and check that the cluster keeps its promises',
   details: [
-    'Clients lock, append, read and change keys while SCENARIO injects faults through the agents; what they were told is then checked (as by bramble check). --list names the scenarios; without one it is random.',
+    'Clients lock, append, read and change keys while SCENARIO injects faults through the agents. Then chaos checks the answers, as bramble check does. --list names the scenarios; the default is the one called random.',
     'It works on the lab of --dir, or on the cluster of --servers and --agents (the environment may name them). With neither it starts a lab of its own. Its locks, logs and keys have names of their own and are deleted at the end.',
-    'Ctrl-C ends the faults at once, and so does their time if this program is killed.',
+    'Ctrl-C ends the faults at once. If this program is killed, each fault ends when its time is over.',
   ],
   positionals: [{ name: 'SCENARIO', optional: true }],
   flags: [
@@ -48,7 +48,7 @@ export const CHAOS: Command = {
       name: 'seed',
       type: 'integer',
       placeholder: 'N',
-      help: 'makes the same choices again (default: a new one; random prints it, and the report has it)',
+      help: 'repeat the choices of an earlier run (default: a new seed, which the report and the scenario random show)',
     },
     {
       name: 'report',

@@ -36,7 +36,7 @@ export const CLUSTER_VERSION_SHOW: Command = {
 export const CLUSTER_VERSION_RAISE: Command = {
   words: ['cluster-version', 'raise'],
   family: 'client',
-  summary: 'Let the cluster write what all its servers support, after an upgrade of all',
+  summary: 'After an upgrade, switch to the newest formats that all servers support',
   details: [
     'Until you raise the version, each server can go back to the previous program. Afterwards that program refuses to start, and exits with 78. The leader refuses the raise while a member is silent or supports no higher version.',
   ],

@@ -43,7 +43,7 @@ export const KEY_DERIVE: Command = {
   family: 'local',
   summary: 'Derive a client’s, observer’s or gateway’s key from the cluster’s',
   details: [
-    'A client’s key locks, appends, reads and writes; an observer’s shows how the cluster is (ping, status, lists) and nothing that people stored; a gateway’s does what a client’s does, but cannot change the members, the leader or the cluster version. None can act as a server, and nothing leads back from them to the cluster’s key.',
+    'A client’s key can lock, append, read and write. An observer’s key shows the cluster’s state (ping, status, lists), but no stored data. A gateway’s key is like a client’s, but cannot change the members, the leader or the cluster version. No derived key can act as a server or reveal the cluster’s key.',
   ],
   positionals: [{ name: 'FILE' }, { name: 'OUT' }],
   flags: [

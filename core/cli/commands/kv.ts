@@ -240,7 +240,7 @@ export const KV_WATCH: Command = {
   details: [
     'Goes on until Ctrl-C. A line has the key, a tab and the new value; for a deletion, only the key. With --json, a deletion has the value null.',
     'CMD runs once for each change, one after the other. It reads the new value from stdin, and finds the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. After a deletion BRAMBLE_VALUE is not set. If CMD fails, the watch reports it and goes on. To watch all keys with a CMD, give the PREFIX "".',
-    'With --since it begins after that revision, which --json prints. If the servers no longer keep all changes since then, it tells the last one of each key, and no deletions among those that are gone.',
+    'With --since it begins after that revision, which --json prints. If the servers no longer keep all changes since then, it prints the last change of each key, and may miss deletions.',
     'In a pipe to head -1, it ends with the second change: only then does it notice that its reader has gone.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],

@@ -13,7 +13,7 @@ export const LOG_LIST: Command = {
   family: 'client',
   summary: 'List the logs and the lock that guards each',
   details: [
-    'BYTES are those of all records that were ever appended, trimmed ones included: trimming makes the file DIR/files/NAME smaller, and not this number.',
+    'BYTES counts all records that were ever appended. Trimming shrinks the file DIR/files/NAME, but does not lower this number.',
     'With --json a line is {"log","guard","start","count","bytes","keep"}; count is the next offset. A log that keeps everything has no "keep".',
   ],
   positionals: [],

@@ -26,7 +26,7 @@ export const APPEND: Command = {
   summary: 'Append one record to a log and print its offset',
   details: [
     'The record is TEXT, or all of stdin if there is no TEXT. No newline is added. A record has 1 byte to 1 MiB, of any kind.',
-    'With --lines each line of stdin becomes a record as soon as it comes, with its newline, and each offset is printed. During an outage it waits; if a line may or may not have been appended, it ends with 3. With --idempotency-key it repeats such a line instead, and the same lines given again within ten minutes are appended once.',
+    'With --lines each line of stdin becomes a record as soon as it comes, with its newline, and each offset is printed. During an outage the command waits. If a line may or may not have been appended, it exits with 3. With --idempotency-key it sends such a line again instead. If you repeat the command within ten minutes, the servers append each line only once.',
     'A log that a lock guards accepts only the current exclusive token of that lock.',
     FENCE_FORM,
   ],
@@ -143,7 +143,7 @@ const STALE: Flag = {
 };
 
 const RECORD_FORM =
-  'Each record is printed as it is, and a newline after it unless it ends in one. With --json each is {"log","offset","data"}, and "encoding":"base64" beside it where the bytes are not UTF-8.';
+  'Prints each record as it is, and adds a newline if the record ends without one. With --json a line is {"log","offset","data"}, with "encoding":"base64" if the bytes are not UTF-8.';
 
 export const READ: Command = {
   words: ['read'],

@@ -44,7 +44,7 @@ export const WRITE: Command = {
   summary: 'Carry out several writes at once, all or none',
   details: [
     'Stdin has a JSON object a line: {"put":KEY,"value":TEXT}, {"delete":KEY}, {"cas":KEY,"expect":TEXT or null,"value":TEXT}, {"add":KEY,"by":N} or {"append":LOG,"data":TEXT}. put and delete may have "ifRevision":N.',
-    'For each it prints a line: the revision, the sum or the offset. If one fails, nothing is written.',
+    'Prints a line for each write: the revision, the sum or the offset. If one write fails, none happens.',
     FENCE_FORM,
   ],
   positionals: [],

@@ -186,7 +186,7 @@ function details(report: SeedReport): string {
   return `seed ${report.seed}: trace ${report.trace}, ${report.events} events, ${report.unknown} unknown outcomes`;
 }
 
-// If the reader has enough (| head), the program ends quietly.
+// If the reader closes the pipe (| head), the program ends quietly.
 process.stdout.on('error', () => process.exit());
 
 main().then(
