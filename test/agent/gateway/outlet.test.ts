@@ -1,26 +1,27 @@
+import type { ServerResponse } from 'node:http';
 import { Writable } from 'node:stream';
 import test from 'ava';
 import { Outlet, SlowReaders } from '../../../agent/gateway/outlet.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 /** Readers that each have one piece waiting, and take it only when told to. */
-function readersBehind(count, pieceBytes) {
+function readersBehind(count: number, pieceBytes: number) {
   const clock = new ManualClock();
   const slow = new SlowReaders();
   const piece = new Uint8Array(pieceBytes);
   const readers = Array.from({ length: count }, () => {
-    const reader = { take: () => {} };
-    reader.response = new Writable({
+    let take = (): void => {};
+    const response = new Writable({
       highWaterMark: 1,
       write: (_piece, _encoding, taken) => {
-        reader.take = taken;
+        take = taken;
       },
     });
-    reader.outcome = new Outlet(reader.response, clock, slow).write(piece).then(
+    const outcome = new Outlet(response as ServerResponse, clock, slow).write(piece).then(
       () => 'taken',
       (error) => error.name,
     );
-    return reader;
+    return { response, outcome, take: () => take() };
   });
   return { clock, slow, readers };
 }
@@ -30,12 +31,12 @@ test('a reader that is late by seconds stays beside a thousand that take nothing
   const [late, ...deaf] = readers;
   clock.advance(19_000);
   t.is(slow.cut, 0);
-  late.take();
-  t.is(await late.outcome, 'taken');
+  late?.take();
+  t.is(await late?.outcome, 'taken');
   clock.advance(1_000);
   t.deepEqual(new Set(await Promise.all(deaf.map(({ outcome }) => outcome))), new Set(['ReaderGone']));
   t.is(slow.cut, 1_000);
-  t.false(late.response.destroyed);
+  t.false(late?.response.destroyed);
 });
 
 test('if slow readers keep too much memory, the gateway soon cuts off as many as it must', (t) => {
