@@ -267,7 +267,8 @@ export class Locks {
         keep: true,
       });
       this.#introductions.asks(session.id, operation.owner, options.holder);
-      return { ...begun, takingBack: session.takingBack(begun, operation) };
+      const { sequence, slot, exchange } = begun;
+      return { session, sequence, slot, exchange, takingBack: session.takingBack(begun, operation) };
     };
     asked = this.#sessions.placeNow(placing, start);
     if (asked === null) {

@@ -126,7 +126,8 @@ export class Session {
       options.onAck?.();
       if (this.hasTable) this.#options.onRoom();
     };
-    const waits = options.patient === true ? { ...options, onAck } : options;
+    const { pace, timeoutMs, patient } = options;
+    const waits = patient === true ? { pace, timeoutMs, patient, onAck } : options;
     const answeredBelow = this.#early.conditionFor(operation) ?? this.#answeredBelow;
     const exchange = this.#start(body, sequence, waits, { onSettled, answeredBelow });
     return { session: this, sequence, slot, exchange };

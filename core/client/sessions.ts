@@ -153,7 +153,7 @@ export class Sessions {
       // The coursework's calls must tell their caller that the session has ended.
       const mayMove = options.session === undefined && this.#options.profile !== 'coursework';
       for (;;) {
-        const outcome = await this.#performOnce(about, operation, { ...options, since, bytes });
+        const outcome = await this.#performOnce(about, operation, options, { since, bytes });
         if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
         if (isEarly(outcome)) return RELEASED;
         if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
@@ -170,9 +170,10 @@ export class Sessions {
   async #performOnce(
     about: About,
     operation: Operation,
-    options: PerformOptions & { readonly since: number; readonly bytes: number },
+    options: PerformOptions,
+    { since, bytes }: { readonly since: number; readonly bytes: number },
   ): Promise<Outcome> {
-    const { need = 'ordinary', session = null, onStart, onLate, mayBeEarly = false, since, bytes } = options;
+    const { need = 'ordinary', session = null, onStart, onLate, mayBeEarly = false } = options;
     // Only some large records are sent at once: more would only wait for the servers' disks.
     const large = bytes > BUSY_RECORD_BYTES_MAX ? Math.ceil(bytes / LARGE_SHARE_BYTES) : 0;
     const job = { need, session, about, large };

@@ -568,12 +568,15 @@ export class Raft {
     if (this.log.snapshotIndex < this.#snapshotIndex && !this.#leadership.isAwaited(this.#snapshotIndex, now))
       this.#local.compact(this.#snapshotIndex);
     const { entries, committed } = this.#local.take(this.#role);
+    const { confirmed, abandoned, snapshots } = this.#leadership.take();
     const ready: Ready = {
       hardState: this.#hardStateToWrite(entries.length > 0),
       entries,
       messages: this.#messages,
       committed,
-      ...this.#leadership.take(),
+      confirmed,
+      abandoned,
+      snapshots,
     };
     this.#hardStateChanged = false;
     this.#messages = [];

@@ -78,5 +78,5 @@ export function* queue(lock: LockRecord): Generator<WaiterRecord> {
 
 export function waiterOf(record: Waiter): Waiter {
   const { session, owner, lock, sequence, ttlMs, resendMs } = record;
-  return { session, owner, lock, ...sharingOf(record), sequence, ttlMs, resendMs };
+  return { session, owner, lock, sequence, ttlMs, resendMs, ...sharingOf(record) };
 }

@@ -91,11 +91,11 @@ export class Locks {
       return refused(CODES.badRequest, 'too-many-grants');
     }
     if (free) {
-      const grant = this.#grant(lock ?? this.#make(name), { session, owner, ...sharing, ttlMs }, draft);
+      const grant = this.#grant(lock ?? this.#make(name), { session, owner, ttlMs, ...sharing }, draft);
       return done(grant.token, grant.ttlMs);
     }
     if (lock.waiters.size >= WAITERS_PER_LOCK_MAX) return refused(CODES.badRequest, 'too-many-waiters');
-    const waiter = { session, owner, lock: name, ...sharing, sequence, ttlMs, resendMs };
+    const waiter = { session, owner, lock: name, sequence, ttlMs, resendMs, ...sharing };
     this.#enqueue(lock, waiter, index);
     draft.queued.push(waiter);
     return null;
@@ -307,7 +307,7 @@ export class Locks {
     assert(this.#nextToken < COUNTER_MAX, 'token counter exhausted');
     const { session, owner, ttlMs } = asked;
     const token = this.#nextToken++;
-    const grant = { session, owner, lock: lock.name, token, ...sharingOf(asked), depth: 1, ttlMs };
+    const grant = { session, owner, lock: lock.name, token, depth: 1, ttlMs, ...sharingOf(asked) };
     this.#insert(lock, grant);
     draft.granted.push({ ...grant });
     return grant;
@@ -333,7 +333,7 @@ export class Locks {
   }
 
   #enqueue(lock: LockRecord, waiter: Waiter, place: number): void {
-    const record: WaiterRecord = { ...waiter, place, previous: lock.tail, next: null };
+    const record: WaiterRecord = { place, previous: lock.tail, next: null, ...waiter };
     assert(lock.tail === null || lock.tail.place < place, () => `queue of ${lock.name} out of order`);
     if (lock.tail === null) lock.head = record;
     else lock.tail.next = record;

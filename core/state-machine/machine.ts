@@ -153,8 +153,8 @@ export class Machine {
    * it.
    */
   requestState(session: number, sequence: number, answeredBelow: number, slot?: number): RequestState {
-    const place = slot === undefined ? {} : { slot };
-    return this.#sessions.requestState(session, { sequence, answeredBelow, ...place });
+    const numbers = slot === undefined ? { sequence, answeredBelow } : { sequence, answeredBelow, slot };
+    return this.#sessions.requestState(session, numbers);
   }
 
   /** Whether a session has a table of open requests. */
@@ -269,13 +269,15 @@ export class Machine {
   }
 
   get counts(): MachineCounts {
+    const { locks, grants, waiters } = this.#locks.counts;
     return {
       sessions: this.#sessions.size,
       logs: this.#logs.size,
       keys: this.#kv.size,
       firstAnswers: this.#firstAnswers.size,
-      // The spread comes last, because V8 is slow at properties that follow one, and this is read for every request.
-      ...this.#locks.counts,
+      locks,
+      grants,
+      waiters,
     };
   }
 

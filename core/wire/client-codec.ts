@@ -135,7 +135,8 @@ export function decodeRequest(bytes: Uint8Array): DecodedRequest {
     };
     const body = readRequestBody(reader);
     reader.end();
-    return { ok: true, value: { ...head, body } };
+    const { request, attempt, session, sequence, answeredBelow } = head;
+    return { ok: true, value: { request, attempt, session, sequence, answeredBelow, body } };
   } catch (error) {
     if (error instanceof DecodeError) return { ok: false, problem: error.message, head };
     throw error;

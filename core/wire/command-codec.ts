@@ -168,8 +168,9 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
       const number = reader.varint();
       const silent = decodeSilent(reader);
       const operation = decodeOperation(reader);
-      const place = tag === TAGS.request ? { answeredBelow: number } : { answeredBelow: 0, slot: number };
-      return { type: 'request', session, sequence, ...place, operation, silent };
+      return tag === TAGS.request
+        ? { type: 'request', session, sequence, answeredBelow: number, operation, silent }
+        : { type: 'request', session, sequence, answeredBelow: 0, slot: number, operation, silent };
     }
     case TAGS['end-session']:
       return { type: 'end-session', session: reader.varint(), silent: decodeSilent(reader) };

@@ -221,18 +221,12 @@ export function contentOf(operation: WriteOperation): Uint8Array {
 export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
-    case SLOTS_TAG:
+    case SLOTS_TAG: {
+      const slots = reader.varint();
+      return { ...decodeAcquire(reader), slots };
+    }
     case TAGS.acquire:
-      return {
-        type: 'acquire',
-        ...(tag === SLOTS_TAG ? { slots: reader.varint() } : {}),
-        lock: name(),
-        owner: reader.varint(),
-        mode: decodeLockMode(reader),
-        ttlMs: reader.varint(),
-        resendMs: reader.varint(),
-        wait: reader.bool(),
-      };
+      return decodeAcquire(reader);
     case TAGS.cancel:
       return { type: 'cancel', lock: name(), owner: reader.varint() };
     case TAGS['take-back']:
@@ -275,6 +269,18 @@ export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
     default:
       return decodeNewer(reader, tag);
   }
+}
+
+function decodeAcquire(reader: Reader): Extract<Operation, { type: 'acquire' }> {
+  return {
+    type: 'acquire',
+    lock: reader.text(DECODED_NAME_BYTES_MAX),
+    owner: reader.varint(),
+    mode: decodeLockMode(reader),
+    ttlMs: reader.varint(),
+    resendMs: reader.varint(),
+    wait: reader.bool(),
+  };
 }
 
 /** Decodes the operations that need cluster version 4, and changes of keys. */

@@ -191,6 +191,8 @@ function readAppend(reader: Reader, messageTerm: number): RaftBody {
   // A view keeps the whole message in memory for as long as the log holds the entry. If the message is mostly data,
   // that wastes little, since the log drops entries that came together at about the same time.
   const isKept = dataBytes >= messageBytes * KEPT_PART_MIN;
-  const own = isKept ? entries : entries.map((entry) => ({ ...entry, data: entry.data.slice() }));
+  const own = isKept
+    ? entries
+    : entries.map(({ index, term, type, data }) => ({ index, term, type, data: data.slice() }));
   return { type: 'append', previousIndex, previousTerm, commitIndex, entries: own };
 }

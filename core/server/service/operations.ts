@@ -9,7 +9,7 @@
 import { hex } from '../../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import { COURSEWORK_TTL_MS, DIGEST_BYTES, HOLDERS_MAX, TTL_MIN_MS } from '../../base/limits.ts';
-import type { Command, Effects, Holder, Operation } from '../../state-machine/commands.ts';
+import type { Command, Effects, Operation } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/early-release.ts';
@@ -19,6 +19,7 @@ import type { Administration } from './administration.ts';
 import type { Caller, ClientServiceOptions } from './client-service.ts';
 import { asTold } from './told.ts';
 
+type Acquire = Extract<Operation, { type: 'acquire' }>;
 type OperationBody = Extract<RequestBody, { type: 'operation' }>;
 
 export interface OperationsOptions extends ClientServiceOptions {
@@ -34,10 +35,9 @@ export interface OperationsOptions extends ClientServiceOptions {
 }
 
 /** Whether there is no room for another holder. A holder that enters its lock once more is not another one. */
-function isOneTooMany(machine: Machine, holder: Holder & { readonly lock: string }): boolean {
+function isOneTooMany(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
   const { grants, waiters } = machine.counts;
   if (grants + waiters < HOLDERS_MAX) return false;
-  const { session, owner, lock } = holder;
   return ![...machine.grants(lock)].some((grant) => grant.session === session && grant.owner === owner);
 }
 
@@ -125,7 +125,7 @@ export class Operations {
     // The holder seems to be gone, and this client does not wait. Its next attempt may find the lock free.
     if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn({ session, ...operation }))
       return this.#options.refuse(caller, CODES.unavailable, 'queue-full');
-    if (operation.type === 'acquire' && isOneTooMany(machine, { session, ...operation }))
+    if (operation.type === 'acquire' && isOneTooMany(machine, session, operation))
       return deny('too-many-grants');
     const refused = this.#propose(caller, request, body);
     if (refused === 'version-too-low') deny(refused);
@@ -157,9 +157,9 @@ export class Operations {
       session,
       sequence,
       answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
-      ...(slot === undefined ? {} : { slot }),
       operation: completed,
       silent,
+      ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
     };
     const willRepeat = slot !== undefined && answeredBelow === WILL_REPEAT;
@@ -221,7 +221,8 @@ export class Operations {
 
   #note(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
     const { memory, clock, positions } = this.#options;
-    memory.received({ session, sequence, slot }, caller, { now: clock.now(), ...positions() });
+    const { lastIndex, appliedIndex } = positions();
+    memory.received({ session, sequence, slot }, caller, { now: clock.now(), lastIndex, appliedIndex });
   }
 
   /** A command was applied at `index`: sends its answers to the clients that wait for them here. */

@@ -134,8 +134,15 @@ export class SessionMemory {
     const known = pending.get(key.sequence);
     const arrival = { attempt: from.attempt, lastIndex: at.lastIndex };
     if (known === undefined) {
-      const { slot } = key;
-      pending.set(key.sequence, { ...from, slot, arrivedAt: at.now, heardAt: at.now, received: [arrival] });
+      pending.set(key.sequence, {
+        remote: from.remote,
+        request: from.request,
+        attempt: from.attempt,
+        slot: key.slot,
+        arrivedAt: at.now,
+        heardAt: at.now,
+        received: [arrival],
+      });
       return;
     }
     known.remote = from.remote;
