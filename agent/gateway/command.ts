@@ -74,7 +74,7 @@ export const GATEWAY: Command = {
     CONFIG_FLAG,
     JSON_FLAG,
   ],
-  exitNotes: ['1 for a failure while running (an address in use); stderr says which.'],
+  exitNotes: ['1 a failure while running (an address in use); stderr says which.'],
   examples: [
     'bramble gateway --insecure',
     'bramble gateway --listen 0.0.0.0:7780 --servers 10.0.0.11,10.0.0.12 --key-file gateway.key --tokens tokens.json',
