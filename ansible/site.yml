@@ -44,6 +44,12 @@
   gather_facts: false
   roles:
     - bramble
+  tasks:
+    - name: Look at the power supply of a Raspberry Pi
+      ansible.builtin.include_role:
+        name: raspberrypi
+        tasks_from: power
+      when: raspberrypi_model.stdout is search('Raspberry Pi')
 
 - name: Watch it
   hosts: bramble:monitoring

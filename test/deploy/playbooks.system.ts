@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 import { parse, stringify } from 'yaml';
+import { judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 const ROLES = fileURLToPath(new URL('../../ansible/roles', import.meta.url));
@@ -358,6 +359,28 @@ test('ready.yml: names the node that is missing, not the one that was asked', as
   );
   t.regex(said('pi2'), /pi2 did not come back.*refused.*its words.*run the same playbook/);
   t.regex(said('pi3'), /cannot ask the cluster: no leader/);
+});
+
+test('power.yml: passes on what doctor says of a weak supply, and nothing else', async (t) => {
+  t.timeout(5 * 60_000);
+  const printing = (findings: readonly object[]): string =>
+    findings.map((finding) => `echo '${JSON.stringify(finding)}'`).join('\n');
+  const programs = {
+    weak: `${printing([judgeClock('no'), ...judgePower(0x5_0000)])}\nexit 1`,
+    strong: printing([judgeClock('no'), ...judgePower(0)]),
+    broken: 'echo "this version is broken"\nexit 1',
+  };
+  const bin = temporaryFolder(t);
+  for (const [node, script] of Object.entries(programs)) {
+    mkdirSync(join(bin, node));
+    writeFileSync(join(bin, node, 'bramble'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  }
+  const apply = { environment: { PATH: `${bin}/{{ inventory_hostname }}:${process.env.PATH}` } };
+  const tasks = [{ 'ansible.builtin.include_role': { name: 'raspberrypi', tasks_from: 'power', apply } }];
+  const said = await play(t, { nodes: { weak: FOUND, strong: FOUND, broken: FOUND }, tasks });
+  t.regex(said('weak'), /The power was too low since the start: use the board.*power supply/);
+  t.notRegex(said('weak'), /FAILED|time server/);
+  t.deepEqual([said('strong'), said('broken')], ['', '']);
 });
 
 /** What the first task of preflight.yml finds on a node whose files lie in `root`. */

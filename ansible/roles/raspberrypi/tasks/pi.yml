@@ -67,14 +67,10 @@
     enabled: false
   when: raspberrypi_swapfile.stat.exists
 
-- name: Look at the power supply, the temperature and the disk that holds the data
+- name: Look at the disk that holds the data
   ansible.builtin.shell:
-    cmd: |
-      # The file is gone from newer kernels; older ones clear the history that it tells.
-      throttled=$(vcgencmd get_throttled 2>/dev/null || cat /sys/devices/platform/soc*/soc*:firmware/get_throttled 2>/dev/null)
-      echo "${throttled#throttled=}"
-      findmnt --noheadings --output SOURCE --target /var/lib/bramble || findmnt --noheadings --output SOURCE --target /var/lib
-  register: raspberrypi_state
+    cmd: findmnt --noheadings --output SOURCE --target /var/lib/bramble || findmnt --noheadings --output SOURCE --target /var/lib
+  register: raspberrypi_disk
   changed_when: false
   check_mode: false
 
@@ -83,15 +79,9 @@
     msg: "{{ raspberrypi_words }}"
   when: raspberrypi_words | length > 0
   vars:
-    # Bits 0 and 16: voltage too low now, or since the last boot; 2 and 18: throttled.
-    raspberrypi_throttled: "{{ raspberrypi_state.stdout_lines[0] | default('0', true) | int(base=16) }}"
     raspberrypi_words: >-
-      {{ (['The power supply is too weak, or its cable: the voltage was too low since the last boot.']
-          if (raspberrypi_throttled | int) // 65536 % 2 == 1 else [])
-         + (['The board was throttled since the last boot: it needs better cooling or power.']
-            if (raspberrypi_throttled | int) // 262144 % 2 == 1 else [])
-         + (['The data lies on an SD card, which stalls and wears out: an SSD is better (HARDWARE.md).']
-            if 'mmcblk' in raspberrypi_state.stdout_lines[-1] else [])
+      {{ (['The data lies on an SD card, which stalls and wears out: an SSD is better (HARDWARE.md).']
+          if 'mmcblk' in raspberrypi_disk.stdout else [])
          + (['There is no cmdline.txt in ' ~ raspberrypi_boot ~ ': the dashboards cannot tell how long the node waits for its card.']
             if raspberrypi_cmdlines.results | rejectattr('stat.exists') | length == 2 else [])
          + (['Restart this node when it suits you: a setting of the kernel or the swap counts from then on.']
