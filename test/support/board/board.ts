@@ -127,6 +127,8 @@ export class Board {
     const network = `user,id=cable,net=10.87.255.0/24,host=${Board.GATEWAY},restrict=on`;
     return [
       ...['-machine', 'raspi3b', '-global', 'bcm2837.enabled-cpus=1', '-accel', 'tcg,tb-size=1024'],
+      // The board's clock counts instructions, 2 ns each. So a busy machine does not trip the board's timeouts.
+      ...['-icount', 'shift=1'],
       ...['-display', 'none', '-monitor', 'none', '-no-reboot', '-serial', 'stdio'],
       ...['-kernel', join(boot, 'kernel8.img'), '-initrd', join(boot, 'initramfs8')],
       ...['-dtb', join(boot, 'bcm2710-rpi-3-b.dtb'), '-append', [...KERNEL_ARGUMENTS, cmdline].join(' ')],

@@ -27,13 +27,17 @@ export interface Played {
   readonly changed: Readonly<Record<string, number>>;
 }
 
+/** What lets this machine log in on the nodes. */
+type Login = Pick<Bed, 'sshKey' | 'knownHosts'>;
+type Described = Pick<TestNode, 'name' | 'address'>;
+
 export class Deployment {
   readonly folder: string;
   readonly #t: Teardown;
-  readonly #bed: Bed;
-  #nodes: readonly TestNode[] = [];
+  readonly #bed: Login;
+  #nodes: readonly Described[] = [];
 
-  constructor(t: Teardown, bed: Bed) {
+  constructor(t: Teardown, bed: Login) {
     this.#t = t;
     this.#bed = bed;
     this.folder = temporaryFolder(t);
@@ -61,8 +65,12 @@ export class Deployment {
     await packageFor(this.packages, { ...options, version });
   }
 
-  /** Writes the inventory; Prometheus runs on the first node, or nowhere. */
-  describe(nodes: readonly TestNode[], { prometheus = true } = {}): void {
+  get inventory(): string {
+    return join(this.folder, 'inventory.yml');
+  }
+
+  /** Writes the inventory, with further `variables` for all nodes; Prometheus runs on the first node, or nowhere. */
+  describe(nodes: readonly Described[], { prometheus = true, variables = {} } = {}): void {
     this.#nodes = nodes;
     const hosts = Object.fromEntries(nodes.map(({ name, address }) => [name, { ansible_host: address }]));
     const inventory = {
@@ -78,15 +86,16 @@ export class Deployment {
           bramble_packages: this.packages,
           // Grafana's packages come from its makers, and the nodes have no way out.
           monitoring_grafana: false,
+          ...variables,
         },
       },
     };
-    writeFileSync(join(this.folder, 'inventory.yml'), stringify(inventory));
+    writeFileSync(this.inventory, stringify(inventory));
   }
 
   /** Runs a playbook to its end. */
   async play(playbook: string, ...args: readonly string[]): Promise<Played> {
-    const command = ['-i', join(this.folder, 'inventory.yml'), playbook, ...args];
+    const command = ['-i', this.inventory, playbook, ...args];
     const environment = {
       ANSIBLE_LOCAL_TEMP: join(this.folder, 'ansible'),
       ANSIBLE_SSH_CONTROL_PATH_DIR: this.#connections,
