@@ -3,6 +3,7 @@
 import type { Verdict } from './goals.ts';
 import { number, quantity } from './report.ts';
 import { type Curve, type Figures, figure, type Metric, type Profile, type Results } from './results.ts';
+import { SLOW_SYNC_MS } from './works.ts';
 
 /** A part of the CPU time that is worth a sentence, and what would make it smaller. */
 const IDEAS: Readonly<Record<string, string>> = {
@@ -62,8 +63,17 @@ function waitText(results: Results, row: string): string {
   );
 }
 
+/** Works on a slow disk in which each cycle waits for a sync of its own. */
+const ONE_SYNC_EACH = ['lock-1-slow', 'lock-shared-slow'];
+
+function syncBoundText(row: string, theirs: number | null): string {
+  if (!ONE_SYNC_EACH.includes(row) || theirs === null) return '';
+  const most = 1_000 / SLOW_SYNC_MS;
+  return `Each cycle waits for one sync. Even if all else took no time, that allows ${number(most)} cycles a second: ${number(most / theirs)} times etcd's rate here. `;
+}
+
 /** What the figures say about a goal that is not met: the cost, the profile, and the next idea. */
-export function why(results: Results, { goal }: Verdict): string {
+export function why(results: Results, { goal, theirs: theirFigure }: Verdict): string {
   const [row, system] = goal.ours;
   const systems = results.rows.find(({ id }) => id === row)?.systems ?? [];
   const ours = systems.find((one) => one.system === system);
@@ -78,7 +88,7 @@ export function why(results: Results, { goal }: Verdict): string {
     text +=
       busy > 0.85 * cores ? ', so the processor is the limit. ' : ', so part of the time is spent waiting. ';
   }
-  text += waitText(results, row);
+  text += waitText(results, row) + syncBoundText(row, theirFigure);
   const fresh = figure(results, 'memory-fresh', 'bramble', 'residentMebibytes')?.median;
   if (goal.ours[2] === 'residentMebibytes' && fresh !== undefined) {
     text += `A server that has just started has ${number(fresh)} MiB, most of them Node's own. `;

@@ -29,8 +29,6 @@ function goal(title: string, row: string, metric: Metric, rest: Partial<Goal>): 
 const rate = (title: string, row: string, atLeast: number, profile: string): Goal =>
   goal(title, row, 'perSecond', { atLeast, profile });
 
-const FEWER_SYNCS = 'entries that leave while a sync is under way, so that each waits for fewer of them';
-
 const SMALLER_HEAP =
   'a smaller young generation of the heap (`--max-semi-space-size`), which costs more collections';
 
@@ -42,7 +40,6 @@ const GOALS: readonly Goal[] = [
   ...SLOW_WORKS.map(({ id, title }) =>
     goal(`${title}: cycles a second`, id, 'perSecond', {
       atLeast: id === 'lock-1-slow' ? 2.5 : 5,
-      next: FEWER_SYNCS,
     }),
   ),
   goal('bytes that a member writes for a lock cycle of one client', 'lock-1', 'bytesWritten', {

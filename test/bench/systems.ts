@@ -205,12 +205,12 @@ class Generator {
     this.#lines = linesOf(this.#child)[Symbol.asyncIterator]();
   }
 
-  /** A long one for the first work of a kind: V8 compiles for some 7 s, here and in the servers. */
+  /** A long one for the first work of a kind: V8 compiles for 7 s, here and in the servers, and longer on slow cores. */
   #warmUpSeconds({ type, shared, size }: Work, seconds: number): number {
     const kind = `${type} ${shared} ${size > 1_000}`;
     if (this.#known.has(kind)) return seconds / 10;
     this.#known.add(kind);
-    if (seconds >= 3) return 7;
+    if (seconds >= 3) return 14;
     return this.#known.size === 1 ? 7 : 2;
   }
 
