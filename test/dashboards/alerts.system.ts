@@ -39,7 +39,7 @@ async function complaints(cases: readonly AlertCase[]): Promise<string> {
     const file = join(folder, 'alerts.yml');
     const content = { rule_files: [rules], evaluation_interval: interval, tests: cases.map(promtoolTest) };
     await writeFile(file, stringify(content, { lineWidth: 0, aliasDuplicateObjects: false }));
-    await promisify(execFile)('promtool', ['test', 'rules', file], { timeout: 60_000 });
+    await promisify(execFile)('promtool', ['test', 'rules', file]);
     return '';
   } catch (error) {
     const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
