@@ -1,12 +1,13 @@
 /** The cryptographic port over node:crypto: ChaCha20-Poly1305, HKDF-SHA256, and the system's randomness. */
 
 import {
+  type CipherChaCha20Poly1305,
   createCipheriv,
   createDecipheriv,
   createHash,
   createSecretKey,
+  type DecipherChaCha20Poly1305,
   hkdfSync,
-  type KeyObject,
   randomBytes,
   randomFillSync,
 } from 'node:crypto';
@@ -14,21 +15,25 @@ import { assert } from '../base/assert.ts';
 import { discard } from '../base/bytes.ts';
 import type { Entropy } from '../base/ports.ts';
 import { type Aead, type Crypto, KEY_BYTES, TAG_BYTES } from '../wire/seal.ts';
+import { CipherStock } from './cipher-stock.ts';
 
 const ALGORITHM = 'chacha20-poly1305';
 const OPTIONS = { authTagLength: TAG_BYTES } as const;
 
 class NodeAead implements Aead {
-  /** A KeyObject: OpenSSL would import plain bytes for each datagram, which takes longer than sealing one. */
-  readonly #key: KeyObject;
+  readonly #ciphers: CipherStock<CipherChaCha20Poly1305>;
+  readonly #deciphers: CipherStock<DecipherChaCha20Poly1305>;
 
   constructor(key: Uint8Array) {
     assert(key.length === KEY_BYTES, () => `a key of ${key.length} bytes`);
-    this.#key = createSecretKey(key);
+    // OpenSSL would import plain bytes for each datagram, which takes longer than sealing one.
+    const imported = createSecretKey(key);
+    this.#ciphers = new CipherStock((nonce) => createCipheriv(ALGORITHM, imported, nonce, OPTIONS));
+    this.#deciphers = new CipherStock((nonce) => createDecipheriv(ALGORITHM, imported, nonce, OPTIONS));
   }
 
   seal(nonce: Uint8Array, associated: Uint8Array, plaintext: Uint8Array): Uint8Array {
-    const cipher = createCipheriv(ALGORITHM, this.#key, nonce, OPTIONS);
+    const cipher = this.#ciphers.take(nonce);
     cipher.setAAD(associated, { plaintextLength: plaintext.length });
     const tagAt = associated.length + plaintext.length;
     const datagram = new Uint8Array(tagAt + TAG_BYTES);
@@ -44,7 +49,7 @@ class NodeAead implements Aead {
   open(nonce: Uint8Array, associated: Uint8Array, sealed: Uint8Array): Uint8Array | null {
     const size = sealed.length - TAG_BYTES;
     if (size < 0) return null;
-    const decipher = createDecipheriv(ALGORITHM, this.#key, nonce, OPTIONS);
+    const decipher = this.#deciphers.take(nonce);
     decipher.setAAD(associated, { plaintextLength: size });
     decipher.setAuthTag(sealed.subarray(size));
     const plaintext = decipher.update(sealed.subarray(0, size));

@@ -1,0 +1,73 @@
+// Ciphers that are set up ahead. A cipher for the wrong nonce would make a datagram unreadable, or use a nonce twice.
+
+import test from 'ava';
+import { hex } from '#core/base/bytes.ts';
+import { Prng } from '#core/base/prng.ts';
+import { CipherStock } from '#core/node/cipher-stock.ts';
+import { nodeCrypto } from '#core/node/crypto.ts';
+
+function nonceOf(counter: number): Uint8Array {
+  const nonce = new Uint8Array(12);
+  new DataView(nonce.buffer).setBigUint64(4, BigInt(counter), true);
+  return nonce;
+}
+
+/** A stock whose ciphers only say which nonce they are for. `made` lists all of them. */
+function counted() {
+  const made: { nonce: string }[] = [];
+  const stock = new CipherStock((nonce) => {
+    made.push({ nonce: hex(nonce) });
+    return made.at(-1) as { nonce: string };
+  });
+  return { stock, made };
+}
+
+test('CipherStock: gives each cipher once and for its own nonce, while datagrams are lost, doubled and late', (t) => {
+  const prng = new Prng(7);
+  for (const start of [1, 65_000, 2 ** 32 - 500]) {
+    const { stock, made } = counted();
+    const given = new Set<object>();
+    let counter = start;
+    for (let count = 0; count < 5_000; count++) {
+      const step = prng.fraction() < 0.02 ? Math.floor(prng.fraction() * 7) - 3 : 1;
+      counter = Math.max(1, counter + step);
+      const cipher = stock.take(nonceOf(counter));
+      t.is(cipher.nonce, hex(nonceOf(counter)));
+      given.add(cipher);
+    }
+    t.is(given.size, 5_000);
+    t.true(made.length > 5_000 && made.length <= 7_500, `${made.length} ciphers`);
+  }
+});
+
+test('CipherStock: a key with few datagrams has no cipher in stock', (t) => {
+  const { stock, made } = counted();
+  for (let counter = 1; counter <= 32; counter++) stock.take(nonceOf(counter));
+  t.is(made.length, 32);
+});
+
+test('CipherStock: of a thousand busy keys, only the last ones keep their ciphers', (t) => {
+  const keys = Array.from({ length: 1_000 }, counted);
+  for (const { stock } of keys) for (let counter = 1; counter <= 33; counter++) stock.take(nonceOf(counter));
+  const stocked = keys.filter(({ stock, made }) => {
+    const before = made.length;
+    stock.take(nonceOf(34));
+    return made.length === before;
+  });
+  t.deepEqual(stocked, keys.slice(-32));
+});
+
+test('nodeCrypto.aead: a busy key seals as a new one does, and a forged datagram costs no real one', (t) => {
+  const prng = new Prng(8);
+  const key = prng.bytes(32);
+  const [sender, receiver] = [nodeCrypto.aead(key), nodeCrypto.aead(key)];
+  const header = prng.bytes(32);
+  for (let counter = 1; counter <= 300; counter++) {
+    const nonce = nonceOf(counter);
+    const plaintext = prng.bytes(counter);
+    const datagram = sender.seal(nonce, header, plaintext);
+    t.deepEqual(datagram, nodeCrypto.aead(key).seal(nonce, header, plaintext));
+    if (counter % 70 === 0) t.is(receiver.open(nonce, header, prng.bytes(40)), null);
+    t.deepEqual(receiver.open(nonce, header, datagram.subarray(header.length)), plaintext);
+  }
+});
