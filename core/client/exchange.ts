@@ -473,7 +473,7 @@ export class Exchange {
     if (reason === 'no-leader') tracker.leaderless(this.#to);
     if (reason === 'not-leader' && leader !== '') {
       if (!outdated) tracker.follow(leader);
-    } else if (TRANSIENT.includes(reason)) tracker.leave(this.#to);
+    } else if (TRANSIENT.includes(reason)) tracker.refused(this.#to, clock.now());
     const mayRepeat = this.#pace.triesMax === null && this.#sent.get(this.#attempt)?.small === true;
     if (outdated && mayRepeat) this.#transmit(leader);
     if (this.#pace.triesMax !== null || !TRANSIENT.includes(reason))

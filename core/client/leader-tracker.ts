@@ -179,6 +179,17 @@ export class LeaderTracker {
   }
 
   /**
+   * The server at `address` has answered that it cannot help now, as during an election. The client turns to the next one,
+   * but passes over servers that have just fallen silent: it would wait there while the others elect a leader.
+   */
+  refused(address: Address, now: number): void {
+    if (address !== this.#current) return;
+    this.leave(address);
+    for (let left = this.#known.length; left > 0 && this.isSilent(this.#current, now); left--)
+      this.leave(this.#current);
+  }
+
+  /**
    * The server at `address` is silent or cannot help now, so the client turns to the next one. If several requests
    * report the same server, only the first report counts.
    */

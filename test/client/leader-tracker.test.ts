@@ -18,6 +18,24 @@ test('LeaderTracker: goes round the list whenever a request leaves the present s
   t.is(tracker.current, 'a:1');
 });
 
+test('LeaderTracker: during an election the client does not go back to the leader that has just fallen silent', (t) => {
+  const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
+  tracker.silent('a:1', 0);
+  const asked = [100, 125, 150, 175, 400, 425].map((now) => {
+    tracker.refused(tracker.current, now);
+    return tracker.current;
+  });
+  t.deepEqual(asked, ['c:1', 'b:1', 'c:1', 'b:1', 'c:1', 'a:1']);
+});
+
+test('LeaderTracker: if all other servers have just fallen silent, the client stays with the one that answers', (t) => {
+  const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
+  tracker.silent('a:1', 0);
+  tracker.silent('b:1', 50);
+  tracker.refused('c:1', 100);
+  t.is(tracker.current, 'c:1');
+});
+
 test('LeaderTracker: after all servers were silent, the one that answers as the leader is asked next', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.silent('a:1', 0);
