@@ -48,8 +48,8 @@ const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: 
 const FASTER_CHAIN =
   'fewer turns of the loop between datagram, write and answer, since each waits for the one before';
 
-/** How much of the time for one operation no program could save on this machine. */
-function waitText(results: Results, row: string): string {
+/** How much of the time for one operation no program on Node's sockets and ciphers could save on this machine. */
+function waitText(results: Results, row: string, theirs: number | null): string {
   const waits = WAITS[row];
   const perSecond = figure(results, row, 'bramble', 'perSecond')?.median;
   const echoes = figure(results, 'echo', 'sealed, one on the way', 'perSecond')?.median;
@@ -57,9 +57,11 @@ function waitText(results: Results, row: string): string {
   if (!waits || !perSecond || echoes === undefined || sync === undefined) return '';
   const { trips, writes } = waits;
   const least = trips * (1_000 / echoes) + writes * sync;
+  const most =
+    theirs === null ? '' : `; they alone allow ${number(1_000 / least / theirs)} times etcd's rate`;
   return (
     `One takes ${number(1_000 / perSecond)} ms, one after the other. Of these ${number(least)} ms are the least that ${trips} round trips ` +
-    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) take here. `
+    `(${number(1_000 / echoes)} ms each) and ${writes === 1 ? 'a synced write' : `${writes} synced writes`} (${number(sync)} ms) take here${most}. `
   );
 }
 
@@ -88,10 +90,11 @@ export function why(results: Results, { goal, theirs: theirFigure }: Verdict): s
     text +=
       busy > 0.85 * cores ? ', so the processor is the limit. ' : ', so part of the time is spent waiting. ';
   }
-  text += waitText(results, row) + syncBoundText(row, theirFigure);
+  text += waitText(results, row, theirFigure) + syncBoundText(row, theirFigure);
   const fresh = figure(results, 'memory-fresh', 'bramble', 'residentMebibytes')?.median;
-  if (goal.ours[2] === 'residentMebibytes' && fresh !== undefined) {
-    text += `A server that has just started has ${number(fresh)} MiB, most of them Node's own. `;
+  const own = figure(results, 'memory-fresh', 'bramble', 'ownMebibytes')?.median;
+  if (goal.ours[2] === 'residentMebibytes' && fresh !== undefined && own !== undefined) {
+    text += `A server that has just started has ${number(fresh)} MiB. ${number(own)} of them are its own; the rest are pages of the program's file, which it shares with the agent. `;
   }
   const profile = results.profiles.find(({ id, role }) => id === goal.profile && role === 'leader');
   if (profile !== undefined) text += `${profileText(profile)} `;

@@ -63,8 +63,10 @@ export async function idle(
 }
 
 export function memory({ name, cluster }: Driven): Figures {
-  const mebibytes = cluster.members.map((member) => usage(member).residentBytes / 1_048_576);
-  return { system: name, figures: { residentMebibytes: spread(mebibytes) } };
+  const used = cluster.members.map(usage);
+  const residentMebibytes = spread(used.map(({ residentBytes }) => residentBytes / 1_048_576));
+  const ownMebibytes = spread(used.map(({ ownBytes }) => ownBytes / 1_048_576));
+  return { system: name, figures: { residentMebibytes, ownMebibytes } };
 }
 
 /** Tells a program that holds things how many it should hold, and waits until it does. */

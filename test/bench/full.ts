@@ -94,7 +94,7 @@ export async function measureRest(
     await repeat(WRITERS, () => writers(run.folder, seconds / 2)),
   ]);
   await run.row('failover', 'from kill -9 of the leader to the next acknowledged write', () =>
-    ofEach(run, (system) => failover(system, small ? 2 : 7)),
+    ofEach(run, (system) => failover(system, small ? 2 : 15)),
   );
   await run.row('sessions', 'memory of a server with 10,000 sessions', () =>
     ofEach(run, (system) => memoryWithSessions(system, small ? 1_000 : 10_000)),

@@ -74,7 +74,7 @@ const GOALS: readonly Goal[] = [
   goal('memory of a member that has just started, in MiB', 'memory-fresh', 'residentMebibytes', {
     theirs: null,
     atMost: 64,
-    next: 'modules that are loaded when they are needed',
+    next: "a file of the server's code alone, which would save 4 MiB",
   }),
   goal('memory of a member after all requests of the run', 'memory', 'residentMebibytes', {
     atMost: 1,

@@ -73,6 +73,7 @@ export interface Usage {
   /** Bytes written to disks so far (`write_bytes` of proc(5)). */
   readonly written: number;
   readonly residentBytes: number;
+  readonly ownBytes: number;
 }
 
 export function usage({ pid }: ChildProcess): Usage {
@@ -84,6 +85,7 @@ export function usage({ pid }: ChildProcess): Usage {
     cpu: (Number(fields[11]) + Number(fields[12])) / 100,
     written: Number(/^write_bytes: (\d+)/m.exec(io)?.[1] ?? 0),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
+    ownBytes: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) * 1_024,
   };
 }
 

@@ -37,6 +37,7 @@ const UNITS: Readonly<Record<Metric, string>> = {
   megabytesPerSecond: 'MB/s',
   bytesPerMinute: 'B a minute',
   residentMebibytes: 'MiB',
+  ownMebibytes: 'MiB of its own',
   startMs: 'ms to start',
   downMs: 'ms',
 };

@@ -19,6 +19,8 @@ export type Metric =
   | 'megabytesPerSecond'
   | 'bytesPerMinute'
   | 'residentMebibytes'
+  /** The resident memory that belongs to no file. */
+  | 'ownMebibytes'
   | 'startMs'
   | 'downMs';
 
