@@ -1,0 +1,261 @@
+// Damaged record files and foreign files, which the storage finds at the start or later.
+
+import { appendFile, cp, link, mkdir, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import test from 'ava';
+import { utf8Text } from '#core/base/bytes.ts';
+import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
+import type { Clock } from '#core/base/ports.ts';
+import { DamageError } from '#core/storage/interface.ts';
+import { abandonedClock, LogBook, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
+import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
+
+test('openStorage: a bit flipped in any file below the manifest is damage, named by file and offset', async (t) => {
+  const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta'], 1);
+  for (const [path, bytes] of disk.contents()) {
+    if (!/\/(store|snapshots)\/|\/identity$/.test(path)) continue;
+    for (let at = 0; at < bytes.length; at++) {
+      // The index header ends with zeros that nothing reads.
+      if (path.endsWith('.index') && at >= 56 && at < 64) continue;
+      const damaged = disk.reboot();
+      const copy = Buffer.from(bytes);
+      copy[at] = (copy[at] as number) ^ (1 << (at % 8));
+      damaged.put(path, copy);
+      const before = [...damaged.contents()].map(([name, content]) => [name, content.toString('hex')]);
+      const error = await t.throwsAsync(open(damaged), { instanceOf: DamageError }, `${path} at ${at}`);
+      t.deepEqual(
+        [...damaged.contents()].map(([name, content]) => [name, content.toString('hex')]),
+        before,
+      );
+      const named = path.slice(DIRECTORY.length + 1);
+      // A flipped end or chain value shows in the bytes that it is compared with.
+      const mayBe = path.endsWith('.index') ? [named, named.replace('.index', '.data')] : [named];
+      t.true(mayBe.includes(error?.file ?? ''), `${path} at ${at}: ${error?.message}`);
+    }
+  }
+});
+
+test('openStorage: a record file that is missing or cut off is damage', async (t) => {
+  const { disk } = await makeLog(['alpha', 'b', 'gamma']);
+  for (const name of ['1-1.data', '1-1.index']) {
+    const path = `${DIRECTORY}/store/${name}`;
+    const whole = disk.get(path);
+    const missing = disk.reboot();
+    missing.drop(path);
+    const gone = await t.throwsAsync(open(missing), { instanceOf: DamageError });
+    t.is(gone?.file, `store/${name}`);
+    for (let size = 0; size < whole.length; size++) {
+      const cut = disk.reboot();
+      cut.put(path, whole.subarray(0, size));
+      const error = await t.throwsAsync(open(cut), { instanceOf: DamageError }, `${name} cut to ${size}`);
+      t.is(error?.file, `store/${name}`);
+    }
+    const longer = disk.reboot();
+    longer.put(path, Buffer.concat([whole, Buffer.from('rest of a write that no snapshot covers')]));
+    await (await open(longer)).close();
+    t.deepEqual(longer.get(path), whole, 'what is beyond the manifest is cut off');
+  }
+});
+
+test('openStorage: a damaged snapshot is not passed over for an older one', async (t) => {
+  const { disk, book } = await makeLog(['alpha']);
+  const older = [...disk.contents()].find(([path]) => path.includes('/snapshots/'));
+  const storage = await open(disk);
+  await save(storage, book, 2);
+  await storage.close();
+  const newer = [...disk.contents().keys()].find((path) => path.includes('/snapshots/')) ?? '';
+  disk.put(older?.[0] ?? '', older?.[1] ?? Buffer.alloc(0));
+  const both = disk.reboot();
+  const opened = await open(both);
+  t.is(opened.recovered.snapshot?.index, 2, 'of two whole ones the newer counts');
+  t.is([...both.contents().keys()].filter((path) => path.includes('/snapshots/')).length, 1);
+  disk.put(newer, disk.get(newer).subarray(0, 50));
+  const error = await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError });
+  t.is(error?.file, newer.slice(DIRECTORY.length + 1));
+});
+
+test('openStorage: what is too much to compare at the start is scrubbed later, and reads of it are refused', async (t) => {
+  const record = (at: number) => String(at % 10).repeat(300_000);
+  const { disk } = await makeLog(Array.from({ length: 10 }, (_, at) => record(at)));
+  const path = `${DIRECTORY}/store/1-1.data`;
+  const bytes = Buffer.from(disk.get(path));
+  bytes[300_000 + 17] = 0;
+  disk.put(path, bytes);
+  await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError }, 'compared at the start by default');
+  const logger = new TestLogger();
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, verifyBytesMax: 1_000_000 });
+  const error = await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), {
+    instanceOf: DamageError,
+  });
+  t.is(error?.file, 'store/1-1.data');
+  t.is(error?.offset, 300_000);
+  t.is((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).length, 1, 'others are whole');
+  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
+  await storage.close();
+  // In the tail it is found at once.
+  bytes[300_000 + 17] = '1'.charCodeAt(0);
+  bytes[bytes.length - 1] = 0;
+  disk.put(path, bytes);
+  await t.throwsAsync(openTest(DIRECTORY, { fileSystem: disk.reboot(), verifyBytesMax: 1_000_000 }), {
+    instanceOf: DamageError,
+  });
+});
+
+test('openStorage: a log that is deleted before it was scrubbed is no damage', async (t) => {
+  const { disk, book } = await makeLog(Array.from({ length: 10 }, (_, at) => String(at).repeat(300_000)));
+  const logger = new TestLogger();
+  let scrub = () => {};
+  const clock: Clock = {
+    ...abandonedClock,
+    after(delayMs, callback) {
+      if (delayMs !== SCRUB_PAUSE_MS) return abandonedClock.after(delayMs, callback);
+      scrub = callback;
+      return { cancel: () => {} };
+    },
+  };
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, clock, logger, verifyBytesMax: 1_000_000 });
+  storage.applyFiles([book.delete(1)]);
+  await save(storage, book, 2);
+  t.false(disk.contents().has(`${DIRECTORY}/store/1-1.data`));
+  scrub();
+  await storage.close();
+  t.false(logger.has('does not match'));
+});
+
+test('openStorage: files in files/ that are not ours stay, and give way under a warning', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const first = await openTest(directory);
+  const book = new LogBook();
+  first.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.create(2, 'b'), book.append(2, 'y')]);
+  await save(first, book, 1);
+  await first.close();
+  await writeFile(`${directory}/files/notes`, 'mine');
+  await writeFile(`${directory}/files/c`, 'mine too');
+  // An editor that saves by renaming leaves its own file under the name.
+  await writeFile(`${directory}/edited`, 'edited');
+  await rename(`${directory}/edited`, `${directory}/files/a`);
+  // And a second name of a log is ours, and not one that should be there.
+  await link(`${directory}/files/b`, `${directory}/files/copy`);
+  const logger = new TestLogger();
+  const storage = await openTest(directory, { logger });
+  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'x', 'the log is back under its name');
+  t.is(await readFile(`${directory}/files/.displaced-a-1`, 'utf8'), 'edited');
+  t.is(await readFile(`${directory}/files/notes`, 'utf8'), 'mine');
+  await t.throwsAsync(readFile(`${directory}/files/copy`), { code: 'ENOENT' });
+  t.true(logger.has('moved a file aside') && logger.has('no log'));
+  storage.applyFiles([book.create(3, 'c'), book.append(3, 'z')]);
+  await save(storage, book, 2);
+  t.is(await readFile(`${directory}/files/c`, 'utf8'), 'z');
+  t.is(await readFile(`${directory}/files/.displaced-c-1`, 'utf8'), 'mine too');
+  await storage.close();
+});
+
+test('openStorage: in a directory that was copied without its links, the logs get them back and lie there once', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const first = await openTest(directory);
+  const book = new LogBook();
+  first.applyFiles([book.create(1, 'a'), book.append(1, 'abc'), book.create(2, 'b')]);
+  await save(first, book, 1);
+  await first.close();
+  const copy = await temporaryDirectory(t);
+  await cp(directory, copy, { recursive: true });
+  t.is((await stat(`${copy}/files/a`)).nlink, 1);
+  const logger = new TestLogger();
+  const storage = await openTest(copy, { logger });
+  t.is((await stat(`${copy}/files/a`)).nlink, 2);
+  t.deepEqual(await readdir(`${copy}/files`), ['a', 'b']);
+  t.false(logger.has('moved a file aside'));
+  await storage.close();
+});
+
+test('applyFiles: a log that is trimmed in front of a damaged record keeps its files, and the server goes on', async (t) => {
+  const { disk, book } = await makeLog(['one', 'two', 'three']);
+  const logger = new TestLogger();
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger });
+  const failures: Error[] = [];
+  storage.onFatal((error) => failures.push(error));
+  disk.get(`${DIRECTORY}/files/a`).fill(0, 4, 5);
+  storage.applyFiles([book.trim(1, 1)]);
+  await storage.filesWritten();
+  t.true(logger.has('kept the trimmed part'));
+  t.is([...disk.contents().keys()].filter((path) => path.endsWith('.data')).length, 1, 'nothing of the copy');
+  await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), { instanceOf: DamageError });
+  await save(storage, book, 2);
+  await storage.close();
+  t.deepEqual(failures, []);
+});
+
+test('readRecords: a file that another program wrote into is found out', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const storage = await openTest(directory);
+  const book = new LogBook();
+  storage.applyFiles([book.create(1, 'a'), book.append(1, 'abc'), book.append(1, 'def')]);
+  await save(storage, book, 1);
+  await writeFile(`${directory}/files/a`, 'abcdxf', { flag: 'r+' });
+  const range = { from: 0, to: 2, bytesMax: 100 };
+  const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
+  t.is(error?.offset, 3);
+  t.is((await storage.readRecords(1, { ...range, to: 1 })).length, 1);
+  await storage.close();
+  await writeFile(`${directory}/files/a`, 'abcdef', { flag: 'r+' });
+  await appendFile(`${directory}/files/a`, 'more');
+  await (await openTest(directory)).close();
+  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'abcdef', 'what was added is cut off');
+});
+
+test('readRecords: a record that ends before it begins is damage, and not taken for one that was trimmed', async (t) => {
+  const { disk } = await makeLog(['one', 'two', 'three']);
+  const storage = await open(disk);
+  // The end of the first record, behind the header's 64 bytes.
+  disk.get(`${DIRECTORY}/store/1-1.index`).fill(1, 66, 67);
+  const range = { from: 1, to: 2, bytesMax: 100 };
+  const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
+  t.is(error?.file, 'store/1-1.index');
+});
+
+for (const logsCheckedMax of [100, 0]) {
+  test(`openStorage: a person's folder in store/ stays, if a start checks ${logsCheckedMax} logs`, async (t) => {
+    const directory = await temporaryDirectory(t);
+    const storage = await openTest(directory);
+    const book = new LogBook();
+    storage.applyFiles([book.create(1, 'a'), book.append(1, 'alpha')]);
+    await save(storage, book, 1);
+    await storage.close();
+    await mkdir(`${directory}/store/@eaDir`);
+    const again = await openTest(directory, { logsCheckedMax });
+    again.onFatal((error) => t.fail(error.message));
+    await save(again, book, 2);
+    await again.close();
+    t.deepEqual(await readdir(`${directory}/store`), ['1-1.data', '1-1.index', '@eaDir']);
+  });
+}
+
+test('openStorage: a log that is trimmed to its end before its index was checked does not go on from damage', async (t) => {
+  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const path = `${DIRECTORY}/store/1-1.index`;
+  disk.put(path, Buffer.concat([disk.get(path).subarray(0, -1), Buffer.from([0])]));
+  const late = { logsCheckedMax: 0, clock: abandonedClock };
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
+  storage.applyFiles([book.trim(1, 2), book.append(1, 'gamma')]);
+  await save(storage, book, 2);
+  t.deepEqual((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 99 })).map(utf8Text), ['gamma']);
+  await storage.close();
+});
+
+test('openStorage: damage that is found while the server runs is moved aside by the next start', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const logger = new TestLogger();
+  const options = { logger, logsCheckedMax: 0, setsDamageAside: true };
+  const first = await openTest(directory, options);
+  const book = new LogBook();
+  first.applyFiles([book.create(1, 'a'), book.append(1, 'alpha')]);
+  await save(first, book, 1);
+  await first.close();
+  await writeFile(`${directory}/store/1-1.data`, 'Alpha');
+  const second = await openTest(directory, options);
+  t.false(second.recovered.fresh);
+  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
+  await second.close();
+  const third = await openTest(directory, options);
+  t.true(third.recovered.fresh);
+  await third.close();
+});

@@ -1,0 +1,174 @@
+// With many logs, the storage limits how many files it opens, and checks the files only after the start.
+
+import { readFile } from 'node:fs/promises';
+import test from 'ava';
+import { utf8Text } from '#core/base/bytes.ts';
+import { LOGS_CHECKED_AT_OPEN_MAX, OPEN_FILES_MAX } from '#core/base/limits.ts';
+import type { FileSystem } from '#core/storage/file-system.ts';
+import { DamageError } from '#core/storage/interface.ts';
+import { realFileSystem } from '#core/storage/real-file-system.ts';
+import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
+import { eventually } from '../support/processes.ts';
+import {
+  abandonedClock,
+  DurableWatch,
+  entry,
+  LogBook,
+  openTest,
+  TestLogger,
+  temporaryDirectory,
+} from '../support/storage-kit.ts';
+import { DIRECTORY, makeLog, save } from './record-kit.ts';
+
+test('applyFiles: of many new logs each has its files opened once, and after a restart no more often', async (t) => {
+  const directory = await temporaryDirectory(t);
+  let opened = 0;
+  const countingOpen: FileSystem['open'] = (path, mode) => {
+    if (path.includes('/store/')) opened += 1;
+    return realFileSystem.open(path, mode);
+  };
+  const fileSystem = { ...realFileSystem, open: countingOpen };
+  const logs = 2 * OPEN_FILES_MAX;
+  const book = new LogBook();
+  const effects = Array.from({ length: logs }, (_, id) => book.create(id + 1, `log-${id}`));
+  for (let id = 1; id <= logs; id++) effects.push(book.append(id, 'record'));
+  for (const round of ['new', 'applied again']) {
+    opened = 0;
+    const storage = await openTest(directory, { fileSystem });
+    storage.applyFiles(effects);
+    // A stop gives the files one second, which a busy machine needs for some of them.
+    await eventually(() => opened >= 2 * logs, 'all files are opened');
+    await storage.close();
+    t.is(opened, 2 * logs, round);
+    t.is(await readFile(`${directory}/files/log-${logs - 1}`, 'utf8'), 'record');
+  }
+});
+
+test('HandleCache: with 100 logs the open files stay within their limit', async (t) => {
+  const fileSystem = new FaultyFileSystem();
+  const storage = await openTest(DIRECTORY, { fileSystem });
+  const book = new LogBook();
+  for (let id = 1; id <= 100; id++) storage.applyFiles([book.create(id, `file_${id}`)]);
+  for (let round = 0; round < 3; round++) {
+    for (let id = 1; id <= 100; id++) storage.applyFiles([book.append(id, `${id}:${round} `)]);
+    await save(storage, book, round + 1);
+    const reads = Array.from({ length: 100 }, (_, at) =>
+      storage.readRecords(at + 1, { from: 0, to: 10, bytesMax: 100 }),
+    );
+    for (const [at, records] of (await Promise.all(reads)).entries()) {
+      t.is(records.length, round + 1, `log ${at + 1}`);
+    }
+  }
+  // The reads at once may exceed it; one thing at a time does not.
+  fileSystem.openFilesMax = 0;
+  await save(storage, book, 4);
+  for (let id = 1; id <= 100; id++) await storage.readRecords(id, { from: 0, to: 10, bytesMax: 100 });
+  t.true(fileSystem.openFilesMax <= 64 + 4, `${fileSystem.openFilesMax} open files`);
+  await storage.close();
+  t.is(fileSystem.openFiles, 0);
+});
+
+/** Counts what a storage does to the logs' files. */
+function counting(fileSystem: FaultyFileSystem): { opened: number; written: number } {
+  const counts = { opened: 0, written: 0 };
+  const open = fileSystem.open.bind(fileSystem);
+  fileSystem.open = (path, mode) => {
+    if (path.includes('/store/')) counts.opened += 1;
+    return open(path, mode);
+  };
+  fileSystem.intercept = ({ operation, path }) => {
+    if (operation !== 'open' && operation !== 'sync' && path.includes('/store/')) counts.written += 1;
+  };
+  return counts;
+}
+
+test('openStorage: with many logs a start opens none of their files, and a stop leaves those that did not change', async (t) => {
+  const logs = LOGS_CHECKED_AT_OPEN_MAX + 1;
+  const ids = Array.from({ length: logs }, (_, at) => at + 1);
+  const disk = new FaultyFileSystem();
+  const first = await openTest(DIRECTORY, { fileSystem: disk });
+  const book = new LogBook();
+  first.applyFiles(ids.flatMap((id) => [book.create(id, `log-${id}`), book.append(id, 'gone')]));
+  first.applyFiles(ids.flatMap((id) => [book.append(id, 'kept'), book.trim(id, 1)]));
+  await save(first, book, 1);
+  const later = ids.map((id) => book.append(id, 'late'));
+  new DurableWatch(first);
+  first.write({ entries: [entry(2)] });
+  first.applyFiles(later, 2);
+  await first.filesWritten();
+  await first.close();
+
+  const counts = counting(disk);
+  const second = await openTest(DIRECTORY, { fileSystem: disk });
+  second.applyFiles(later, 2);
+  t.deepEqual(counts, { opened: 0, written: 0 }, 'after the start');
+  await second.close();
+  t.true(counts.opened < logs / 2, `${counts.opened} files opened by a stop`);
+  t.is(counts.written, 0, 'after the stop');
+
+  const third = await openTest(DIRECTORY, { fileSystem: disk });
+  third.applyFiles(later, 2);
+  await third.filesWritten();
+  t.is(counts.written, 0, 'the files hold already what is applied again');
+  third.applyFiles([book.append(7, 'new')], 3);
+  t.deepEqual((await third.readRecords(7, { from: 1, to: 9, bytesMax: 99 })).map(utf8Text), [
+    ...['kept', 'late', 'new'],
+  ]);
+  await third.close();
+  for (const id of [1, 7, logs])
+    t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`), book.plain(id), `log ${id}`);
+});
+
+test('openStorage: with many logs a missing file is damage at once, and any other is found while the server runs', async (t) => {
+  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const late = { logsCheckedMax: 0 };
+  const missing = disk.reboot();
+  missing.drop(`${DIRECTORY}/store/1-1.index`);
+  await t.throwsAsync(openTest(DIRECTORY, { fileSystem: missing, ...late }), { instanceOf: DamageError });
+  const path = `${DIRECTORY}/store/1-1.data`;
+  disk.put(path, Buffer.from('alphaBeta'));
+  const logger = new TestLogger();
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, ...late });
+  const range = { from: 0, to: 2, bytesMax: 99 };
+  await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
+  while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
+  storage.applyFiles([book.append(1, 'gamma')]);
+  await storage.close();
+  t.is(disk.get(path).toString(), 'alphaBetagamma');
+});
+
+test('openStorage: a trimmed log keeps its index although a crash had left one under the same name', async (t) => {
+  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const late = { logsCheckedMax: 0, clock: abandonedClock };
+  disk.put(`${DIRECTORY}/store/1-2.index`, Buffer.from('rest'));
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
+  storage.applyFiles([book.trim(1, 1)]);
+  await save(storage, book, 2);
+  await storage.close();
+  const again = await openTest(DIRECTORY, { fileSystem: disk.reboot(), ...late });
+  t.deepEqual((await again.readRecords(1, { from: 1, to: 2, bytesMax: 99 })).map(utf8Text), ['beta']);
+  await again.close();
+});
+
+test('openStorage: after a failed sync a start writes the records again, though the files seem to hold them', async (t) => {
+  const { disk, book } = await makeLog(['alpha']);
+  const late = { logsCheckedMax: 0, clock: abandonedClock };
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
+  const news = [book.append(1, 'beta')];
+  storage.applyFiles(news, 2);
+  disk.intercept = ({ operation, path }) => {
+    if (operation === 'sync' && path.endsWith('/1-1.data')) throw fileError('EIO', 'sync', path);
+  };
+  await t.throwsAsync(save(storage, book, 2), { message: /EIO|failed|no snapshot/ });
+  await storage.close();
+  const after = disk.reboot();
+  const written: string[] = [];
+  after.intercept = ({ operation, path }) => {
+    if (operation === 'write') written.push(path);
+  };
+  const again = await openTest(DIRECTORY, { fileSystem: after, ...late });
+  again.applyFiles(news, 2);
+  await again.filesWritten();
+  t.true(written.includes(`${DIRECTORY}/store/1-1.data`));
+  await again.close();
+});
