@@ -1,12 +1,12 @@
-// Histories with one planted anomaly each, in the midst of a service that is otherwise right: refused, and the part that is
-// shown is the anomaly and little else.
+// Each history has one planted anomaly among correct operations. The checker must refuse the history, and show the
+// anomaly and little else.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { checkHistory, shortest } from '#core/check/index.ts';
 import { historyOf, type Line, line, lostLine, rightHistory } from './history-kit.ts';
 
-/** Right lines around the planted ones: other names, other clients, the same times. */
+/** Correct lines to put around the planted ones. They use other names and other clients, at the same times. */
 const noise = rightHistory(new Prng(1), {
   operations: 300,
   clients: 6,
@@ -31,11 +31,11 @@ const offset = (number: number) => ({ result: { offset: number } });
 
 interface Planted {
   readonly name: string;
-  /** Right by themselves, of the same partition; some of them may be part of the anomaly. */
+  /** Lines of the same partition that are correct by themselves. Some of them may be part of the anomaly. */
   readonly around?: readonly Line[];
-  /** All of these must be shown. */
+  /** The checker must show all of these lines. */
   readonly anomaly: readonly Line[];
-  /** And no more than these many more. */
+  /** How many more lines the checker may show. */
   readonly more?: number;
   readonly says: RegExp;
 }
@@ -45,7 +45,7 @@ const seventh = [
   line(1002, append('third', 7), [26, 28], offset(2)),
 ];
 
-/** A right beginning for the lock's tests: token 5 appended twice and was released. */
+/** A correct start for the lock tests: the holder of token 5 appends twice and releases the lock. */
 const begun = [
   line(1001, files(false, 'a'), [10, 12], token(5)),
   line(1001, append('first', 5), [13, 15], offset(0)),
@@ -156,7 +156,7 @@ const anomalies: readonly Planted[] = [
     says: /Clients 1002 and 1003 each changed register x from "a"/,
   },
   {
-    name: 'a cas that failed against the value that stood there',
+    name: 'a cas that failed although the value matched',
     anomaly: [
       line(1001, ['put', 'x', 'a'], [0, 1]),
       line(1002, ['cas', 'x', { expect: 'a', value: 'b' }], [2, 6], { code: 6 }),
@@ -232,7 +232,7 @@ const anomalies: readonly Planted[] = [
     says: /token 5 is over/,
   },
   {
-    name: 'an append that was refused and stands in the log',
+    name: 'a refused append that appears in the log',
     around: begun,
     anomaly: [
       line(1003, append('stray', 3), [21, 25], { code: 2 }),
@@ -289,7 +289,7 @@ const anomalies: readonly Planted[] = [
     says: /acquired once, but released 2 times/,
   },
   {
-    name: 'tokens against offsets, all at the same time',
+    name: 'concurrent appends whose offsets contradict their tokens',
     around: [],
     anomaly: [
       line(1001, files(false, 'a'), [0, 50], token(1)),
@@ -297,7 +297,7 @@ const anomalies: readonly Planted[] = [
       line(1003, append('x', 1), [0, 50], offset(1)),
       line(1004, append('y', 2), [0, 50], offset(0)),
     ],
-    // The grants need not be shown: the two appends say it all.
+    // The checker need not show the grants: the two appends prove the anomaly.
     more: -2,
     says: /The first must have come before the second, since .*; and the second before the first, since /,
   },
@@ -323,7 +323,7 @@ for (const { name, around = [], anomaly, more = 0, says } of anomalies) {
   });
 }
 
-test('checkHistory: a holder that pauses past its lease is refused, and that is right', (t) => {
+test('checkHistory: accepts a history in which the servers refuse a holder that paused past its lease', (t) => {
   const history = historyOf([
     ...begun,
     lostLine(1001, 'files', 5, 20),
@@ -336,7 +336,7 @@ test('checkHistory: a holder that pauses past its lease is refused, and that is 
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: a paused holder without a deadline of its own learns of its loss by what is refused', (t) => {
+test('checkHistory: a paused holder without its own deadline may learn from a refusal that it lost the lock', (t) => {
   const history = historyOf([
     ...begun,
     ...seventh,
@@ -351,7 +351,7 @@ test('checkHistory: a paused holder without a deadline of its own learns of its 
     line(1002, release(7), [36, 37]),
   ];
   t.is(checkHistory(historyOf([...begun, ...seventh, ...unanswered])).verdict, 'linearizable');
-  // Token 6 was granted and over before its holder heard of it.
+  // Token 6 was granted and ended before its holder got the answer.
   const late = [
     line(1003, files(false, 'c'), [21, 27], token(6)),
     line(1003, release(6), [28, 29], { code: 2 }),
@@ -362,7 +362,7 @@ test('checkHistory: a paused holder without a deadline of its own learns of its 
   );
 });
 
-test('checkHistory: a handle that gave up refuses by itself, while an append that it sent before is still to come', (t) => {
+test('checkHistory: a handle that gave up may refuse a new append while its earlier append is still under way', (t) => {
   const history = historyOf([
     ...begun,
     line(1003, append('third', 5), [15, 40], offset(2)),
@@ -373,7 +373,7 @@ test('checkHistory: a handle that gave up refuses by itself, while an append tha
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: a history of appends alone tells no grants, and yet that tokens grow', (t) => {
+test('checkHistory: a history of appends without grants is accepted only if its tokens never fall', (t) => {
   const [, ...appends] = [...begun, line(1002, append('third', 7), [26, 28], offset(2))];
   t.is(checkHistory(historyOf(appends)).verdict, 'linearizable');
   const late = line(1001, append('late', 5), [29, 31], offset(3));
@@ -390,7 +390,7 @@ test('checkHistory: a holder past its lease may go on if no client waits', (t) =
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: shared holders stand beside each other', (t) => {
+test('checkHistory: several clients may hold a shared lock at once', (t) => {
   const history = historyOf([
     line(1, files(true, 'a'), [0, 1], token(1)),
     line(2, files(true, 'b'), [2, 3], token(2)),
@@ -401,7 +401,7 @@ test('checkHistory: shared holders stand beside each other', (t) => {
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: when two clients hear of their grants at one moment, the first may have let go', (t) => {
+test('checkHistory: when two clients learn of their grants at the same moment, the lower token may have ended', (t) => {
   const granted = (first: number, second: number) =>
     historyOf([
       line(1, files(false, 'a'), [0, 4], token(first)),
@@ -412,7 +412,7 @@ test('checkHistory: when two clients hear of their grants at one moment, the fir
   t.is(checkHistory(granted(2, 1)).verdict, 'not-linearizable', 'the second came while the first held it');
 });
 
-test('checkHistory: re-entry is counted: as many releases as entries, and appends in between', (t) => {
+test('checkHistory: a holder may release as often as it acquired, and append in between', (t) => {
   const twice = [
     line(1, files(false, 'a'), [0, 1], token(1)),
     line(1, files(false, 'a', 2), [2, 3], token(1)),
@@ -427,7 +427,7 @@ test('checkHistory: re-entry is counted: as many releases as entries, and append
   t.is(checkHistory(historyOf([...twice, otherOwner])).verdict, 'not-linearizable');
 });
 
-test('checkHistory: a read that its limit cut says nothing of what follows', (t) => {
+test('checkHistory: a read that stopped at its limit says nothing about later records', (t) => {
   const history = historyOf([
     line(1, free('a'), [0, 1], offset(0)),
     line(1, free('b'), [2, 3], offset(1)),
@@ -437,14 +437,14 @@ test('checkHistory: a read that its limit cut says nothing of what follows', (t)
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: equal times overlap', (t) => {
+test('checkHistory: operations that meet at the same instant count as overlapping', (t) => {
   const at = (from: number) =>
     historyOf([line(1, ['put', 'x', 'a'], [0, 5]), line(2, ['get', 'x', null], [from, 9], { result: null })]);
   t.is(checkHistory(at(5)).verdict, 'linearizable');
   t.is(checkHistory(at(6)).verdict, 'not-linearizable');
 });
 
-test('checkHistory: a history without operations is right', (t) => {
+test('checkHistory: accepts a history without operations', (t) => {
   const verdict = checkHistory(historyOf([]));
   t.like(verdict, { verdict: 'linearizable', operations: 0, partition: null });
 });

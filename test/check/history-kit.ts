@@ -1,12 +1,12 @@
-// Histories for tests of the checker: lines in short form, a service that is right by construction and writes its clients'
-// histories, and a checker so naive that it can be trusted.
+// Histories for the checker's tests: helpers that write lines briefly, and a simulated service that is correct by
+// construction and records its clients' histories.
 
 import type { Prng } from '#core/base/prng.ts';
 import { readHistory } from '#core/check/index.ts';
 
 export type Line = Record<string, unknown>;
 
-/** Milliseconds to the format's text. */
+/** Converts milliseconds to a time as the history format writes it. */
 const ns = (atMs: number): string => String(Math.round(atMs * 1e6));
 
 export interface Answer {
@@ -14,7 +14,7 @@ export interface Answer {
   readonly code?: number;
 }
 
-/** One operation; `to` null: unknown. */
+/** One operation. If `to` is null, its outcome is unknown. */
 export function line(
   client: number,
   [op, key, arg]: readonly [string, string, unknown],
@@ -41,7 +41,7 @@ export function lostLine(client: number, key: string, token: number, heldUntil: 
 
 export const historyOf = (lines: readonly Line[]) => readHistory(lines.map((each) => JSON.stringify(each)));
 
-// --- a service that is right -------------------------------------------------------------------------------------------
+// --- a service that is correct ---------------------------------------------------------------------------------------
 
 interface Grant {
   readonly token: number;
@@ -49,7 +49,7 @@ interface Grant {
   readonly owner: string;
   depth: number;
   readonly client: number;
-  /** Null while nobody has been told. */
+  /** Null until a client has been told of the grant. */
   told: number | null;
 }
 
@@ -64,22 +64,22 @@ interface Under {
 interface Client {
   number: number;
   under: Under | null;
-  /** What it thinks it holds. */
+  /** The lock that the client believes it holds. */
   held: { lock: string; token: number; owner: string; depth: number } | null;
 }
 
 export interface ServiceOptions {
   readonly operations: number;
   readonly clients: number;
-  /** Names of registers; 0: none. */
+  /** The number of registers, which may be 0. */
   readonly registers: number;
   readonly locks: number;
   readonly logsPerLock: number;
   readonly freeLogs: number;
-  /** How often an outcome stays unknown, and how often a holder is dropped though it did not ask. */
+  /** How often an outcome stays unknown, and how often a holder loses its lock without releasing it. */
   readonly unknown?: number;
   readonly expiry?: number;
-  /** Registers get one of so many values; 0: each put has its own. */
+  /** How many different values the registers get. With 0, each put writes a new value. */
   readonly values?: number;
   /** All records are alike. */
   readonly sameData?: boolean;
@@ -95,7 +95,7 @@ class Service {
   readonly #options: ServiceOptions;
   readonly #lines: Line[] = [];
   readonly #clients: Client[];
-  /** Asked, and nobody waits for the answer any more. */
+  /** Requests whose clients no longer wait for the answer. */
   #ghosts: Under[] = [];
   readonly #registers = new Map<string, string | null>();
   readonly #logs = new Map<string, string[]>();
@@ -151,7 +151,7 @@ class Service {
     const under = client.under as Under;
     this.#write(client.number, under, null);
     if (under.answer === null) this.#ghosts.push(under);
-    // Its handle is gone with it; nobody renews the lease.
+    // The client's handle is gone too, so the lease is no longer renewed.
     client.number = ++this.#next;
     client.under = null;
     client.held = null;
@@ -264,7 +264,7 @@ class Service {
     return this.#grants.get(lock)?.find((grant) => grant.token === token);
   }
 
-  /** Null: it waits. */
+  /** Returns null if the request has to wait. */
   #apply({ op, key, arg }: Under, client: number): Answer | null {
     const fields = (arg ?? {}) as Line;
     switch (op) {
@@ -313,7 +313,7 @@ class Service {
       own.depth++;
       return { result: { token: own.token } };
     }
-    // Its lock was lost on the way: nothing is granted again under the same owner.
+    // The client lost its lock meanwhile, and the service grants nothing more to the same owner.
     if (depth > 1) return { code: 4 };
     if (grants.length > 0 && !(shared && grants.every((grant) => grant.shared))) return null;
     const grant = { token: ++this.#token, shared, owner, depth: 1, client, told: null };
@@ -328,7 +328,7 @@ class Service {
     );
   }
 
-  /** Drops a holder; its handle knew in time. */
+  /** Takes the lock from a holder. The holder's handle knows of the loss in time. */
   #expire(): void {
     const held = [...this.#grants].flatMap(([lock, grants]) => grants.map((grant) => ({ lock, grant })));
     if (held.length === 0) return;
@@ -340,7 +340,7 @@ class Service {
   }
 }
 
-/** A history with one answer, time or argument changed, or one line taken out: mostly wrong, sometimes still right. */
+/** Changes one answer, time or argument, or removes one line. The result is usually wrong, but may be correct. */
 export function mutated(prng: Prng, lines: readonly Line[]): Line[] {
   if (lines.length === 0) return [];
   const at = prng.between(0, lines.length);
@@ -356,7 +356,7 @@ export function mutated(prng: Prng, lines: readonly Line[]): Line[] {
   const to = chosen.completeNs === null ? null : Number(chosen.completeNs) / 1e6;
   switch (prng.between(0, 6)) {
     case 0:
-      // Moved as a whole.
+      // Moves the whole operation in time.
       chosen.invokeNs = ns(Math.max(0, from + shift));
       if (to !== null) chosen.completeNs = ns(Math.max(0, from + shift) + to - from);
       break;

@@ -1,4 +1,4 @@
-// Reading histories: every line of the format is taken, everything else is refused with its line and what is wrong.
+// The reader accepts every line of the history format. It refuses anything else, and names the line and the problem.
 
 import test from 'ava';
 import { HISTORY_BYTES_MAX } from '#core/base/limits.ts';
@@ -36,7 +36,7 @@ test('readHistory: takes a line of every kind, and empty lines', (t) => {
   t.is(operations[2]?.complete, Number.POSITIVE_INFINITY);
 });
 
-test('readHistory: what may be left out has its usual value', (t) => {
+test('readHistory: an optional field that is left out gets its default', (t) => {
   const { operations } = readHistory([
     JSON.stringify(line(4, ['acquire', 'l', {}], [0, 1], { result: { token: 0 } })),
     JSON.stringify(line(4, ['read', 'l', null], [0, 1], { result: [] })),
@@ -92,7 +92,7 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a time with a fraction', { ...put, completeNs: '1.5' }, /"completeNs" must be nanoseconds/],
   ['a negative time', { ...put, invokeNs: '-1' }, /"invokeNs" must be/],
   ['an end before the beginning', { ...put, invokeNs: '9', completeNs: '8' }, /"completeNs" lies before/],
-  ['no word on being definite', { ...put, definite: undefined }, /"definite" must be true or false/],
+  ['a line without the field definite', { ...put, definite: undefined }, /"definite" must be true or false/],
   ['an unknown outcome with an end', { ...unknown, completeNs: '5' }, /"completeNs" must be null where/],
   ['an unknown outcome with a code', { ...unknown, code: 0 }, /"code" must be null where/],
   ['an unknown outcome with a result', { ...unknown, result: {} }, /"result" must be null where/],
@@ -107,7 +107,7 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['an acquire without arg', { ...acquire, arg: null }, /"arg" must be a JSON object/],
   ['an acquire without token', { ...acquire, result: {} }, /"result.token" must be/],
   ['an acquire at depth 0', { ...acquire, arg: { depth: 0 } }, /"arg.depth" must be/],
-  ['an acquire that is shared perhaps', { ...acquire, arg: { shared: 1 } }, /"arg.shared" must be/],
+  ['an acquire whose shared is not a boolean', { ...acquire, arg: { shared: 1 } }, /"arg.shared" must be/],
   ['an acquire of a list of owners', { ...acquire, arg: { owner: [] } }, /"arg.owner" must be/],
   ['a release without token', { ...release, arg: {} }, /"arg.token" must be/],
   ['an append without data', { ...append, arg: { lock: null } }, /"arg.data" must be a text/],
@@ -131,12 +131,12 @@ for (const [name, json, says] of wrong) {
   });
 }
 
-test('readHistory: times of two clocks are refused', (t) => {
+test('readHistory: refuses times that come from two different clocks', (t) => {
   const later = { ...put, invokeNs: '0', completeNs: '99999999999999999999' };
   t.throws(() => readHistory([JSON.stringify(later)]), { message: /is it the same clock/ });
 });
 
-test('HistoryReader: takes no more than it may hold, and says so', (t) => {
+test('HistoryReader: stops at its limit and reports that the history is truncated', (t) => {
   const reader = new HistoryReader();
   const long = JSON.stringify({ ...put, arg: 'v'.repeat(HISTORY_BYTES_MAX / 4) });
   t.deepEqual(

@@ -1,9 +1,9 @@
-// Histories of twenty clients over twenty keys, at any size: what the checker must judge in bounded time and memory.
+// Histories of any size with twenty clients and twenty keys. The checker must judge them in bounded time and memory.
 
 import { Prng } from '#core/base/prng.ts';
 import { historyOf, rightHistory } from './history-kit.ts';
 
-/** Ten registers, and three locks with three logs each and one log without: twenty keys that operations go to. */
+/** Twenty keys: ten registers, three locks that guard three logs each, and one unguarded log. */
 export function largeHistory(operations: number) {
   return historyOf(
     rightHistory(new Prng(7), {
@@ -19,7 +19,7 @@ export function largeHistory(operations: number) {
   );
 }
 
-/** All clients at one register that has few values, and many outcomes unknown: the worst there is. */
+/** The worst case: all clients use one register with few values, and many outcomes are unknown. */
 export function crowdedHistory(operations: number) {
   return historyOf(
     rightHistory(new Prng(7), {

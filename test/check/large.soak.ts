@@ -1,5 +1,5 @@
-// A hundred thousand operations of twenty clients over twenty keys; and as many at one register, which may not be judged
-// but must be given up in time.
+// A hundred thousand operations by twenty clients, over twenty keys or on one register. The checker may fail to judge
+// the single register, but must then give up in time.
 
 import test from 'ava';
 import { checkHistory } from '#core/check/index.ts';
@@ -8,7 +8,7 @@ import { scale } from '../support/scale.ts';
 import { crowdedHistory, largeHistory } from './large-histories.ts';
 
 for (const [name, make] of Object.entries({ largeHistory, crowdedHistory })) {
-  test(`checkHistory: 100,000 operations (${name}) are judged, or said to be unknown`, (t) => {
+  test(`checkHistory: judges 100,000 operations (${name}) or says unknown`, (t) => {
     const history = make(scale(100_000));
     const startedAt = performance.now();
     const { verdict, operations, why } = checkHistory(history, { clock: nodeClock });

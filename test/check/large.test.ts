@@ -1,4 +1,4 @@
-// A large history is judged; one that is too hard is said to be so, within its time and memory.
+// The checker judges a large history. If a history is too hard, it says so within its limits of time and memory.
 
 import test from 'ava';
 import { checkHistory } from '#core/check/index.ts';
@@ -46,7 +46,7 @@ test('checkHistory: says unknown when its time is over', (t) => {
   t.is(partition, 'register r0');
 });
 
-test('checkHistory: what is certainly wrong decides, also beside what could not be judged', (t) => {
+test('checkHistory: a certain error decides the verdict, even if another part could not be judged', (t) => {
   const hard = crowdedHistory(2_000).operations.map(({ source }) => source);
   const wrong = line(9_999, ['get', 'other', null], [1, 2], { result: 'x' });
   t.is(checkHistory(historyOf([...hard, wrong]), { statesMax: 500 }).verdict, 'not-linearizable');

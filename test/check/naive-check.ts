@@ -1,5 +1,5 @@
-// A checker that tries every order, for histories of a handful of operations. It shares nothing with the real one but the
-// reading of lines: no partitions, no shortcuts, one state machine for all, in which leases may end at any moment.
+// A checker that tries every order, for histories of a few operations. It shares only the line reader with the real
+// checker. It has no partitions and no shortcuts, only one state machine in which leases may end at any moment.
 
 import type { History } from '#core/check/index.ts';
 
@@ -25,7 +25,7 @@ export function naiveVerdict(history: History): boolean {
   return !hasOverlap(history) && hasOrder(history.operations.filter((each) => !isOwnRefusal(each, history)));
 }
 
-/** A handle that has given up refuses by itself and asks nobody: that says nothing about the servers. */
+/** A handle that has given up refuses without asking the servers, so its refusal says nothing about them. */
 function isOwnRefusal({ action, key, code, complete }: Operation, { lost }: History): boolean {
   if (code !== 2 || (action.type !== 'append' && action.type !== 'release')) return false;
   const lock = action.type === 'append' ? action.lock : key;
@@ -62,7 +62,7 @@ function put<T>(map: ReadonlyMap<string, T>, key: string, value: T): ReadonlyMap
   return new Map(map).set(key, value);
 }
 
-/** The states after an operation, in which it was answered as the history says; none if that cannot be. */
+/** The possible states after an operation that got the recorded answer. Empty if that answer is impossible. */
 function next(state: State, operation: Operation, all: readonly Operation[]): State[] {
   const { action, key, outcome, code } = operation;
   const done = outcome === 'done';
@@ -119,7 +119,7 @@ function next(state: State, operation: Operation, all: readonly Operation[]): St
   }
 }
 
-/** A recorder of the logs alone knows nothing of who was granted their lock. */
+/** Whether the history records grants of this lock. A program that records only the logs does not see them. */
 function isRecorded(lock: string, all: readonly Operation[]): boolean {
   return all.some(
     ({ action: { type }, key, outcome }) =>
@@ -127,7 +127,7 @@ function isRecorded(lock: string, all: readonly Operation[]): boolean {
   );
 }
 
-/** Of tokens whose grants are not told it is known that they grow. */
+/** If the history does not record the grants, the only rule is that tokens never fall. */
 function usedUntold(state: State, lock: string, token: number): State[] {
   return token < (state.tokens.get(lock) ?? 0) ? [] : [{ ...state, tokens: put(state.tokens, lock, token) }];
 }
@@ -147,7 +147,7 @@ interface Token {
   readonly token: number;
 }
 
-/** A refusal says that a token is over, if its client could know it and it could have been accepted at all. */
+/** A refusal proves that a token has ended only if the client could know the token and the request was valid. */
 function saysOver(
   { action: refused, code, key, invoke, client }: Operation,
   of: Token,
@@ -191,7 +191,7 @@ function acquired(state: State, operation: Operation, all: readonly Operation[])
   for (const token of tokens) {
     if (token <= highest) continue;
     const grant = { token, shared: action.shared, owner: action.owner, depth: 1 };
-    // Leases of the holders that are in the way are over; those beside which this one can stand stay.
+    // The leases of conflicting holders have ended. Compatible holders stay.
     const beside = action.shared ? grants.filter(({ shared }) => shared) : [];
     states.push({
       ...state,
@@ -215,7 +215,7 @@ function tokensOf(lock: string, all: readonly Operation[]): number[] {
 
 const isMoment = ({ from, until }: { from: number; until: number }): boolean => until - from <= 0.5;
 
-/** Two that count on a lock at the same time, by the words of the rule. */
+/** Whether two conflicting holders rely on a lock at the same time. Follows the rule word for word. */
 function hasOverlap(history: History): boolean {
   const { operations, lost } = history;
   const holds: { lock: string; token: number; shared: boolean; from: number; until: number }[] = [];
@@ -248,7 +248,7 @@ function hasOverlap(history: History): boolean {
     for (const each of lost) if (each.key === key && each.token === token) ends.push(each.heldUntil);
     const known = ends.filter((each) => each !== undefined);
     if (known.length === 0 && isRefused) continue;
-    // No end is known: it held the lock when it was told so.
+    // If no end is known, the client held the lock at least at the moment of the answer.
     const until = known.length === 0 ? complete + 0.5 : Math.min(...known);
     if (until > complete) holds.push({ lock: key, token, shared, from: complete, until });
   }
@@ -257,7 +257,7 @@ function hasOverlap(history: History): boolean {
       (b) =>
         a.lock === b.lock &&
         a.token !== b.token &&
-        // Of two that were told so at one moment, the first may have held it for no longer than that.
+        // If two clients got their answers at the same moment, the first may have held the lock only for that moment.
         !(a.from === b.from && isMoment(a.token < b.token ? a : b)) &&
         !(a.shared && b.shared) &&
         a.from < b.until &&

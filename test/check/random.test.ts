@@ -1,5 +1,5 @@
-// Random histories: those of a service that is right are judged right; small ones, right and mutated, are judged as a checker
-// judges them that tries every order.
+// The checker must accept random histories of a correct service. On small histories, correct or mutated, it must agree
+// with a checker that tries every order.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -23,7 +23,7 @@ function seededService(prng: Prng): Line[] {
   });
 }
 
-test('checkHistory: a right service is never refused', (t) => {
+test('checkHistory: never refuses the history of a correct service', (t) => {
   let unknown = 0;
   const seeds = scale(5_000);
   for (let seed = 1; seed <= seeds; seed++) {
@@ -52,7 +52,7 @@ function crowdedRegister(prng: Prng): Line[] {
   });
 }
 
-test('checkHistory: a right register is never refused, however many operations overlap', (t) => {
+test('checkHistory: never refuses a correct register, however many operations overlap', (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const history = historyOf(crowdedRegister(new Prng(seed)));
     const { verdict, why } = checkHistory(history, { statesMax: 2_000 });
@@ -61,7 +61,7 @@ test('checkHistory: a right register is never refused, however many operations o
   t.pass();
 });
 
-test('checkHistory: what it shows of a wrong history is short, and is wrong by itself', (t) => {
+test('checkHistory: the part that it shows of a wrong history is short, and is wrong by itself', (t) => {
   let refused = 0;
   let longest = 0;
   for (let seed = 1; seed <= scale(2_000); seed++) {
@@ -83,7 +83,7 @@ test('checkHistory: what it shows of a wrong history is short, and is wrong by i
 const kinds = ['register', 'lock', 'log'] as const;
 
 for (const kind of kinds) {
-  test(`checkHistory: judges small histories of a ${kind} as trying every order does`, (t) => {
+  test(`checkHistory: agrees with trying every order on small histories of a ${kind}`, (t) => {
     const counts = { linearizable: 0, 'not-linearizable': 0, unknown: 0 };
     for (let seed = 1; seed <= scale(20_000); seed++) {
       const prng = new Prng(seed);

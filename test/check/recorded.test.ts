@@ -1,4 +1,4 @@
-// The forty histories that Jepsen recorded against etcd: each gets its verdict, and what is shown of it holds by itself.
+// Forty histories that Jepsen recorded against etcd. Each must get its known verdict, and the part shown must prove it.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ test('checkHistory: the forty recorded histories get their verdicts', (t) => {
   t.deepEqual(judged, expected);
 });
 
-test('checkHistory: the part shown of a recorded history cannot be right by itself either, and is short', (t) => {
+test('checkHistory: the part that it shows of a wrong recorded history is short, and is wrong by itself', (t) => {
   for (const [name, right] of Object.entries(verdicts)) {
     const { finding } = checkHistory(read(name));
     t.is(finding === null, right, name);

@@ -1,4 +1,4 @@
-// One rule after the other: a small history that keeps it is right, and the same with one more line that breaks it is not.
+// Each rule has a small history that the checker accepts, and one more line that breaks the rule and must be refused.
 
 import test from 'ava';
 import { checkHistory } from '#core/check/index.ts';
@@ -26,7 +26,7 @@ const offset = (number: number) => ({ result: { offset: number } });
 
 const rules: readonly Rule[] = [
   {
-    name: 'a get that was told that there is nothing found the register empty',
+    name: 'a get that finds no key counts as a read of an empty register',
     right: [line(1, get, [0, 1], { code: 1 }), line(1, put('a'), [2, 3])],
     wrong: line(1, get, [4, 5], { code: 1 }),
   },
@@ -36,7 +36,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, get, [4, 5], { result: 'b' }),
   },
   {
-    name: 'a put whose value was seen does not come again when it returns',
+    name: 'a put whose value was already read does not take effect again when it returns',
     right: [
       line(1, put('a'), [0, 9]),
       line(2, get, [1, 2], { result: 'a' }),
@@ -46,12 +46,12 @@ const rules: readonly Rule[] = [
     wrong: line(2, get, [10, 11], { result: 'a' }),
   },
   {
-    name: 'a read that was told that there is no such log found it empty',
+    name: 'a read that finds no log counts as a read of an empty log',
     right: [line(1, read, [0, 1], { code: 1 }), line(1, append('a'), [2, 3], offset(0))],
     wrong: line(1, read, [4, 5], { code: 1 }),
   },
   {
-    name: 'an append that was told that there is no such log found it empty',
+    name: 'an append that finds no log proves that the log was empty',
     right: [line(1, append('a'), [0, 1], { code: 1 }), line(1, append('b'), [2, 3], offset(0))],
     wrong: line(1, append('c'), [4, 5], { code: 1 }),
   },
@@ -71,7 +71,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, acquire('a', { depth: 2 }), [4, 5], token(1)),
   },
   {
-    name: 'an acquire that is no re-entry has a token of its own, the same owner or not',
+    name: 'an acquire that is not a re-entry gets a new token, even for the same owner',
     right: [line(1, acquire('a'), [0, 1], token(1)), line(1, acquire('a'), [2, 3], token(2))],
     wrong: line(2, acquire('a'), [2, 3], token(2)),
   },
@@ -107,7 +107,7 @@ const rules: readonly Rule[] = [
     wrong: line(2, acquire('b', { depth: 2 }), [6, 7], token(2)),
   },
   {
-    name: 'a grant that was never answered may be known by a re-entry that asked for less',
+    name: 'a shared re-entry may reveal an exclusive grant that was never answered',
     right: [
       line(1, acquire('a'), [0, null]),
       line(2, acquire('a', { shared: true, depth: 2 }), [2, 3], token(1)),
@@ -116,7 +116,7 @@ const rules: readonly Rule[] = [
     wrong: line(2, guarded('y', 1), [6, 7], offset(0)),
   },
   {
-    name: 'a client that knows of its grant by a re-entry counts on the lock as well',
+    name: 'a client that learns of its grant from a re-entry also relies on the lock',
     right: [
       line(1, acquire('a'), [0, null]),
       line(2, acquire('a', { depth: 2 }), [2, 3], token(1)),
@@ -125,7 +125,7 @@ const rules: readonly Rule[] = [
     wrong: line(3, acquire('b'), [4, 5], token(2)),
   },
   {
-    name: 'of the entries that found the lock free, an exclusive one was the first',
+    name: 'if several re-entries may have found the lock free, an exclusive one came first',
     right: [
       line(1, acquire('a'), [0, 1], token(1)),
       line(2, acquire('b'), [2, 3], token(2)),
@@ -145,7 +145,7 @@ const rules: readonly Rule[] = [
     wrong: line(3, guarded('z', 1), [3, 3], { code: 2 }),
   },
   {
-    name: 'a release is refused to everyone but the holder, which ends nothing',
+    name: 'a refused release ends the token only if the holder asked for it',
     right: [
       line(1, acquire('a'), [0, 1], token(1)),
       line(2, release(1), [2, 3], { code: 2 }),
@@ -163,7 +163,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, release(1), [4, null]),
   },
   {
-    name: 'a refusal before the deadline is the word of the servers, a later one that of the handle',
+    name: 'a refusal before the deadline comes from the servers, a later one from the handle',
     right: [
       lostLine(9, 'files', 1, 0),
       line(1, acquire('a'), [1, 2], token(2)),
@@ -175,7 +175,7 @@ const rules: readonly Rule[] = [
     wrong: line(5, guarded('z', 2), [10, 19], { code: 2 }),
   },
   {
-    name: 'a record of unknown outcome may be as young as the end of the read that shows it',
+    name: 'an append of unknown outcome may begin as late as the end of the read that shows it',
     right: [
       line(1, append('a'), [1, null]),
       line(2, append('a'), [5, null]),
@@ -184,7 +184,7 @@ const rules: readonly Rule[] = [
     wrong: line(3, read, [6, 7], records('a')),
   },
   {
-    name: 'records of unknown outcome stand after others of their token',
+    name: 'records of unknown outcome may follow other records with the same token',
     right: [
       line(1, guarded('x', 5), [0, 1], offset(0)),
       line(2, guarded('x', 5), [0, null]),
@@ -195,7 +195,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, guarded('x', 5), [6, 7], offset(5)),
   },
   {
-    name: 'records of unknown outcome stand before others of their token',
+    name: 'records of unknown outcome may precede other records with the same token',
     right: [
       line(2, guarded('x', 5), [0, null]),
       line(1, guarded('x', 5), [0, 1], offset(1)),
@@ -205,7 +205,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, guarded('x', 5), [6, 7], offset(4)),
   },
   {
-    name: 'a grant of unknown outcome may be as young as the end of the append that shows it',
+    name: 'an acquire of unknown outcome may begin as late as the end of the append that uses its token',
     right: [
       line(1, acquire('a'), [5, null]),
       line(2, guarded('x', 1), [4, 5], offset(0)),
@@ -231,7 +231,7 @@ for (const { name, right, wrong } of rules) {
   });
 }
 
-test('checkHistory: where two grants were never answered, it does not insist on its guess which was which', (t) => {
+test('checkHistory: when two acquires were never answered, it does not refuse the history on a guess about their tokens', (t) => {
   const history = historyOf([
     line(1, acquire('a'), [0, null]),
     line(2, guarded('x', 1), [1, 2], offset(0)),
@@ -241,12 +241,12 @@ test('checkHistory: where two grants were never answered, it does not insist on 
   t.not(checkHistory(history).verdict, 'not-linearizable');
 });
 
-test('checkHistory: of a history that is too large it does not say that all of it is right', (t) => {
+test('checkHistory: says unknown for a truncated history, even if the part that it read is correct', (t) => {
   const history = historyOf([line(1, put('a'), [0, 1])]);
   t.is(checkHistory({ ...history, truncated: true }).verdict, 'unknown');
 });
 
-test('checkHistory: what it shows of a register is not what a write at the same moment explains', (t) => {
+test('checkHistory: does not blame a read that a write at the same moment explains', (t) => {
   const wrong = line(3, get, [20, 21], { result: null });
   const around = [line(1, put('a'), [4, 6]), line(2, get, [4, 4], { result: 'a' })];
   t.deepEqual(checkHistory(historyOf([...around, wrong])).finding?.impossible.source, wrong);

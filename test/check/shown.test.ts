@@ -1,4 +1,4 @@
-// What the checker shows: words, the table for a terminal, the page.
+// How the checker shows a verdict: as text, as a table for a terminal, and as a web page.
 
 import test from 'ava';
 import { checkHistory, drawing, timeline, verdictJson } from '#core/check/index.ts';
@@ -10,7 +10,7 @@ const stale: readonly Line[] = [
   line(3, ['get', 'x', null], [7, 8], { result: 'a' }),
 ];
 
-test('verdictJson: has what scripts rely on', (t) => {
+test('verdictJson: has the fields that scripts rely on', (t) => {
   t.deepEqual(verdictJson(checkHistory(historyOf(stale))), {
     verdict: 'not-linearizable',
     operations: 3,
@@ -29,7 +29,7 @@ test('verdictJson: has what scripts rely on', (t) => {
   });
 });
 
-test('timeline: one line an operation, with its bar, and the impossible one marked', (t) => {
+test('timeline: shows each operation as a line with a bar, and marks the impossible one', (t) => {
   const { finding } = checkHistory(historyOf(stale));
   t.deepEqual(finding === null ? [] : timeline(finding), [
     '     client  operation  from  to',
@@ -54,7 +54,7 @@ test('timeline: an unknown outcome has no end, and a lost lock is a moment', (t)
   t.regex(text, /gave up token 1 at its deadline +5 ms +5 ms .*│/);
 });
 
-test('drawing: a page that needs nothing from elsewhere and runs nothing', (t) => {
+test('drawing: the page loads nothing from elsewhere and runs no script', (t) => {
   const verdict = checkHistory(historyOf(stale));
   const page = drawing(verdict, 'history.jsonl');
   t.regex(page, /^<!doctype html>/);
@@ -64,7 +64,7 @@ test('drawing: a page that needs nothing from elsewhere and runs nothing', (t) =
   t.notRegex(page, /<script|https?:|src=|url\((?!#)/);
 });
 
-test('drawing: what stands in a history cannot become part of the page', (t) => {
+test('drawing: text from a history cannot inject markup into the page', (t) => {
   const evil = '</title><script>alert(1)</script>\u0001"\'&';
   const page = drawing(
     checkHistory(historyOf([line(1, ['get', evil, null], [0, 1], { result: evil })])),
@@ -75,7 +75,7 @@ test('drawing: what stands in a history cannot become part of the page', (t) => 
   t.true(page.includes('&lt;script&gt;'));
 });
 
-test('drawing: right histories and unknown ones have a page too', (t) => {
+test('drawing: draws a page for correct and for undecided histories too', (t) => {
   t.regex(drawing(checkHistory(historyOf([])), 'empty'), /Linearizable/);
   const unknown = checkHistory(historyOf(stale), { timeoutMs: 0, clock: { now: () => 5 } });
   t.regex(drawing(unknown, 'hard'), /Could not tell/);

@@ -1,4 +1,4 @@
-// Histories that are still being written: their writer says what is under way, so that every beginning of a right one is right.
+// Histories that are still being written. The writer notes what is under way, so each prefix of a correct one passes.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -21,7 +21,7 @@ function asWritten(prng: Prng, lines: readonly Line[]): Line[] {
   });
 }
 
-test('checkHistory: a right history is right up to each of its lines', (t) => {
+test('checkHistory: accepts every prefix of a correct history', (t) => {
   const isRefused = (lines: readonly Line[]) => checkHistory(historyOf(lines)).verdict === 'not-linearizable';
   let alarms = 0;
   for (let seed = 1; seed <= scale(500); seed++) {
@@ -67,7 +67,7 @@ test('HistoryReader: leaves out what came after the first operation that has no 
   t.like(reader.finish(), { unsettled: 0, operations: { length: 4 } }, 'now all have their lines');
 });
 
-test('HistoryReader: what ended when the first operation without a line began may have seen its effect', (t) => {
+test('HistoryReader: an operation that ended just as an unwritten one began may have seen its effect', (t) => {
   const seen = line(1, ['get', 'x', null], [3, 4], { result: 'b' });
   const next = line(1, ['put', 'y', 'a'], [5, 6]);
   const lines = [seen, { ...next, underWaySinceNs: '4000000' }];

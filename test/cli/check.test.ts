@@ -24,18 +24,18 @@ async function check(t: ExecutionContext, content: string, ...flags: string[]) {
   return { ...said, folder };
 }
 
-test('check: 0 and one line when all is right', async (t) => {
+test('check: exits with 0 and prints one line for a correct history', async (t) => {
   const { exit, stdout, stderr } = await check(t, text(stale.slice(0, 2)));
   t.is(exit, 0);
   t.is(stdout, 'linearizable: 2 operations in 1 part\n');
   t.is(stderr, '');
 });
 
-test('check: a byte order mark in front is no part of the history', async (t) => {
+test('check: ignores a leading byte order mark', async (t) => {
   t.is((await check(t, `\ufeff${text(stale.slice(0, 2))}`)).exit, 0);
 });
 
-test('check: 2 for a file without operations, and for a JSON array, in one line or many', async (t) => {
+test('check: exits with 2 for a file without operations, and for a JSON array on one line or many', async (t) => {
   for (const content of ['', '\n\n']) {
     const { exit, stdout, stderr } = await check(t, content);
     t.deepEqual([exit, stdout, stderr], [2, '', 'Cannot check history.jsonl: it holds no operations\n']);
@@ -47,7 +47,7 @@ test('check: 2 for a file without operations, and for a JSON array, in one line 
   }
 });
 
-test('check: 1, the reason and the shortest part when it is not', async (t) => {
+test('check: exits with 1 for a wrong history, and prints the reason and the shortest wrong part', async (t) => {
   const { exit, stdout } = await check(t, text(stale));
   t.is(exit, 1);
   t.regex(stdout, /^not linearizable: register x\n/);
@@ -63,21 +63,21 @@ test('check: --json prints one object and nothing else', async (t) => {
   t.is(stderr, '');
 });
 
-test('check: 1 also when its output is not read', async (t) => {
+test('check: exits with 1 for a wrong history even if its output is not read', async (t) => {
   const script = `"$0" "$1" check - <<< "$2" | true; exit "\${PIPESTATUS[0]}"`;
   const args = ['-c', script, process.execPath, ENTRY, text(stale)];
   const { code, stderr } = await startProgram(t, 'bash', args).ended;
   t.deepEqual([code, stderr], [1, '']);
 });
 
-test('check: a history that ends in the middle of a line is no history yet', async (t) => {
+test('check: a file that ends in the middle of a line is reported as unfinished', async (t) => {
   t.is((await check(t, text(stale.slice(0, 2)).trimEnd())).exit, 0, 'only the last newline is missing');
   const { exit, stderr } = await check(t, text(stale).slice(0, -9));
   t.is(exit, 2);
   t.regex(stderr, /line 3: ends in the middle/);
 });
 
-test('check: a history of clients that are still at work is judged as far as it is whole', async (t) => {
+test('check: while clients still write a history, it judges the part that is complete', async (t) => {
   const seen = {
     ...line(2, ['get', 'x', null], [2, 3], { result: 'not written yet' }),
     underWaySinceNs: '1000000',
@@ -90,20 +90,20 @@ test('check: a history of clients that are still at work is judged as far as it 
   );
 });
 
-test('check: 3 when the time was not enough', async (t) => {
+test('check: exits with 3 when it runs out of time', async (t) => {
   const { exit, stdout } = await check(t, text(stale), '--timeout', '0ms');
   t.is(exit, 3);
   t.regex(stdout, /^unknown: could not judge register x\n/);
 });
 
-test('check: 2 with line and reason for what is no history', async (t) => {
+test('check: exits with 2 for a file that is not a history, and names the line and the reason', async (t) => {
   const { exit, stdout, stderr } = await check(t, `${text(stale)}{"op":"get"}\n`);
   t.is(exit, 2);
   t.is(stdout, '');
   t.regex(stderr, /Cannot check history.jsonl: line 4: "client" must be a whole number/);
 });
 
-test('check: 2 for a file that is not there, and for a page that cannot be written', async (t) => {
+test('check: exits with 2 for a missing file, and for a page that it cannot write', async (t) => {
   const missing = await say(['check', 'nowhere.jsonl'], { commands: [CHECK], folder: tmpdir() });
   t.is(missing.exit, 2);
   t.regex(missing.stderr, /Cannot read .*nowhere\.jsonl/);
@@ -112,7 +112,7 @@ test('check: 2 for a file that is not there, and for a page that cannot be writt
   t.regex(stderr, /Cannot write/);
 });
 
-test('check: a last line without its end counts', async (t) => {
+test('check: reads a last line that has no newline', async (t) => {
   t.is((await check(t, text(stale).trimEnd())).exit, 1);
 });
 

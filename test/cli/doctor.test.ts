@@ -1,4 +1,4 @@
-// `bramble doctor`: what it says of a server that runs, of one that does not, and how it judges what it finds.
+// What `bramble doctor` reports about a running server and a stopped one, and how it rates its findings.
 
 import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import manifest from '../../agent/package.json' with { type: 'json' };
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
 import { type Said, say } from './support.ts';
 
-/** On a machine without an installed server, whatever this one has. */
+/** Runs as on a machine without an installed server, even if this machine has one. */
 function doctor({ environment }: { readonly environment: Readonly<Record<string, string>> }): Promise<Said> {
   const { version } = manifest;
   const nowhere = { config: '/nowhere/server.json', data: '/nowhere' };
@@ -27,13 +27,13 @@ function doctor({ environment }: { readonly environment: Readonly<Record<string,
   return say(['doctor', '--json'], { commands, environment });
 }
 
-/** The findings by what they are about. */
+/** The findings, keyed by subject. */
 function read(stdout: string): Map<string, Finding> {
   const lines = stdout.trim().split('\n');
   return new Map(lines.map((line) => JSON.parse(line) as Finding).map((finding) => [finding.about, finding]));
 }
 
-test('doctor: finds a running server well, its key readable by others, and the server gone', async (t) => {
+test('doctor: reports a healthy server, a key that others can read, and a server that has stopped', async (t) => {
   const server = await startServer(t, { secure: true });
   const environment = {
     ...server.environment,
@@ -60,7 +60,7 @@ test('doctor: finds a running server well, its key readable by others, and the s
   t.regex(read(gone.stdout).get('server')?.text ?? '', /does not answer/);
 });
 
-test('doctor: looks at the cluster that BRAMBLE_SERVERS names where no server is described', async (t) => {
+test('doctor: examines the cluster in BRAMBLE_SERVERS if no server is configured', async (t) => {
   const server = await startServer(t, { secure: true });
   const { environment } = server;
   t.is(environment.BRAMBLE_SERVERS, server.address);
@@ -81,7 +81,7 @@ test('doctor: names what is wrong in a configuration file', async (t) => {
   t.regex(said.stdout.toString(), /wrong {4}configuration: Cannot read the configuration .*such\.json/);
 });
 
-test('doctor: a data directory that holds other things is wrong, and is looked at without a trace', async (t) => {
+test('doctor: leaves no trace in an empty data directory, and reports one that holds foreign files', async (t) => {
   const folder = temporaryFolder(t);
   const examine = async () => (await examineDisk(folder)).map(({ about, state }) => `${about} ${state}`);
   t.true((await examine()).every((line) => !/^(data|lock) /.test(line)));
@@ -90,7 +90,7 @@ test('doctor: a data directory that holds other things is wrong, and is looked a
   t.true((await examine()).includes('data wrong'));
 });
 
-test('doctor: judges what a machine says of itself', (t) => {
+test('doctor: rates the facts that a machine reports about itself', (t) => {
   const states = (...findings: readonly (Finding | readonly Finding[])[]): string[] =>
     findings.flat().map((finding) => finding.state);
   t.deepEqual(states(judgeSpace('/d', 2e9, 9e9), judgeSpace('/d', 1e8, 9e9)), ['ok', 'warning']);

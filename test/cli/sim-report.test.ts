@@ -1,13 +1,13 @@
 import test from 'ava';
 import { Summary } from '#core/cli/sim/report.ts';
 
-test('Summary: where no seed was run, that is no success', (t) => {
+test('Summary: a run without any seed is not a success', (t) => {
   const summary = new Summary();
   t.false(summary.passed);
   t.regex(summary.lines(1).join('\n'), /NOTHING WAS RUN: give --seeds 1 or more/);
 });
 
-test('Summary: one seed and one violation are told as one', (t) => {
+test('Summary: uses the singular for one seed and one violation', (t) => {
   const summary = new Summary();
   summary.add({
     seed: 1,

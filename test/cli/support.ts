@@ -1,4 +1,4 @@
-// A command line without a process: surroundings whose output is kept in memory.
+// Runs a command line without starting a process, and keeps its output in memory.
 
 import { type Output, streamOutput } from '#core/cli/io/output.ts';
 import { main } from '#core/cli/main.ts';
@@ -24,7 +24,7 @@ class MemoryStream {
   on(): void {}
 }
 
-/** All but the output and the commands. */
+/** Default surroundings, without the output and the commands. */
 export const SURROUNDINGS: Omit<Surroundings, 'output' | 'commands'> = {
   environment: {},
   folder: '/',
@@ -51,7 +51,7 @@ export function memoryOutput(
   return { output: streamOutput(stdout, stderr, environment), stdout, stderr };
 }
 
-/** Runs the words of one command line and gives what it said. */
+/** Runs one command line, and returns its exit code and output. */
 export async function say(words: readonly string[], setting: Setting): Promise<Said> {
   const environment = setting.environment ?? {};
   const { output, stdout, stderr } = memoryOutput(environment, setting.isTerminal);
@@ -66,7 +66,7 @@ export async function say(words: readonly string[], setting: Setting): Promise<S
   return { exit, stdout: stdout.text, stderr: stderr.text };
 }
 
-/** A command that keeps what it was run with. */
+/** A command that records the context it was run with. */
 export function probe(
   overrides: Partial<Command> = {},
 ): Command & { readonly seen: { context: Parameters<Command['run']>[0] | null } } {

@@ -1,4 +1,4 @@
-// What every storage must do, the real one and the fakes alike: the promises of core/storage/interface.ts.
+// Tests that every storage, real or fake, keeps the promises of core/storage/interface.ts.
 
 import type { TestFn } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
@@ -6,7 +6,7 @@ import type { LogInfo } from '#core/state-machine/commands.ts';
 import type { RecordsState, Storage } from '#core/storage/interface.ts';
 import { DurableWatch, entries, entry, LogBook } from '../support/storage-kit.ts';
 
-/** One disk: opened, and after `close` opened again. */
+/** A disk that a test can open again after `close`. */
 export interface StorageUnderTest {
   open(): Promise<Storage>;
 }
@@ -39,7 +39,7 @@ export function storageContract(
     await second.close();
   });
 
-  test(`${name}: what the server has taken over is not kept a second time`, async (t) => {
+  test(`${name}: takenOver drops the storage's own copy of the recovered snapshot and entries`, async (t) => {
     const disk = await make(t);
     const first = await disk.open();
     const watch = new DurableWatch(first);
@@ -55,7 +55,7 @@ export function storageContract(
     await second.close();
   });
 
-  test(`${name}: writes are numbered by one, become durable in order, and are there after a stop`, async (t) => {
+  test(`${name}: writes get consecutive numbers, become durable in order, and survive a stop`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const watch = new DurableWatch(storage);
@@ -110,7 +110,7 @@ export function storageContract(
     await watch.reach(1);
     await watch.reach(storage.write({ entries: [entry(4, 'other', 2)] }));
     t.deepEqual(watch.last, { write: 2, index: 4, term: 2 });
-    // And within one batch.
+    // The same holds within one batch.
     storage.write({ entries: entries(5, 9, 2) });
     storage.write({ entries: [entry(6, 'third', 3)] });
     await storage.close();
@@ -152,14 +152,14 @@ export function storageContract(
     await storage.close();
   });
 
-  /** Writes one entry, waits for it, and gives the snapshot there. */
+  /** Writes one entry, waits until it is durable, and returns the book's snapshot at its index. */
   async function written(storage: Storage, book: LogBook) {
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
     return book.snapshot(1);
   }
 
-  test(`${name}: reads of what is not there are refused by name`, async (t) => {
+  test(`${name}: a read of a missing log or record is refused with an error that says so`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const book = new LogBook();
@@ -176,7 +176,7 @@ export function storageContract(
     await storage.close();
   });
 
-  test(`${name}: a snapshot comes back with the entries behind it, and the records up to it`, async (t) => {
+  test(`${name}: a restart recovers the snapshot, the entries after it, and the records up to it`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const watch = new DurableWatch(storage);
@@ -202,7 +202,7 @@ export function storageContract(
     await again.close();
   });
 
-  test(`${name}: stage takes another server's records ahead, and what is applied later passes over them`, async (t) => {
+  test(`${name}: stage stores another server's records early, and applyFiles later skips them`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const book = new LogBook();
@@ -211,7 +211,7 @@ export function storageContract(
     t.is(storage.fileState(1)?.count, 2);
     storage.applyFiles([book.append(1, 'y'), book.append(1, 'z')]);
     t.deepEqual(storage.fileState(1), { ...omitGuard(book, 1), start: 0 });
-    // A log that differs is begun anew, wherever the other's begins.
+    // A log that differs starts again, at the place where the other server's log starts.
     const place = await storage.recordsBefore(1, 2);
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 2, ...place }]);
     t.is(storage.fileState(1)?.count, 2);
@@ -281,7 +281,7 @@ export function storageContract(
     const read = async (from: number) =>
       (await storage.readRecords(1, { from, to: from + 1, bytesMax: 9 })).map(utf8Text);
     const release = storage.holdRecords();
-    // The first trim leaves some of the records, the others go past the end of what each had.
+    // The first trim keeps some of the held records. The later trims go past all of them.
     for (const [text, before] of [
       ['e', 3],
       ['f', 5],

@@ -1,11 +1,11 @@
-// Names of servers that lead elsewhere after a while.
+// Server names whose addresses change over time.
 
 import test from 'ava';
 import { AddressBook, withNames } from '#core/node/address-book.ts';
 import { flush } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('AddressBook: a name leads where the resolver last said, and is looked up again as long as it is used', async (t) => {
+test("AddressBook: a name maps to the resolver's last answer, and is looked up again as long as it is used", async (t) => {
   const clock = new ManualClock();
   const told: string[] = [];
   let answer: readonly string[] | null = null;

@@ -46,7 +46,7 @@ test('CipherStock: a key with few datagrams has no cipher in stock', (t) => {
   t.is(made.length, 32);
 });
 
-test('CipherStock: of a thousand busy keys, only the last ones keep their ciphers', (t) => {
+test('CipherStock: when a thousand keys are busy, only the latest ones keep their ciphers', (t) => {
   const keys = Array.from({ length: 1_000 }, counted);
   for (const { stock } of keys) for (let counter = 1; counter <= 33; counter++) stock.take(nonceOf(counter));
   const stocked = keys.filter(({ stock, made }) => {
@@ -57,7 +57,7 @@ test('CipherStock: of a thousand busy keys, only the last ones keep their cipher
   t.deepEqual(stocked, keys.slice(-32));
 });
 
-test('nodeCrypto.aead: a busy key seals as a new one does, and a forged datagram costs no real one', (t) => {
+test('nodeCrypto.aead: a busy key seals like a new one, and the real datagram still opens after a forged one', (t) => {
   const prng = new Prng(8);
   const key = prng.bytes(32);
   const [sender, receiver] = [nodeCrypto.aead(key), nodeCrypto.aead(key)];

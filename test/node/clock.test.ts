@@ -15,14 +15,14 @@ test('nodeClock.now: never goes back', (t) => {
   t.is(back, 0);
 });
 
-test('nodeClock.now: compares with another process on this machine', (t) => {
+test('nodeClock.now: is comparable with the clock of another process on this machine', (t) => {
   const before = nodeClock.now();
   const script = 'process.stdout.write(String(Number(process.hrtime.bigint()) / 1e6))';
   const there = Number(execFileSync(process.execPath, ['-e', script], { encoding: 'utf8' }));
   t.true(before < there && there < nodeClock.now());
 });
 
-test('nodeClock.after: calls each once, never early', async (t) => {
+test('nodeClock.after: calls each callback once, and never early', async (t) => {
   const began = nodeClock.now();
   const called: number[] = [];
   await new Promise<void>((resolve) => {
@@ -60,7 +60,7 @@ test("nodeClock.after: a delay beyond setTimeout's bound does not call at once",
   t.is(called, 0);
 });
 
-test('nodeClock.soon: calls after what runs now, in order', async (t) => {
+test('nodeClock.soon: runs the callbacks in order, after the code that is running now', async (t) => {
   const called: number[] = [];
   const done = new Promise<void>((resolve) => {
     nodeClock.soon(() => called.push(1));

@@ -4,7 +4,7 @@ import test from 'ava';
 import { Complaints, inWords } from '#core/node/complaints.ts';
 import { eventually } from '../support/processes.ts';
 
-test('Complaints: a port on which nothing listens is named, until a datagram comes from there', async (t) => {
+test('Complaints: reports a port on which nothing listens, until a datagram comes from that port', async (t) => {
   const socket = createSocket('udp4').bind(0, '127.0.0.1');
   await once(socket, 'listening');
   const address = `127.0.0.1:${socket.address().port}`;
@@ -22,7 +22,7 @@ test('Complaints: a port on which nothing listens is named, until a datagram com
   t.is(complaints.about(address), null);
 });
 
-test('inWords: on a Mac an unreachable host leads to the permission for the local network', (t) => {
+test('inWords: on a Mac, the message for an unreachable host points to the local network permission', (t) => {
   t.regex(inWords('EHOSTUNREACH', 'darwin'), /Allow your terminal the local network in System Settings/);
   t.notRegex(inWords('EHOSTUNREACH', 'linux'), /System Settings/);
   t.is(inWords('ENOBUFS', 'linux'), 'the network says ENOBUFS');

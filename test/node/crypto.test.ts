@@ -59,7 +59,7 @@ test('nodeCrypto.aead: a key of another size fails the assertion', (t) => {
   t.throws(() => nodeCrypto.aead(new Uint8Array(16)), { name: 'AssertionError' });
 });
 
-test('nodeEntropy: gives as many bytes as asked, never the same, and fractions in [0, 1)', (t) => {
+test('nodeEntropy: returns as many bytes as asked, different ones each time, and fractions in [0, 1)', (t) => {
   t.is(nodeEntropy.bytes(0).length, 0);
   t.is(new Set(Array.from({ length: 100 }, () => hex(nodeEntropy.bytes(16)))).size, 100);
   for (let count = 0; count < 1_000; count++) {

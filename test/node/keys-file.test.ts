@@ -1,4 +1,4 @@
-// Key files: made once with mode 0600, read with clear errors.
+// A key file is created once, with mode 0600. A file that cannot be read gives a clear error.
 
 import { chmod, mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ test('writeKeyFile, readKeyFile: a key comes back as it was, from a file of mode
   t.regex(await readFile(path, 'utf8'), /^# bramble\. Cluster key: for servers only\./);
 });
 
-test('writeKeyFile: refuses whatever is there already, also a dangling link, and a missing folder', async (t) => {
+test('writeKeyFile: refuses a path that exists, even as a dangling link, and a path in a missing folder', async (t) => {
   const at = await folder(t);
   const key = newClusterKey(nodeEntropy);
   const path = join(at, 'a.key');

@@ -1,9 +1,9 @@
-// One line of JSON an event.
+// The logger writes one line of JSON for each event.
 
 import test from 'ava';
 import { createLogger } from '#core/node/logger.ts';
 
-test('createLogger: writes one JSON object a line, whatever is in the message', (t) => {
+test('createLogger: writes one JSON object per line, whatever the message contains', (t) => {
   const lines: string[] = [];
   const logger = createLogger({ node: 'n1', write: (line) => lines.push(line) });
   logger.log('warn', 'a "quoted"\nmessage', { peer: 'n2', count: 3, absent: undefined });
@@ -29,7 +29,7 @@ test('createLogger: a field does not shadow level, message or node', (t) => {
   t.deepEqual(JSON.parse(lines[0]!), { level: 'info', message: 'm', node: 'n1' });
 });
 
-test('createLogger: levels below the least are not written', (t) => {
+test('createLogger: writes nothing below the minimum level', (t) => {
   const lines: string[] = [];
   const logger = createLogger({ node: 'n1', levelMin: 'warn', write: (line) => lines.push(line) });
   for (const level of ['debug', 'info', 'warn', 'error'] as const) logger.log(level, level);

@@ -5,7 +5,7 @@ import test from 'ava';
 import { packetBytesMax } from '#core/node/packet-size.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-test('packetBytesMax: the narrowest network that leads out of this machine, if the system tells', (t) => {
+test('packetBytesMax: returns the smallest MTU of the external interfaces, or null if the system does not report it', (t) => {
   const folder = temporaryFolder(t);
   for (const [name, bytes] of [
     ['lo', 1_000],

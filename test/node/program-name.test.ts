@@ -1,7 +1,7 @@
 import test from 'ava';
 import { programName } from '#core/node/program-name.ts';
 
-test('programName: what people call the program, without its folder, interpreter and arguments', (t) => {
+test("programName: returns the program's usual name, without its folder, interpreter and arguments", (t) => {
   const cases: [string[], string][] = [
     [['./backup.sh', '--all'], 'backup.sh'],
     [['/usr/bin/rsync', '-a', 'secret'], 'rsync'],

@@ -1,19 +1,19 @@
-// Names become numbers at the edge.
+// How host names are resolved to IP addresses.
 
 import test from 'ava';
 import { resolveAddress, resolveHosts, resolveServers } from '#core/node/resolve.ts';
 
-test('resolveAddress: numbers stay as they are', async (t) => {
+test('resolveAddress: leaves an IP address unchanged', async (t) => {
   t.deepEqual(await resolveAddress('10.0.0.1:80'), { host: '10.0.0.1', port: 80 });
   t.deepEqual(await resolveAddress('[::1]:80'), { host: '::1', port: 80 });
   t.deepEqual(await resolveAddress('10.0.0.1'), { host: '10.0.0.1', port: 7700 });
 });
 
-test('resolveAddress: a name becomes a number', async (t) => {
+test('resolveAddress: resolves a host name to an IP address', async (t) => {
   t.regex((await resolveAddress('localhost:80')).host, /^(127\.0\.0\.1|::1)$/);
 });
 
-test('resolveAddress: what is no address is refused with its text', async (t) => {
+test('resolveAddress: refuses text that is not host:port', async (t) => {
   for (const wrong of ['', 'a:b', 'a:70000', ':80', '::1', '::1:7700']) {
     await t.throwsAsync(resolveAddress(wrong), {
       name: 'UsageError',
@@ -22,8 +22,8 @@ test('resolveAddress: what is no address is refused with its text', async (t) =>
   }
 });
 
-test('resolveServers: a name that is not known is left out while another server is left', async (t) => {
-  // Too long for a name: no resolver need be asked.
+test('resolveServers: skips an unknown name as long as another server remains', async (t) => {
+  // This is too long for a host name, so the test needs no resolver.
   const unknown = `${'x'.repeat(64)}:80`;
   const told: string[] = [];
   const tell = (problem: string) => told.push(problem);

@@ -17,7 +17,7 @@ function stage(fence: { lock: string; token: number } | null = null) {
   return { driver, session, run };
 }
 
-test('batch: all writes happen in one entry, each on what the ones before it left', (t) => {
+test('batch: all writes happen in one entry, and each sees the effects of the earlier ones', (t) => {
   const { driver, run } = stage();
   const answer = run([
     put('a', '1'),
@@ -42,7 +42,7 @@ test('batch: all writes happen in one entry, each on what the ones before it lef
   t.is(driver.effects.kvChanges.length, 5);
 });
 
-test('batch: if one write fails, nothing happens, and the refusal names its place', (t) => {
+test('batch: if one write fails, nothing changes, and the refusal says which write it was', (t) => {
   const { driver, run } = stage();
   run([put('text', 'x'), put('large', `${Number.MAX_SAFE_INTEGER}`)]);
   const before = driver.machine.image();
@@ -84,7 +84,7 @@ test('batch: the fence must hold for every log in it', (t) => {
   t.is(run([put('a', '1'), append], { lock: 'g', token })?.code, 0);
 });
 
-test('batch: random ones leave what the same writes leave one by one, or nothing', (t) => {
+test('batch: a random batch has the same effect as its writes one by one, or no effect', (t) => {
   const prng = new Prng(3);
   const { driver, session, run } = stage();
   const single = stage();

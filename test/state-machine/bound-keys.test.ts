@@ -17,7 +17,7 @@ function stage() {
   return { driver, session, write, keys };
 }
 
-test('kv-bind: a grant that ends in any way takes its keys with it, in the same entry', (t) => {
+test('kv-bind: however a grant ends, its keys are deleted in the same entry', (t) => {
   const ends: ((driver: Driver, session: number, token: number) => unknown)[] = [
     (driver, session, token) => driver.release(session, 'l', token),
     (driver, _, token) => driver.expire('l', token),
@@ -59,7 +59,7 @@ test('kv-bind: holders that share a lock each have their own keys, and may write
   t.deepEqual(write(bound('late'), second, 'other'), refusal(2, 'token-not-current'));
 });
 
-test('kv-bind: a later write without it makes the key an ordinary one; another grant can take it over', (t) => {
+test('kv-bind: a later plain write unbinds a key, and another grant can bind it to itself', (t) => {
   const { driver, session, write, keys } = stage();
   const first = driver.hold(session, 'l', { mode: 'shared', owner: 1 });
   const second = driver.hold(session, 'l', { mode: 'shared', owner: 2 });
@@ -76,7 +76,7 @@ test('kv-bind: a later write without it makes the key an ordinary one; another g
   );
 });
 
-test('kv-bind: a holder that enters its lock twice keeps the keys until it has left it', (t) => {
+test('kv-bind: a holder that acquired its lock twice keeps its keys until the last release', (t) => {
   const { driver, session, write, keys } = stage();
   const token = driver.hold(session, 'l');
   driver.hold(session, 'l');

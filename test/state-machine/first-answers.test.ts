@@ -12,7 +12,7 @@ function once(key: string, operation: WriteOperation, letter = 'a') {
   return { type: 'once', key, digest: letter.repeat(32), operation } as const;
 }
 
-test('once: a repeated request gets the first answer, in whatever session, and nothing happens again', (t) => {
+test('once: a repeated request gets the first answer in any session, and is not executed again', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   t.deepEqual(driver.run(first, once('17', put('1')), [], 0), done(1));
@@ -30,7 +30,7 @@ test('once: another request with the same key is refused', (t) => {
   t.is(driver.machine.kv.get('k')?.value, '1');
 });
 
-test('once: a refusal is a first answer, too', (t) => {
+test('once: a refusal is remembered as a first answer too', (t) => {
   const driver = new Driver();
   const session = driver.open();
   const append = { type: 'append', log: 'l', data: new Uint8Array(1), fence: null } as const;
@@ -40,7 +40,7 @@ test('once: a refusal is a first answer, too', (t) => {
   t.is(driver.machine.log('l')?.count, 0, 'the client was told that nothing had happened');
 });
 
-test('once: a refusal for the token is no first answer, so that the next holder may repeat the request', (t) => {
+test('once: a refusal because of the token is not remembered, so the next holder may repeat the request', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, { type: 'create-log', log: 'l', guard: 'g' });
@@ -61,7 +61,7 @@ test('once: a refusal for the token is no first answer, so that the next holder 
   t.is(driver.machine.log('l')?.count, 1);
 });
 
-test('once: an answer is kept for ten minutes of the time that entries tell, and no longer', (t) => {
+test('once: an answer is kept for exactly ten minutes, measured by the times in the entries', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, once('17', put('1')), [], 1_000);
@@ -72,7 +72,7 @@ test('once: an answer is kept for ten minutes of the time that entries tell, and
   t.is(driver.machine.counts.firstAnswers, 1);
 });
 
-test('once: answers and their time come back with the state', (t) => {
+test('once: a restored state has the answers and their times', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, once('17', put('1')), [], 1_000);
@@ -87,7 +87,7 @@ test('once: answers and their time come back with the state', (t) => {
   t.is(machine.kv.revision, 1);
 });
 
-test('FirstAnswers.once: a full table refuses until the oldest answers are old enough, and forgets none early', (t) => {
+test('FirstAnswers.once: a full table refuses new keys until its oldest answers expire, and forgets none early', (t) => {
   const answers = new FirstAnswers();
   const digest = '';
   let asked = 0;
@@ -107,7 +107,7 @@ test('FirstAnswers.once: a full table refuses until the oldest answers are old e
   t.is(ask().code, 0);
 });
 
-test('FirstAnswers.once: the answer to a batch takes as much more room as it has results', (t) => {
+test('FirstAnswers.once: the answer to a batch takes room in proportion to its results', (t) => {
   const answers = new FirstAnswers();
   const results = Array.from({ length: 100 }, (_, at) => at);
   const writes = results.map(() => ({ type: 'kv-delete', key: 'k' }) as const);

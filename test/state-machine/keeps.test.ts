@@ -4,7 +4,7 @@ import { Prng } from '#core/base/prng.ts';
 import { Keeps } from '#core/state-machine/keeps.ts';
 import { Driver, done, refusal } from './kit.ts';
 
-test('Keeps.agedBefore: records go between the age that the log keeps and a quarter more', (t) => {
+test('Keeps.agedBefore: a record is due for trimming at between 1 and 1.25 times the age that its log keeps', (t) => {
   const prng = new Prng(1);
   const ageMs = 1_000;
   const keeps = new Keeps();
@@ -26,7 +26,7 @@ test('Keeps.agedBefore: records go between the age that the log keeps and a quar
   t.true(gone > 1_000);
 });
 
-test('Keeps: records that are there when the age is set count as new, and the last ones go without a later append', (t) => {
+test('Keeps: existing records count as new when the age is set, and expire without a further append', (t) => {
   const keeps = new Keeps();
   keeps.set({ name: 'l', count: 50 }, { ageMs: 100 }, 1_000);
   t.is(keeps.agedBefore('l', 1_099), 0);

@@ -1,5 +1,5 @@
-// A machine that is driven like a client would: sequences, indexes and answers are kept here, and the invariants are
-// checked after every command.
+// Drives a state machine as a client would. The driver tracks sequences, indexes and answers, and checks the invariants
+// after every command.
 
 import { assert } from '#core/base/assert.ts';
 import type {

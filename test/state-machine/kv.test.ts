@@ -24,7 +24,7 @@ function client() {
   };
 }
 
-/** Keys in numbers, without sessions around them. */
+/** A bare key-value store with `count` keys and no sessions. */
 function filled(count: number, value = 'v'): Kv {
   const kv = new Kv();
   for (let number = 0; number < count; number++) {
@@ -33,7 +33,7 @@ function filled(count: number, value = 'v'): Kv {
   return kv;
 }
 
-test('Kv.put: the revision grows with each change and is the answer', (t) => {
+test('Kv.put: each change raises the revision, and the answer is the new revision', (t) => {
   const { driver, put } = client();
   t.deepEqual(put('a', 'x'), done(1));
   t.deepEqual(put('a', 'x'), done(2));
@@ -42,7 +42,7 @@ test('Kv.put: the revision grows with each change and is the answer', (t) => {
   t.is(driver.machine.kv.get('b'), null);
 });
 
-test('Kv.delete: the key goes; an absent key is code 1 and changes nothing', (t) => {
+test('Kv.delete: removes the key; for an absent key it answers code 1 and changes nothing', (t) => {
   const { driver, put, remove } = client();
   t.deepEqual(remove('a'), refusal(1, 'no-such-key'));
   t.is(driver.machine.kv.revision, 0);
@@ -54,7 +54,7 @@ test('Kv.delete: the key goes; an absent key is code 1 and changes nothing', (t)
   t.deepEqual(put('a', 'y'), done(3), 'it can come again');
 });
 
-test('Kv.compareAndSet: matches, differs, exists and is absent', (t) => {
+test('Kv.compareAndSet: handles a value that matches, a value that differs, a key that exists and a key that is absent', (t) => {
   const { driver, cas } = client();
   t.deepEqual(cas('a', 'x', 'y'), refusal(6, 'value-differs'));
   t.deepEqual(cas('a', null, 'x'), done(1));
@@ -65,7 +65,7 @@ test('Kv.compareAndSet: matches, differs, exists and is absent', (t) => {
   t.deepEqual(cas('a', '', 'z'), done(3));
 });
 
-test('a write to a key under a fence happens only under the current exclusive token, from whatever session', (t) => {
+test('a fenced write to a key succeeds only with the current exclusive token, from any session', (t) => {
   const driver = new Driver();
   const [holder, other] = [driver.open(), driver.open()];
   const write = (token: number, operation: KeyOperation): Answer | null =>
@@ -155,7 +155,7 @@ test('Kv.list: keys with the prefix, in the order of code units, by pages', (t) 
   t.deepEqual(keys('x', '', 5), ['', false]);
 });
 
-test('Kv.list: all keys by pages, each once, no page larger than a response may be', (t) => {
+test('Kv.list: pages return every key once, and no page is larger than a response may be', (t) => {
   const value = 'v'.repeat(1_000);
   const kv = filled(2_000, value);
   const seen: string[] = [];
@@ -170,7 +170,7 @@ test('Kv.list: all keys by pages, each once, no page larger than a response may 
   t.deepEqual(seen, [...seen].sort());
 });
 
-test('Kv.changesSince: what changed above a revision with a prefix, and where to go on', (t) => {
+test('Kv.changesSince: returns the changes under a prefix after a revision, and the revision to continue from', (t) => {
   const { driver, put, remove } = client();
   put('a', '1');
   put('b', '2');
@@ -189,7 +189,7 @@ test('Kv.changesSince: what changed above a revision with a prefix, and where to
   t.deepEqual(kv.changesSince(99, ''), { changes: [], revision: 3 });
 });
 
-test('Kv.changesSince: the last KV_CHANGES_KEPT changes are kept, and one more is trimmed', (t) => {
+test('Kv.changesSince: keeps the last KV_CHANGES_KEPT changes, and drops the oldest when one more comes', (t) => {
   const kv = filled(KV_CHANGES_KEPT + 10);
   t.is(kv.changesSince(9, ''), 'trimmed');
   t.is(kv.changesSince(0, 'nothing'), 'trimmed');
@@ -197,7 +197,7 @@ test('Kv.changesSince: the last KV_CHANGES_KEPT changes are kept, and one more i
   t.true(all !== 'trimmed' && all.changes.length === KV_CHANGES_KEPT && all.revision === kv.revision);
 });
 
-test('Kv.load: what was trimmed stays trimmed, and changes go on in the same ring', (t) => {
+test('Kv.load: trimmed changes stay trimmed, and new changes continue in the same ring buffer', (t) => {
   const kv = filled(KV_CHANGES_KEPT + 10);
   const image = kv.image();
   t.is(image.changes.length, KV_CHANGES_KEPT);
@@ -226,14 +226,14 @@ test('Kv.changesSince: a long list comes in pages that go on where the last one 
   );
 });
 
-test('Kv.put: the key after KEYS_MAX is refused by name; those that are there can still be changed', (t) => {
+test('Kv.put: refuses a new key beyond KEYS_MAX with a reason, but still changes existing keys', (t) => {
   const kv = filled(KEYS_MAX);
   t.deepEqual(kv.put('one-more', 'v', noEffects()), refusal(4, 'too-many-keys'));
   t.deepEqual(kv.compareAndSet('one-more', null, 'v', noEffects()), refusal(4, 'too-many-keys'));
   t.is(kv.put('k000005', 'w', noEffects()).code, 0);
   kv.delete('k000005', noEffects());
   t.is(kv.put('one-more', 'v', noEffects()).code, 0);
-  // A page in between changes costs as much as the page.
+  // Listing a page between changes must cost no more than the page itself.
   for (let round = 0; round < 2_000; round++) {
     kv.delete(`k${String(10 + round).padStart(6, '0')}`, noEffects());
     kv.list('k05', '', 10);

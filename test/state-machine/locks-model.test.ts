@@ -1,4 +1,4 @@
-// The locks against a model that is too simple to be wrong: lists, walked from the front for every question.
+// Compares the locks with a model that is too simple to be wrong: it walks plain lists for every question.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -110,7 +110,7 @@ class Model {
     this.settle(lock);
   }
 
-  /** The order in which locks pass on gives the tokens their numbers: held ones by token, then awaited ones. */
+  /** Locks pass on in the order that numbers the new tokens: first the held ones by token, then the awaited ones. */
   endSession(session: number, places: ReadonlyMap<string, number>): void {
     const locks = [...new Set([...this.held.keys(), ...this.waiting.keys()])];
     const held = locks.flatMap((lock) =>
@@ -141,13 +141,13 @@ class Model {
   }
 }
 
-/** By request: which of one step's answers comes first is not the model's business. */
+/** Sorts by request, because the model does not predict the order of one step's answers. */
 function sorted(answers: ReadonlyMap<string, Answer>): [string, Answer][] {
   return [...answers].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 for (let seed = 1; seed <= scale(200); seed++) {
-  test(`Locks: as the naive model says, after any operations (seed ${seed})`, (t) => {
+  test(`Locks: agree with the naive model after any operations (seed ${seed})`, (t) => {
     const rng = new Prng(seed);
     const driver = new Driver();
     const model = new Model();
@@ -176,7 +176,7 @@ for (let seed = 1; seed <= scale(200); seed++) {
         continue;
       }
       const choice = rng.between(0, 100);
-      // A window of 32 with so many waiting for ever would be full soon: the session does something else.
+      // With this many waiters, a window of 32 would soon be full, so the session does something other than acquire.
       const crowded = driver.machine.counts.waiters > 20;
       if (choice < 50 && !crowded) {
         const wait = rng.chance(0.8);
@@ -200,7 +200,7 @@ for (let seed = 1; seed <= scale(200); seed++) {
         model.endSession(session, places);
         driver.apply({ type: 'end-session', session, silent: [] });
         sessions[sessions.indexOf(session)] = driver.open();
-        // Opening was a step of its own; the answers are compared by what is kept.
+        // Opening the session was a separate step, so this step's answers are not compared.
         model.answers = new Map();
         driver.effects = { ...driver.effects, answers: [] };
       }

@@ -16,7 +16,7 @@ test('Locks.acquire: a free lock is granted with a new token and the ttl that wa
   t.deepEqual(driver.acquire(sessions[0]!, 'b'), done(2, 2_000));
 });
 
-test('Locks.acquire: shared holders stand beside each other, each with its own token', (t) => {
+test('Locks.acquire: several clients hold a shared lock at once, each with its own token', (t) => {
   const { driver, sessions } = withSessions(3);
   t.is(driver.hold(sessions[0]!, 'a', { mode: 'shared' }), 1);
   t.is(driver.hold(sessions[1]!, 'a', { mode: 'shared' }), 2);
@@ -35,7 +35,7 @@ test('Locks.acquire: a shared request waits behind a queued exclusive one', (t) 
   driver.release(first, 'a', token);
   t.is(driver.machine.holderOf('a')?.session, second);
   driver.release(second, 'a', 2);
-  // Both shared ones at once, in the order in which they came.
+  // Both shared waiters get the lock at once, in their order of arrival.
   t.deepEqual(
     driver.effects.granted.map(({ session, token }) => [session, token]),
     [
@@ -45,7 +45,7 @@ test('Locks.acquire: a shared request waits behind a queued exclusive one', (t) 
   );
 });
 
-test('Locks.acquire: an exclusive request behind an exclusive holder is first come first served', (t) => {
+test('Locks.acquire: exclusive waiters get the lock in their order of arrival', (t) => {
   const { driver, sessions } = withSessions(5);
   let token = driver.hold(sessions[0]!, 'a');
   for (const session of sessions.slice(1)) t.is(driver.acquire(session, 'a'), null);
@@ -57,7 +57,7 @@ test('Locks.acquire: an exclusive request behind an exclusive holder is first co
   t.is(driver.machine.lock('a'), null);
 });
 
-test('Locks.acquire: the same owner re-enters in the same or a weaker mode past the queue, same token', (t) => {
+test('Locks.acquire: a holder re-enters in the same or a weaker mode without queueing, and keeps its token', (t) => {
   const { driver, sessions } = withSessions(2);
   const token = driver.hold(sessions[0]!, 'a', { ttlMs: 3_000 });
   driver.acquire(sessions[1]!, 'a');
@@ -78,7 +78,7 @@ test('Locks.acquire: another owner of the same session is another holder', (t) =
   t.is(driver.acquire(sessions[0]!, 'a', { owner: 2 }), null);
 });
 
-test('Locks.acquire: the largest owner of one session is not the least of the next', (t) => {
+test('Locks.acquire: a very large owner number is not confused with a small one of the next session', (t) => {
   const { driver, sessions } = withSessions(2);
   for (const owner of [2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1]) {
     driver.hold(sessions[0]!, `of-${owner}`, { owner });
@@ -102,7 +102,7 @@ test('Locks.acquire: an owner that already waits is refused with code 4 and keep
   t.is(driver.machine.holderOf('a')?.session, sessions[1]);
 });
 
-test('Locks.acquire: without waiting, a lock that is not free is code 2 with the exclusive token or 0', (t) => {
+test('Locks.acquire: without waiting, a busy lock answers code 2 with the exclusive token or 0', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -110,7 +110,7 @@ test('Locks.acquire: without waiting, a lock that is not free is code 2 with the
   driver.hold(first, 'b', { mode: 'shared' });
   t.deepEqual(driver.acquire(second, 'b', { wait: false }), refusal(2, 'lock-is-held', 0));
   t.is(driver.acquire(second, 'b', { mode: 'shared', wait: false })?.code, 0);
-  // A shared try would fit the holders, but somebody waits before it.
+  // A shared try is compatible with the holders, but another client is already waiting.
   driver.acquire(third, 'b');
   t.deepEqual(
     driver.acquire(third, 'b', { owner: 2, mode: 'shared', wait: false }),
@@ -140,17 +140,17 @@ test('Locks: tokens come from one counter and are not reset when a lock is forgo
   }
 });
 
-test('Locks.release: a stale token, of a free lock and of a held one, is code 2 with the current token or 0', (t) => {
+test('Locks.release: a stale token gets code 2 with the current token, or with 0 if the lock is free', (t) => {
   const { driver, sessions } = withSessions(1);
   t.deepEqual(driver.release(sessions[0]!, 'a', 7), refusal(2, 'token-not-current', 0));
   driver.hold(sessions[0]!, 'a');
   t.deepEqual(driver.release(sessions[0]!, 'a', 7), refusal(2, 'token-not-current', 1));
   driver.hold(sessions[0]!, 'b');
-  // Current, but of another lock.
+  // This token is current, but belongs to another lock.
   t.deepEqual(driver.release(sessions[0]!, 'a', 2), refusal(2, 'token-not-current', 1));
 });
 
-test('Locks.expire: exactly the named current grants end, if the term is that of the entry', (t) => {
+test('Locks.expire: ends exactly the named current grants, and only if the command has the term of its entry', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const one = driver.hold(first, 'a', { mode: 'shared' });
@@ -176,7 +176,7 @@ test('Locks.expire: exactly the named current grants end, if the term is that of
   t.false(driver.expire('a', two).executed);
 });
 
-test('Locks.passOver: readers pass the named waiters and join the present readers', (t) => {
+test('Locks.passOver: the named waiters leave the queue, and the readers behind them join the current readers', (t) => {
   const { driver, sessions } = withSessions(5);
   const [holder, silent, reader, writer, late] = sessions as [number, number, number, number, number];
   driver.hold(holder, 'a', { mode: 'shared' });
@@ -216,7 +216,7 @@ test('Locks.expire: one command ends grants of many locks and passes each on', (
   t.is(driver.machine.counts.locks, 2);
 });
 
-test('Locks.expire: a lease that ends loses every depth', (t) => {
+test('Locks.expire: when a lease ends, the holder loses the lock however often it re-entered', (t) => {
   const { driver, sessions } = withSessions(1);
   const token = driver.hold(sessions[0]!, 'a');
   driver.acquire(sessions[0]!, 'a');
@@ -224,7 +224,7 @@ test('Locks.expire: a lease that ends loses every depth', (t) => {
   t.is(driver.machine.lock('a'), null);
 });
 
-test('Locks: silent waiters are passed over by the entry that passes the lock on, and only then', (t) => {
+test('Locks: a silent waiter is passed over only by the entry that passes the lock on', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -250,7 +250,7 @@ test('Locks: silent waiters are passed over by the entry that passes the lock on
   });
 });
 
-test('Locks: and by every other entry that does: the next waiter that is heard comes next', (t) => {
+test('Locks: cancel, force-release and the end of a session also pass over silent waiters', (t) => {
   const [holder, first, second, heard] = [1, 2, 3, 4];
   const silent = [first, second].map((session) => ({ lock: 'a', session, owner: 1 }));
   const ways: readonly ((driver: Driver) => unknown)[] = [
@@ -269,7 +269,7 @@ test('Locks: and by every other entry that does: the next waiter that is heard c
   }
 });
 
-test('Locks: a silent waiter that is not there, or of another lock, is no matter', (t) => {
+test('Locks: a waiter named as silent is ignored if it does not exist or waits for another lock', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   const a = driver.hold(first, 'a');
@@ -292,11 +292,11 @@ test('Locks.cancel: takes the waiter out, answers its acquire with code 2 and it
   t.deepEqual(driver.run(second, { type: 'cancel', lock: 'a', owner: 1 }), done());
   t.deepEqual(driver.answerOf(second, waiting), refusal(2, 'wait-cancelled', token));
   t.is(driver.machine.counts.waiters, 0);
-  // It can wait again.
+  // The same owner can queue again.
   t.is(driver.acquire(second, 'a'), null);
 });
 
-test('Locks.cancel: of a wait that was granted already is code 1 with the token, of nothing code 1 with 0', (t) => {
+test('Locks.cancel: answers code 1 with the token if the wait was already granted, and with 0 if there is no wait', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   driver.hold(first, 'a');
@@ -307,7 +307,7 @@ test('Locks.cancel: of a wait that was granted already is code 1 with the token,
   t.deepEqual(driver.run(first, { type: 'cancel', lock: 'z', owner: 1 }), refusal(1, 'no-such-lock'));
 });
 
-test("Locks.cancel: of the queue's head lets those behind in that fit", (t) => {
+test('Locks.cancel: when the first waiter leaves, the waiters behind it get the lock if they fit', (t) => {
   const { driver, sessions } = withSessions(4);
   const [first, second, third, fourth] = sessions as [number, number, number, number];
   driver.hold(first, 'a', { mode: 'shared' });
@@ -325,7 +325,7 @@ test("Locks.cancel: of the queue's head lets those behind in that fit", (t) => {
   );
 });
 
-test('Locks.endSession: its grants end, its waiters go, others are granted', (t) => {
+test("Locks.endSession: ends the session's grants and waits, and passes its locks on", (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -360,7 +360,7 @@ test('Locks.forceRelease: ends all grants with cause forced; code 1 if the lock 
   t.deepEqual(driver.run(third, { type: 'force-release', lock: 'b' }), refusal(1, 'no-such-lock'));
 });
 
-test('Machine: walks over grants and waiters say what is there, and nothing of what is not', (t) => {
+test('Machine: the iterators list existing grants and waiters, and nothing for an unknown lock or session', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   driver.hold(first, 'a', { mode: 'shared' });
@@ -387,7 +387,7 @@ test('Machine: walks over grants and waiters say what is there, and nothing of w
   t.deepEqual([...machine.grants('z'), ...machine.waiters('z'), ...machine.grantsOf(99)], []);
 });
 
-test('Machine.locksAfter: in the order of code units, by pages', (t) => {
+test('Machine.locksAfter: lists the locks by pages, in the order of code units', (t) => {
   const { driver, sessions } = withSessions(1);
   for (const lock of ['b', 'a', 'file_2', 'file_10', 'Z']) driver.hold(sessions[0]!, lock);
   const first = driver.machine.locksAfter('', 2);
@@ -398,7 +398,7 @@ test('Machine.locksAfter: in the order of code units, by pages', (t) => {
   t.deepEqual([left.locks.map(({ lock }) => lock), left.more], [['a', 'b'], true]);
 });
 
-test('Locks: a session holds and waits for at most GRANTS_PER_SESSION_MAX, and the next is refused by name', (t) => {
+test("Locks: a session's grants and waits are limited to GRANTS_PER_SESSION_MAX, and one more is refused with a reason", (t) => {
   const driver = new Driver({ check: false });
   const session = driver.open();
   for (let owner = 1; owner <= GRANTS_PER_SESSION_MAX; owner++) {
@@ -412,7 +412,7 @@ test('Locks: a session holds and waits for at most GRANTS_PER_SESSION_MAX, and t
   t.deepEqual(driver.acquire(session, 'c'), refusal(4, 'too-many-grants'), 'what waits counts too');
 });
 
-test('Locks: a lock has at most WAITERS_PER_LOCK_MAX waiters; middle, end of session and passing on stay quick', (t) => {
+test('Locks: a lock has at most WAITERS_PER_LOCK_MAX waiters; cancelling, ending sessions and passing on stay quick', (t) => {
   const driver = new Driver({ check: false });
   const holder = driver.open();
   const token = driver.hold(holder, 'a');

@@ -21,7 +21,7 @@ test('Logs.create: answers the id from a counter; an existing name is code 6', (
   t.is(driver.machine.log('m')?.id, 2);
 });
 
-test('Logs.delete: the log goes, a log of the same name is a new one; a missing one is code 1', (t) => {
+test('Logs.delete: removes the log, so a later log of that name is a new one; a missing log is code 1', (t) => {
   const { driver, session } = withLog(null);
   driver.append(session, 'l', 'x');
   t.deepEqual(driver.run(session, { type: 'delete-log', log: 'l' }), done());
@@ -34,7 +34,7 @@ test('Logs.delete: the log goes, a log of the same name is a new one; a missing 
   t.is(driver.machine.log('l')?.id, 2);
 });
 
-test('Logs.append: offsets count records, bytes add up and the chain goes on', (t) => {
+test('Logs.append: offsets count records, bytes add up, and the checksum chain continues', (t) => {
   const { driver, session } = withLog(null);
   t.deepEqual(driver.append(session, 'l', 'ab'), done(0));
   t.deepEqual(driver.append(session, 'l', 'c'), done(1));
@@ -66,7 +66,7 @@ test('Logs.append: a fence of another lock than the guard is code 4', (t) => {
   t.deepEqual(driver.append(session, 'l', 'x', { lock: 'h', token }), refusal(4, 'not-guarded-by-this-lock'));
 });
 
-test('Logs.append: the current exclusive token appends, from whatever session', (t) => {
+test('Logs.append: the current exclusive token may append from any session', (t) => {
   const { driver, session } = withLog('g');
   const stranger = driver.open();
   const token = driver.hold(session, 'g');
@@ -99,7 +99,7 @@ test('Logs.append: tokens 0, too old, too new and of another lock are code 2 tok
   }
 });
 
-test('Logs.append: a log without guard takes no fence, and one that is given must hold', (t) => {
+test('Logs.append: an unguarded log needs no fence, but a fence that is given must be valid', (t) => {
   const { driver, session } = withLog(null);
   t.deepEqual(driver.append(session, 'l', 'x'), done(0));
   t.deepEqual(driver.append(session, 'l', 'x', { lock: 'g', token: 1 }), refusal(2, 'token-not-current'));
@@ -107,7 +107,7 @@ test('Logs.append: a log without guard takes no fence, and one that is given mus
   t.deepEqual(driver.append(session, 'l', 'x', { lock: 'g', token }), done(1));
 });
 
-test('Logs.trim: records below go; below the start nothing happens; above the count is code 4', (t) => {
+test('Logs.trim: drops the records below the offset; below the start it does nothing; above the count it is code 4', (t) => {
   const { driver, session } = withLog(null);
   const trim = (before: number) => driver.run(session, { type: 'trim-log', log: 'l', before });
   for (const data of ['a', 'b', 'c']) driver.append(session, 'l', data);
@@ -123,7 +123,7 @@ test('Logs.trim: records below go; below the start nothing happens; above the co
   t.deepEqual(driver.run(session, { type: 'trim-log', log: 'm', before: 0 }), refusal(1, 'no-such-log'));
 });
 
-test('Machine.logsAfter: in the order of code units, file_10 before file_2, by pages', (t) => {
+test('Machine.logsAfter: lists the logs by pages, in the order of code units, so file_10 comes before file_2', (t) => {
   const driver = new Driver();
   driver.apply({ type: 'bootstrap', files: 12 });
   const first = driver.machine.logsAfter('', 4);
@@ -137,7 +137,7 @@ test('Machine.logsAfter: in the order of code units, file_10 before file_2, by p
   t.false(rest.more);
 });
 
-test('Logs.create: the log after LOGS_MAX is refused by name, and allowed when one is deleted', (t) => {
+test('Logs.create: refuses a log beyond LOGS_MAX with a reason, and allows it after a deletion', (t) => {
   const driver = new Driver({ check: false });
   driver.apply({ type: 'bootstrap', files: LOGS_MAX });
   const session = driver.open();

@@ -36,7 +36,7 @@ test('Machine.apply: a bootstrap with more files than logs are allowed executes 
   t.true(new Driver().apply({ type: 'bootstrap', files: 0 }).executed);
 });
 
-test('Machine.apply: an index that does not grow is an assertion', (t) => {
+test('Machine.apply: an index that does not grow fails an assertion', (t) => {
   const machine = new Machine();
   const command = { type: 'open-session', nonce: nonce(1), profile: 'default' } as const;
   machine.apply({ index: 5, term: 1, command });
@@ -85,7 +85,7 @@ test('coursework: holder pauses past its lease while another waits: its append a
   t.deepEqual(driver.effects.ended, []);
   t.is(driver.machine.holderOf('files')?.session, second);
   t.is(driver.machine.log('file_0')?.count, 0);
-  // The one that lost can acquire again, behind the new holder.
+  // The client that lost the lock can acquire again, and queues behind the new holder.
   t.is(driver.acquire(first, 'files'), null);
   driver.release(second, 'files', 2);
   t.is(driver.machine.holderOf('files')?.token, 3);
@@ -94,7 +94,7 @@ test('coursework: holder pauses past its lease while another waits: its append a
 test('coursework: holder pauses past its lease and no client waits: its append and its release are accepted', (t) => {
   const { driver, first } = courseworkServer();
   const token = driver.hold(first, 'files');
-  // Nobody waits, so the leader proposes no expire; the machine knows no time.
+  // No client waits, so the leader proposes no expire. The state machine has no clock.
   t.deepEqual(driver.append(first, 'file_0', 'late', { lock: 'files', token }), done(0));
   t.deepEqual(driver.release(first, 'files', token), done(0));
   t.is(driver.machine.log('file_0')?.count, 1);

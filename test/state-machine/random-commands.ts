@@ -1,5 +1,5 @@
-// Random commands that a leader could have put into the log: mostly sensible, some repeated, late or senseless. They are
-// drawn with a view of the machine that will apply them, so that tokens and sequences are often the right ones.
+// Random commands that a leader could have put into the log: mostly sensible, some repeated, late or senseless. The
+// generator looks at the machine that will apply them, so that tokens and sequences are often valid.
 
 import { hex } from '#core/base/bytes.ts';
 import type { Prng } from '#core/base/prng.ts';
@@ -82,7 +82,7 @@ export class RandomCommands {
     return this.#request(machine, this.#session(sessions));
   }
 
-  /** Tells how long the cluster has had leaders, and does nothing else. */
+  /** A command that only reports for how long the cluster has had a leader. */
   #told(): Command {
     this.#timeMs += this.#rng.between(0, 60_000);
     const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
@@ -105,7 +105,9 @@ export class RandomCommands {
     return { type: 'request', session, sequence, answeredBelow, operation, silent: this.#silent(machine) };
   }
 
-  /** Mostly the next number in a slot whose request is answered; else whatever a late copy or a wrong client may bring. */
+  /**
+   * Usually the next number in a slot whose request is answered. Otherwise what a late copy or a faulty client sends.
+   */
   #inTable(machine: Machine, session: number, next: number): Command {
     const rng = this.#rng;
     const requests = machine.session(session)?.requests ?? [];
@@ -196,7 +198,7 @@ export class RandomCommands {
     return { type: 'fenced', fence: { lock, token: this.#token(machine, lock) }, operation };
   }
 
-  /** Mostly of an acquire that waits, else of one that was never seen or is over. */
+  /** Usually names a waiting acquire. Otherwise it names one that was never seen or has ended. */
   #takeBack(machine: Machine, session: number): Operation {
     const rng = this.#rng;
     const { waiters, requests } = machine.session(session) ?? { waiters: [], requests: [] };
@@ -226,7 +228,7 @@ export class RandomCommands {
     return this.#rng.chance(0.02) ? this.#rng.between(1, 1_000) : this.#rng.pick(sessions);
   }
 
-  /** Mostly a current token of the lock, else any. */
+  /** Usually a current token of the lock, otherwise any token. */
   #token(machine: Machine, lock: string): number {
     const grants = machine.lock(lock)?.grants ?? [];
     if (grants.length > 0 && this.#rng.chance(0.85)) return this.#rng.pick(grants).token;

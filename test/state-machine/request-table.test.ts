@@ -35,14 +35,14 @@ test('RequestTable: an answered request gets the same answer until its slot is u
   t.is(driver.machine.kv.get('k')?.value, 'second');
 });
 
-test('RequestTable: a request that was given up is closed by the next in its slot, though it was never seen', (t) => {
+test('RequestTable: the next request in a slot closes an abandoned one, even if that one never arrived', (t) => {
   const { ask, state } = withTable();
   ask(0, 7, put('next'));
   t.is(state(0, 3).type, 'below');
   t.is(ask(0, 3, put('late')), null);
 });
 
-test('RequestTable: a request that waits holds its own slot and nothing else', (t) => {
+test('RequestTable: a waiting request blocks only its own slot', (t) => {
   const driver = new Driver();
   const holder = driver.open();
   const token = driver.hold(holder, 'a');
@@ -65,7 +65,7 @@ test('RequestTable: slots beyond the last, and requests without one, are refused
   t.is(driver.machine.requestState(driver.open(), 1, 1, 0).type, 'above');
 });
 
-test('take-back: an acquire that waits leaves its queue, and is answered; both get the same word', (t) => {
+test('take-back: a waiting acquire leaves the queue, and both requests get the same answer', (t) => {
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });
@@ -78,7 +78,7 @@ test('take-back: an acquire that waits leaves its queue, and is answered; both g
   t.is(driver.machine.lock('a')?.grants.length, 2, 'the reader behind it has the lock');
 });
 
-test('take-back: an acquire that comes after it never waits', (t) => {
+test('take-back: an acquire that arrives after its take-back never waits', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
   const { ask, state } = withTable(driver);
@@ -89,14 +89,14 @@ test('take-back: an acquire that comes after it never waits', (t) => {
   t.is(driver.machine.counts.waiters, 0);
 });
 
-test('take-back: a grant that was faster is the answer, and stands', (t) => {
+test('take-back: if the lock was already granted, the grant stays and is the answer', (t) => {
   const { driver, ask } = withTable();
   const granted = ask(0, 1, acquire('a'));
   t.deepEqual(ask(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
   t.is(driver.machine.holderOf('a')?.token, granted?.value);
 });
 
-test('take-back: of another lock, of itself or of a closed request it is malformed', (t) => {
+test('take-back: is malformed if it names another lock, itself or a closed request', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
   const { ask } = withTable(driver);

@@ -78,7 +78,7 @@ test('Sessions.requestState: an answered request gets the same answer, whatever 
   t.is(driver.machine.kv.get('k')?.value, 'first');
 });
 
-test('Sessions.requestState: a waiting acquire is pending, and its repetition executes nothing', (t) => {
+test('Sessions.requestState: a waiting acquire is pending, and repeating it executes nothing', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');
@@ -88,7 +88,7 @@ test('Sessions.requestState: a waiting acquire is pending, and its repetition ex
   t.is(driver.machine.counts.waiters, 1);
 });
 
-test('Sessions.requestState: above the window is refused, and the last place in it is not', (t) => {
+test('Sessions.requestState: refuses a sequence above the window, and accepts the last one inside it', (t) => {
   const driver = new Driver();
   const session = driver.open();
   t.is(driver.machine.requestState(session, SESSION_WINDOW, 1).type, 'unseen');
@@ -97,7 +97,7 @@ test('Sessions.requestState: above the window is refused, and the last place in 
   t.false(request(driver, { session, sequence: 33, answeredBelow: 1 }, put('v')).executed);
 });
 
-test('Sessions.requestState: answeredBelow only grows, forgets what is below, and those are dropped', (t) => {
+test('Sessions.requestState: answeredBelow only grows; answers below it are forgotten, and requests below it are dropped', (t) => {
   const driver = new Driver();
   const session = driver.open();
   for (let sequence = 1; sequence <= 5; sequence++) {
@@ -106,7 +106,7 @@ test('Sessions.requestState: answeredBelow only grows, forgets what is below, an
   request(driver, { session, sequence: 6, answeredBelow: 4 }, put('6'));
   t.is(driver.machine.requestState(session, 3, 1).type, 'below');
   t.is(driver.machine.requestState(session, 4, 1).type, 'answered');
-  // A delayed old request says less, and moves nothing back.
+  // A delayed request carries a lower answeredBelow, which must not move the session's back.
   request(driver, { session, sequence: 7, answeredBelow: 1 }, put('7'));
   t.is(driver.machine.session(session)?.answeredBelow, 4);
   t.false(request(driver, { session, sequence: 3, answeredBelow: 1 }, put('old')).executed);
@@ -120,7 +120,7 @@ test('Sessions.requestState: sequence 0 is never executed', (t) => {
   t.false(request(driver, { session, sequence: 0, answeredBelow: 0 }, put('v')).executed);
 });
 
-test('Sessions.requestState: a client that claims the answer of a pending request does not lose its place', (t) => {
+test('Sessions.requestState: a waiter keeps its place even if its client claims to have the answer already', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   const token = driver.hold(first, 'a');
@@ -150,7 +150,7 @@ test('Machine.apply: the end of a session that is not there executes nothing', (
   t.deepEqual(effects.endedSessions, []);
 });
 
-test('Machine.apply: close-session is answered, and what the session held and waited for passes on', (t) => {
+test("Machine.apply: close-session gets an answer, passes the session's locks on and ends its waits", (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');
@@ -165,7 +165,7 @@ test('Machine.apply: close-session is answered, and what the session held and wa
   t.deepEqual(driver.machine.sessions(), [second]);
 });
 
-test('Machine.session: says what it holds, waits for and keeps', (t) => {
+test('Machine.session: reports what a session holds, waits for and keeps', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');

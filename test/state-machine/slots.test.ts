@@ -13,7 +13,7 @@ function stage() {
   return { driver, session, tokens };
 }
 
-test('slots: so many holders at a time, and the next in the order of arrival', (t) => {
+test('slots: a lock admits as many holders as it has slots, and waiters follow in their order of arrival', (t) => {
   const { driver, session, tokens } = stage();
   for (const owner of [1, 2, 3]) driver.hold(session, 'l', slots(3, owner));
   t.is(driver.acquire(session, 'l', slots(3, 4)), null);
@@ -25,7 +25,7 @@ test('slots: so many holders at a time, and the next in the order of arrival', (
   t.is(driver.machine.grant(4)?.owner, 4);
 });
 
-test('slots: if clients name different numbers, the smallest of those that hold and ask counts', (t) => {
+test('slots: if the holders and the next waiter name different numbers, the smallest counts', (t) => {
   const { driver, session, tokens } = stage();
   driver.hold(session, 'l', slots(5, 1));
   driver.hold(session, 'l', slots(2, 2));
@@ -38,7 +38,7 @@ test('slots: if clients name different numbers, the smallest of those that hold 
   t.deepEqual(tokens(), [3, 4]);
 });
 
-test('slots: a client that names none wants the lock for itself; a shared one takes a slot', (t) => {
+test('slots: without a number, an exclusive request needs the whole lock and a shared one takes a slot', (t) => {
   const { driver, session, tokens } = stage();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', { mode: 'shared', owner: 2 });
@@ -51,7 +51,7 @@ test('slots: a client that names none wants the lock for itself; a shared one ta
   t.is(driver.machine.holderOf('l')?.owner, 4);
 });
 
-test('slots: a holder writes keys under its token as long as it holds, and appends to no guarded log', (t) => {
+test('slots: a holder can write keys under its token while it holds the lock, but cannot append to a guarded log', (t) => {
   const { driver, session } = stage();
   driver.run(session, { type: 'create-log', log: 'guarded', guard: 'l' });
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
@@ -66,7 +66,7 @@ test('slots: a holder writes keys under its token as long as it holds, and appen
   t.deepEqual(driver.run(session, put), refusal(2, 'token-not-current'));
 });
 
-test('slots: they come back with the state, of holders and of waiters', (t) => {
+test('slots: a restored state has the slot numbers of holders and waiters', (t) => {
   const { driver, session } = stage();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', slots(2, 2));

@@ -3,19 +3,19 @@ import { Prng } from '#core/base/prng.ts';
 import { SortedNames } from '#core/state-machine/sorted-names.ts';
 import { scale } from '../support/scale.ts';
 
-test('SortedNames: an empty set has nothing from anywhere', (t) => {
+test('SortedNames: an empty set returns nothing from any starting point', (t) => {
   const names = new SortedNames();
   t.deepEqual([...names.list(), ...names.from('a'), ...names.after('a')], []);
   t.throws(() => names.remove('a'), { message: /not there/ });
 });
 
-test('SortedNames.add: a name that is there already is an assertion', (t) => {
+test('SortedNames.add: adding a name twice fails an assertion', (t) => {
   const names = new SortedNames();
   names.add('a');
   t.throws(() => names.add('a'), { message: /added twice/ });
 });
 
-test('SortedNames: says the same as a sorted array after any additions and removals', (t) => {
+test('SortedNames: agrees with a sorted array after any additions and removals', (t) => {
   const rng = new Prng(1);
   const names = new SortedNames();
   const model = new Set<string>();

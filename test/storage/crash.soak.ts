@@ -1,2 +1,2 @@
-// Every call and everything that may be left, instead of samples.
+// Tries every call and every state that a crash can leave, instead of samples.
 import './crash.test.ts';

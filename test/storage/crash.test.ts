@@ -1,4 +1,4 @@
-// Stops the machine at every call that changes the disk, and looks at what the next start makes of it.
+// Crashes the machine at every call that changes the disk, and checks what the next start recovers.
 
 import test, { type ExecutionContext } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
@@ -12,7 +12,7 @@ import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../suppo
 const DIRECTORY = '/data';
 const clock = abandonedClock;
 /**
- * How many logs a start checks. With none, each start leaves the logs' files to be put right later, as with thousands of
+ * How many logs a start checks. With none, each start repairs the logs' files later, as it does with thousands of
  * logs.
  */
 const CHECKED = { few: 100, none: 0 } as const;
@@ -47,7 +47,7 @@ interface Progress {
   durable: number;
 }
 
-/** Writes and applies steps one after another, with snapshots after the given counts, at every restart where it left off. */
+/** Writes and applies the steps in turn, with snapshots after the given counts. After a restart it resumes. */
 async function run(
   storage: Storage,
   plan: { readonly steps: readonly Step[]; readonly snapshotsAfter: readonly number[] },
@@ -76,7 +76,7 @@ async function run(
   await storage.close();
 }
 
-/** What a server does at start: the snapshot's logs, then every entry behind it. */
+/** Does what a server does at the start: loads the snapshot's logs, then applies every later entry. */
 function recover(storage: Storage): { book: LogBook; count: number } {
   const { snapshot, entries } = storage.recovered;
   const book = new LogBook();
@@ -120,7 +120,7 @@ async function check(
   }
 }
 
-/** Crashes at each call of the scenario; after each, recovers from everything that may be left, and once more after that. */
+/** Crashes at each call of the scenario, recovers from every state that the crash can leave, then recovers again. */
 async function enumerate(
   t: ExecutionContext,
   plan: {
@@ -163,7 +163,7 @@ async function checkTwice(
   const about = `crash at call ${crashAt}, names ${left.names}, data ${left.data}`;
   try {
     await check(t, disk.powerCut(left), { steps, logsCheckedMax, progress, about });
-    // And a second cut in the middle of the recovery.
+    // Cuts the power a second time, in the middle of the recovery.
     const second = disk.powerCut(left);
     second.crashAt = 1 + (crashAt % 7);
     const again = openTest(DIRECTORY, { clock, fileSystem: second, logsCheckedMax });
@@ -204,7 +204,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
     await enumerate(t, { steps, snapshotsAfter: [7, 9, 12], logsCheckedMax });
   });
 
-  test(`applyFiles: a power cut at every call of a deletion and a new log of that name; ${when}`, async (t) => {
+  test(`applyFiles: survives a power cut at every call that deletes a log and creates one of that name; ${when}`, async (t) => {
     const steps: Step[] = [
       ...LIFE,
       { type: 'delete', id: 1 },
@@ -220,7 +220,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
   });
 }
 
-test('saveSnapshot: a power cut at every call while a snapshot replaces the log', async (t) => {
+test('saveSnapshot: survives a power cut at every call while a snapshot replaces the log', async (t) => {
   const received = (book: LogBook): Snapshot => book.snapshot(50, 9);
   const script = async (fileSystem: FaultyFileSystem, progress: { index: number; voted: boolean }) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
@@ -256,7 +256,7 @@ test('saveSnapshot: a power cut at every call while a snapshot replaces the log'
       if (progress.index >= 3) t.is(recovered.hardState.term, 9, about);
       if (progress.voted) t.is(recovered.hardState.votedFor, 'b', about);
       if (last === 51) t.is(recovered.snapshot?.index, 50, about);
-      // And the log goes on from there.
+      // The log accepts new entries after the recovery.
       const next = entry(last + 1, 'next', 10);
       await new DurableWatch(storage).reach(storage.write({ entries: [next] }));
       const again = await openTest(DIRECTORY, { clock, fileSystem: after.reboot() });
@@ -265,7 +265,7 @@ test('saveSnapshot: a power cut at every call while a snapshot replaces the log'
   }
 });
 
-test('saveSnapshot: the files that it stands on stay, though their log is trimmed before it is durable', async (t) => {
+test('saveSnapshot: keeps the files that a snapshot needs, even if their log is trimmed before the snapshot is durable', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem });
   const watch = new DurableWatch(storage);
@@ -289,7 +289,7 @@ test('saveSnapshot: the files that it stands on stay, though their log is trimme
   t.deepEqual(records.map(utf8Text), ['one', 'two']);
 });
 
-test('saveSnapshot: nothing of it is there before the entries that it stands for are durable', async (t) => {
+test('saveSnapshot: writes no snapshot file until the entries that it covers are durable', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
   let release = (): void => {};
@@ -306,7 +306,7 @@ test('saveSnapshot: nothing of it is there before the entries that it stands for
   await storage.close();
 });
 
-test('saveSnapshot: of a log that has other entries than the snapshot nothing comes back, whenever the power is cut', async (t) => {
+test('saveSnapshot: once a snapshot that conflicts with the log survives a power cut, no entry of that log comes back', async (t) => {
   const script = async (fileSystem: FaultyFileSystem) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
     storage.write({ entries: [entry(1), entry(2), entry(3)] });
@@ -326,7 +326,7 @@ test('saveSnapshot: of a log that has other entries than the snapshot nothing co
   }
 });
 
-test('saveSnapshot: a vote does not wait for the snapshot that replaces the log, and entries behind it do', async (t) => {
+test('saveSnapshot: a vote does not wait for a snapshot that replaces the log, but later entries do', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
   const watch = new DurableWatch(storage);

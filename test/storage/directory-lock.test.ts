@@ -22,7 +22,7 @@ test('openStorage: a directory that is open is refused, naming the process, and 
   t.false((await readdir(directory)).includes('lock'));
 });
 
-test('openStorage: of many that open one directory at once exactly one succeeds', async (t) => {
+test('openStorage: when many callers open one directory at once, exactly one succeeds', async (t) => {
   const directory = await temporaryDirectory(t);
   const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => openTest(directory)));
   const opened = outcomes.filter((outcome) => outcome.status === 'fulfilled');
@@ -33,7 +33,7 @@ test('openStorage: of many that open one directory at once exactly one succeeds'
   await opened[0]?.value.close();
 });
 
-test('openStorage: the lock of a dead process, of an earlier one of that number, or of another boot is taken over', async (t) => {
+test('openStorage: takes over a lock left by a dead process, by an earlier process with the same id, or before a reboot', async (t) => {
   const directory = await temporaryDirectory(t);
   for (const owner of [
     '4194305 1@x',
@@ -70,7 +70,7 @@ test('openStorage: after damage was found the directory is not left locked', asy
   await (await openTest('/data', { fileSystem })).close();
 });
 
-/** Another process that has a file locked until it is killed. */
+/** Starts another process that locks a file until it is killed. */
 async function lockElsewhere(t: ExecutionContext, path: string): Promise<() => Promise<void>> {
   await writeFile(path, '');
   const script = 'exec 3<>"$0" && flock -x 3 && echo locked && exec sleep 1000';
@@ -86,11 +86,11 @@ async function lockElsewhere(t: ExecutionContext, path: string): Promise<() => P
   return kill;
 }
 
-test('openStorage: a directory that a process of another container has open is refused untouched, until that is killed', async (t) => {
+test('openStorage: leaves a directory untouched while a process in another container has it open, and opens it after a kill', async (t) => {
   const directory = await temporaryDirectory(t);
   await (await openTest(directory)).close();
   const kill = await lockElsewhere(t, `${directory}/locked`);
-  // As this process sees the number that the other container gave.
+  // This is how the other container's process id looks to this process.
   await symlink('4194305 1@x', `${directory}/lock`);
   const look = async () => {
     const names = await readdir(directory, { recursive: true });
@@ -106,7 +106,7 @@ test('openStorage: a directory that a process of another container has open is r
   t.false((await readdir(directory)).some((name) => name.startsWith('lock')));
 });
 
-test('lockFile: the file is removed with the lock, and one that took its place is locked in its stead', async (t) => {
+test('lockFile: when the holder releases the lock, at most one of the competing callers gets it', async (t) => {
   const path = `${await temporaryDirectory(t)}/locked`;
   const first = await lockFile(path);
   t.is(first.type, 'held');
@@ -119,13 +119,13 @@ test('lockFile: the file is removed with the lock, and one that took its place i
   t.is((await lockFile(path)).type, 'held');
 });
 
-test('lockFile: where no file can be made, it says why', async (t) => {
+test('lockFile: says why it cannot create the file', async (t) => {
   const lock = await lockFile(`${await temporaryDirectory(t)}/absent/locked`);
   t.is(lock.type, 'impossible');
   t.regex(lock.type === 'impossible' ? lock.problem : '', /ENOENT/);
 });
 
-test('openStorage: where the kernel cannot lock, it starts with the link alone and warns', async (t) => {
+test('openStorage: if the kernel cannot lock files, it relies on the lock link alone and warns', async (t) => {
   const directory = await temporaryDirectory(t);
   const lock: FileSystem['lock'] = async () => ({ type: 'impossible', problem: 'No locks available' });
   const logger = new TestLogger();
@@ -136,7 +136,7 @@ test('openStorage: where the kernel cannot lock, it starts with the link alone a
   await storage.close();
 });
 
-test('openStorage: a link to a process that /proc hides is honoured, unless the machine was started anew since', async (t) => {
+test('openStorage: respects a lock link to a process that /proc hides, unless the machine has rebooted since', async (t) => {
   const directory = await temporaryDirectory(t);
   const processStart = async (id: number) => (id === 77 ? '?@now' : realFileSystem.processStart(id));
   const fileSystem = { ...realFileSystem, processStart };
@@ -149,7 +149,7 @@ test('openStorage: a link to a process that /proc hides is honoured, unless the 
   await (await openTest(directory, { fileSystem })).close();
 });
 
-test('openStorage: on a Mac a process that has the number of a dead owner does not keep the directory', async (t) => {
+test('openStorage: on a Mac, a process that reuses the id of a dead owner does not block the directory', async (t) => {
   const directory = await temporaryDirectory(t);
   const starts = new Map([
     [77, 'alive Thu Dec 24 17:12:01 2026'],
@@ -163,14 +163,14 @@ test('openStorage: on a Mac a process that has the number of a dead owner does n
   t.is(taken?.processId, 77);
   starts.set(77, 'alive Thu Dec 24 17:55:00 2026');
   const storage = await openTest(directory, { fileSystem });
-  // The first release compares this with the one word that it has for a living process.
+  // The first release of bramble expects exactly this word for a living process.
   t.is(await readlink(`${directory}/lock`), `${process.pid} alive`);
   await t.throwsAsync(openTest(directory, { fileSystem }), {
     message: new RegExp(`process ${process.pid} has`),
   });
   await storage.close();
   t.false((await readdir(directory)).some((name) => name.startsWith('lock')));
-  // An older program's link says only that a process had this number.
+  // An older program's link gives only the process id.
   await symlink('77 alive', `${directory}/lock`);
   const unknown = await t.throwsAsync(openTest(directory, { fileSystem }), {
     instanceOf: DirectoryInUseError,
@@ -180,7 +180,7 @@ test('openStorage: on a Mac a process that has the number of a dead owner does n
   await (await openTest(directory, { fileSystem })).close();
 });
 
-test('processStart: `ps` tells when a process began, in the same words each time', async (t) => {
+test('processStart: `ps` reports the start time of a process as the same text each time', async (t) => {
   const platform = Object.getOwnPropertyDescriptor(process, 'platform') as PropertyDescriptor;
   t.teardown(() => Object.defineProperty(process, 'platform', platform));
   Object.defineProperty(process, 'platform', { ...platform, value: 'darwin' });

@@ -1,4 +1,4 @@
-// A disk that plays slow or full, on real files.
+// Tests the disk that pretends to be slow or full, on real files.
 
 import test from 'ava';
 import { FaultyDisk } from '#core/storage/faulty-disk.ts';
@@ -7,7 +7,7 @@ import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { temporaryFolder } from '../support/processes.ts';
 import { testClock } from '../support/storage-kit.ts';
 
-test('FaultyDisk: while it plays full, only what was given back can be written again', async (t) => {
+test('FaultyDisk: while it pretends to be full, only freed space can be written again', async (t) => {
   const folder = temporaryFolder(t);
   const disk = new FaultyDisk(realFileSystem, testClock);
   const { fileSystem } = disk;
@@ -36,7 +36,7 @@ test('FaultyDisk: while it plays full, only what was given back can be written a
   await file.close();
 });
 
-test('FaultyDisk: a slow one takes so much longer for each sync, and is quick again afterwards', async (t) => {
+test('FaultyDisk: a slow disk adds the given delay to each sync, and is quick again afterwards', async (t) => {
   const folder = temporaryFolder(t);
   const disk = new FaultyDisk(realFileSystem, testClock);
   const file = await disk.fileSystem.open(`${folder}/log`, 'create');

@@ -1,4 +1,4 @@
-// The logs' files where the file system ignores capitals, as on most Macs and in Windows folders.
+// The logs' files on a file system that ignores case, as on most Macs and in Windows folders.
 
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
@@ -9,7 +9,7 @@ import { DurableWatch, entry, LogBook, openTest, TestLogger } from '../support/s
 
 const DIRECTORY = '/data';
 
-/** The same disk, to which `Log` and `log` are one name. It lists `shown` with the capitals that they have here. */
+/** The same disk, but `Log` and `log` are one name. It lists the names in `shown` with their original case. */
 function ignoringCapitals(disk: FaultyFileSystem, shown: readonly string[] = []): FileSystem {
   const low = (path: string): string => path.toLowerCase();
   return {
@@ -45,7 +45,7 @@ function plainFiles(disk: FaultyFileSystem): Record<string, string | null> {
   return Object.fromEntries(paths.map(([path, bytes]) => [path.slice(12), utf8Text(bytes)]));
 }
 
-test('openStorage: logs whose names differ in capitals have a file each, also where the file system ignores them', async (t) => {
+test('openStorage: logs whose names differ only in case get a file each, even if the file system ignores case', async (t) => {
   const disk = new FaultyFileSystem();
   const book = new LogBook();
   const logger = new TestLogger();
@@ -66,7 +66,7 @@ test('openStorage: logs whose names differ in capitals have a file each, also wh
   t.deepEqual(logger.lines, []);
 });
 
-test('openStorage: a directory from a file system that heeds capitals, or from a program that did, gets the other names', async (t) => {
+test('openStorage: renames the files of a directory that was written as if case mattered', async (t) => {
   const disk = new FaultyFileSystem();
   const book = new LogBook();
   const first = await openTest(DIRECTORY, { fileSystem: disk });
@@ -80,7 +80,7 @@ test('openStorage: a directory from a file system that heeds capitals, or from a
   await first.close();
   t.deepEqual(plainFiles(disk), { Log: 'one', Copied: 'two' }, 'the names as they are');
   const moved = disk.reboot();
-  // `cp -r` makes a second file of a link.
+  // `cp -r` turns a hard link into a separate file.
   moved.drop(`${DIRECTORY}/files/Copied`);
   moved.put(`${DIRECTORY}/files/copied`, Buffer.from('two'));
   await moved.rename(`${DIRECTORY}/files/Log`, `${DIRECTORY}/files/log`);

@@ -47,7 +47,7 @@ for (const [name, make] of Object.entries(MAKERS)) {
     t.is(await fileSystem.status(`${root}/b`), null);
   });
 
-  test(`${name}: what cannot be says so by its code`, async (t) => {
+  test(`${name}: an operation that fails reports the matching error code`, async (t) => {
     const { fileSystem, root } = await make(t);
     await t.throwsAsync(fileSystem.open(`${root}/none`, 'read'), { code: 'ENOENT' });
     await t.throwsAsync(fileSystem.open(`${root}/none`, 'write'), { code: 'ENOENT' });
@@ -76,7 +76,7 @@ for (const [name, make] of Object.entries(MAKERS)) {
     t.is(await fileSystem.processStart(2 ** 22 + 1), null);
   });
 
-  test(`${name}: rootedFileSystem sees the same under its directory and counts what is written`, async (t) => {
+  test(`${name}: rootedFileSystem sees the same files under its directory, and counts what is written`, async (t) => {
     const { fileSystem, root } = await make(t);
     let written = 0;
     const rooted = rootedFileSystem(fileSystem, root, (bytes) => {
@@ -91,7 +91,7 @@ for (const [name, make] of Object.entries(MAKERS)) {
   });
 }
 
-test('realFileSystem.makeDirectory: what lies in it is hidden from other users of the machine', async (t) => {
+test('realFileSystem.makeDirectory: other users of the machine cannot look into the directory', async (t) => {
   const root = await temporaryDirectory(t);
   await realFileSystem.makeDirectory(`${root}/data`);
   t.is((await stat(`${root}/data`)).mode & 0o007, 0);

@@ -2,7 +2,7 @@ import test from 'ava';
 import type { FileSystem } from '#core/storage/file-system.ts';
 import { HandleCache } from '#core/storage/handle-cache.ts';
 
-test('HandleCache: a file in use stays open, and another one makes room', async (t) => {
+test('HandleCache: keeps a file open while it is in use, and closes another one to make room', async (t) => {
   const closed: string[] = [];
   const open = async (path: string) => ({ close: async () => void closed.push(path) });
   const onError = (error: unknown) => t.fail(String(error));

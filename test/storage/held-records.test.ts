@@ -1,4 +1,4 @@
-// Reads of records while their logs grow, are trimmed and deleted, and snapshots take the files away that nobody needs.
+// Reads records while their logs grow, are trimmed and are deleted, and while snapshots remove unused files.
 
 import assert from 'node:assert/strict';
 import test from 'ava';
@@ -63,14 +63,14 @@ async function live(storage: Storage, prng: Prng): Promise<void> {
     } else storage.applyFiles([book.append(id, `record ${step}`), book.append(id, `and ${step}`)]);
     for (const { logs } of [...holders, { logs: infos() }])
       reads.push(readSome(storage, logs, records, prng));
-    // One is waited for, and the others go on while files come and go.
+    // The test waits for one read. The others continue while files are created and removed.
     if (prng.chance(0.5)) await reads.at(-1);
   }
   await Promise.all([saving, ...reads]);
   for (const { release } of holders) release();
 }
 
-test('readRecords: what was there when one began to read, or is there now, whatever becomes of the logs meanwhile', async (t) => {
+test('readRecords: returns current records and those present when the read began, whatever happens to the logs meanwhile', async (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const storage = await openTest('/data', { fileSystem: new FaultyFileSystem(), clock: abandonedClock });
     try {

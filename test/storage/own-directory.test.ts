@@ -15,7 +15,7 @@ async function folderWith(t: ExecutionContext, paths: readonly string[]): Promis
   return folder;
 }
 
-test('openStorage: a folder with other things in it is refused, and stays as it is', async (t) => {
+test('openStorage: refuses a folder that holds foreign files, and leaves it unchanged', async (t) => {
   for (const paths of [
     ['package.json', 'src/index.ts', 'src/a.ts', 'README.md', '.git/HEAD'],
     ['store/index.ts', 'files/a.txt'],
@@ -25,7 +25,7 @@ test('openStorage: a folder with other things in it is refused, and stays as it 
   ]) {
     const folder = await folderWith(t, paths);
     const before = await readdir(folder, { recursive: true });
-    // Damage is set aside, but not what somebody else has here.
+    // The storage sets its own damaged files aside, but never foreign files.
     const opened = openTest(folder, { setsDamageAside: true });
     const error = await t.throwsAsync(opened, { instanceOf: OtherThingsError }, paths.join());
     t.regex(error?.message ?? '', /holds other things \(.*\)$/);
@@ -35,13 +35,13 @@ test('openStorage: a folder with other things in it is refused, and stays as it 
   t.regex(error?.message ?? '', /\(a, b, c and 2 more\)/);
 });
 
-test('openStorage: a new disk, what a first start has left, and its own directory with other things beside count as free', async (t) => {
+test('openStorage: accepts a new disk, the remains of a first start, and its own directory with foreign files added', async (t) => {
   const folder = await folderWith(t, ['lost+found/', 'wal/', 'files/', 'bramble.pid', 'identity.new']);
   await (await openTest(folder)).close();
   await writeFile(join(folder, 'notes'), 'mine');
   await (await openTest(folder)).close();
   t.true((await readdir(folder)).includes('notes'));
-  // What is damaged is still a server's.
+  // A damaged directory still counts as a server's directory.
   await rm(join(folder, 'identity'));
   await writeFile(join(folder, 'store', '1-1.data'), 'records');
   await t.throwsAsync(openTest(folder), { instanceOf: DamageError });

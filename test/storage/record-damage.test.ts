@@ -73,7 +73,7 @@ test('openStorage: a damaged snapshot is not passed over for an older one', asyn
   t.is(error?.file, newer.slice(DIRECTORY.length + 1));
 });
 
-test('openStorage: what is too much to compare at the start is scrubbed later, and reads of it are refused', async (t) => {
+test('openStorage: data beyond the limit of the check at the start is scrubbed later, and reads of damaged records fail', async (t) => {
   const record = (at: number) => String(at % 10).repeat(300_000);
   const { disk } = await makeLog(Array.from({ length: 10 }, (_, at) => record(at)));
   const path = `${DIRECTORY}/store/1-1.data`;
@@ -91,7 +91,7 @@ test('openStorage: what is too much to compare at the start is scrubbed later, a
   t.is((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).length, 1, 'others are whole');
   while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
   await storage.close();
-  // In the tail it is found at once.
+  // The start finds damage in the tail at once.
   bytes[300_000 + 17] = '1'.charCodeAt(0);
   bytes[bytes.length - 1] = 0;
   disk.put(path, bytes);
@@ -100,7 +100,7 @@ test('openStorage: what is too much to compare at the start is scrubbed later, a
   });
 });
 
-test('openStorage: a log that is deleted before it was scrubbed is no damage', async (t) => {
+test('openStorage: a log that is deleted before the scrub reaches it is not reported as damaged', async (t) => {
   const { disk, book } = await makeLog(Array.from({ length: 10 }, (_, at) => String(at).repeat(300_000)));
   const logger = new TestLogger();
   let scrub = () => {};
@@ -121,7 +121,7 @@ test('openStorage: a log that is deleted before it was scrubbed is no damage', a
   t.false(logger.has('does not match'));
 });
 
-test('openStorage: files in files/ that are not ours stay, and give way under a warning', async (t) => {
+test('openStorage: keeps foreign files in files/, and moves one aside with a warning if a log needs its name', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
   const book = new LogBook();
@@ -133,7 +133,7 @@ test('openStorage: files in files/ that are not ours stay, and give way under a 
   // An editor that saves by renaming leaves its own file under the name.
   await writeFile(`${directory}/edited`, 'edited');
   await rename(`${directory}/edited`, `${directory}/files/a`);
-  // And a second name of a log is ours, and not one that should be there.
+  // An extra hard link to a log counts as the storage's own file, so the storage removes it.
   await link(`${directory}/files/b`, `${directory}/files/copy`);
   const logger = new TestLogger();
   const storage = await openTest(directory, { logger });
@@ -149,7 +149,7 @@ test('openStorage: files in files/ that are not ours stay, and give way under a 
   await storage.close();
 });
 
-test('openStorage: in a directory that was copied without its links, the logs get them back and lie there once', async (t) => {
+test('openStorage: restores the hard links in a directory that was copied without them, so each log is stored once', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
   const book = new LogBook();
@@ -184,7 +184,7 @@ test('applyFiles: a log that is trimmed in front of a damaged record keeps its f
   t.deepEqual(failures, []);
 });
 
-test('readRecords: a file that another program wrote into is found out', async (t) => {
+test("readRecords: detects that another program wrote into a log's file", async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
   const book = new LogBook();
@@ -202,7 +202,7 @@ test('readRecords: a file that another program wrote into is found out', async (
   t.is(await readFile(`${directory}/files/a`, 'utf8'), 'abcdef', 'what was added is cut off');
 });
 
-test('readRecords: a record that ends before it begins is damage, and not taken for one that was trimmed', async (t) => {
+test('readRecords: a record that ends before it begins is reported as damaged, not as trimmed', async (t) => {
   const { disk } = await makeLog(['one', 'two', 'three']);
   const storage = await open(disk);
   // The end of the first record, behind the header's 64 bytes.
@@ -213,7 +213,7 @@ test('readRecords: a record that ends before it begins is damage, and not taken 
 });
 
 for (const logsCheckedMax of [100, 0]) {
-  test(`openStorage: a person's folder in store/ stays, if a start checks ${logsCheckedMax} logs`, async (t) => {
+  test(`openStorage: keeps a foreign folder in store/ when a start checks ${logsCheckedMax} logs`, async (t) => {
     const directory = await temporaryDirectory(t);
     const storage = await openTest(directory);
     const book = new LogBook();
@@ -229,7 +229,7 @@ for (const logsCheckedMax of [100, 0]) {
   });
 }
 
-test('openStorage: a log that is trimmed to its end before its index was checked does not go on from damage', async (t) => {
+test('openStorage: if a log is trimmed to its end before its damaged index is checked, new records are still readable', async (t) => {
   const { disk, book } = await makeLog(['alpha', 'beta']);
   const path = `${DIRECTORY}/store/1-1.index`;
   disk.put(path, Buffer.concat([disk.get(path).subarray(0, -1), Buffer.from([0])]));

@@ -20,7 +20,7 @@ import {
 } from '../support/storage-kit.ts';
 import { DIRECTORY, makeLog, save } from './record-kit.ts';
 
-test('applyFiles: of many new logs each has its files opened once, and after a restart no more often', async (t) => {
+test('applyFiles: opens the files of many new logs once each, also when it applies them again after a restart', async (t) => {
   const directory = await temporaryDirectory(t);
   let opened = 0;
   const countingOpen: FileSystem['open'] = (path, mode) => {
@@ -59,7 +59,7 @@ test('HandleCache: with 100 logs the open files stay within their limit', async 
       t.is(records.length, round + 1, `log ${at + 1}`);
     }
   }
-  // The reads at once may exceed it; one thing at a time does not.
+  // Concurrent reads may exceed the limit. Operations that run one at a time must not.
   fileSystem.openFilesMax = 0;
   await save(storage, book, 4);
   for (let id = 1; id <= 100; id++) await storage.readRecords(id, { from: 0, to: 10, bytesMax: 100 });
@@ -82,7 +82,7 @@ function counting(fileSystem: FaultyFileSystem): { opened: number; written: numb
   return counts;
 }
 
-test('openStorage: with many logs a start opens none of their files, and a stop leaves those that did not change', async (t) => {
+test('openStorage: with many logs, a start opens none of their files, and a stop does not write to unchanged ones', async (t) => {
   const logs = LOGS_CHECKED_AT_OPEN_MAX + 1;
   const ids = Array.from({ length: logs }, (_, at) => at + 1);
   const disk = new FaultyFileSystem();
@@ -119,7 +119,7 @@ test('openStorage: with many logs a start opens none of their files, and a stop 
     t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`), book.plain(id), `log ${id}`);
 });
 
-test('openStorage: with many logs a missing file is damage at once, and any other is found while the server runs', async (t) => {
+test('openStorage: with many logs, the start finds a missing file, and the running server finds other damage', async (t) => {
   const { disk, book } = await makeLog(['alpha', 'beta']);
   const late = { logsCheckedMax: 0 };
   const missing = disk.reboot();

@@ -19,7 +19,7 @@ import {
 } from '../support/storage-kit.ts';
 import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
 
-test('readRecords: 10,000 small records come back in any parts', async (t) => {
+test('readRecords: reads any range of 10,000 small records', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
   const book = new LogBook();
@@ -27,7 +27,7 @@ test('readRecords: 10,000 small records come back in any parts', async (t) => {
   storage.applyFiles([book.create(1, 'many'), ...texts.map((text) => book.append(1, text))]);
   const read = async (from: number, to: number, bytesMax = 1_000_000) =>
     (await storage.readRecords(1, { from, to, bytesMax })).map(utf8Text);
-  // While they are on their way into the file, wherever they are by now.
+  // This read happens while the records are still being written to the file.
   // Compared as one text each, since comparing long lists takes ava seconds.
   const whole = texts.join('|');
   t.true((await read(0, 10_000)).join('|') === whole);
@@ -69,7 +69,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   t.true((await readFile(`${directory}/files/large`)).equals(concatBytes(records)));
 });
 
-test('readRecords: a trimmed log keeps its ordinals and loses the bytes before', async (t) => {
+test('readRecords: a trimmed log keeps its record numbers and loses the bytes before its new start', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
   const book = new LogBook();
@@ -84,7 +84,7 @@ test('readRecords: a trimmed log keeps its ordinals and loses the bytes before',
   t.deepEqual(await read(60), [...texts.slice(60), '<100>']);
   t.deepEqual(await read(61), [...texts.slice(61), '<100>']);
   t.deepEqual(await readFile(`${directory}/files/a`), book.plain(1));
-  // To nothing, and on from there.
+  // Trims the log until it is empty, then appends again.
   storage.applyFiles([book.trim(1, 101), book.append(1, 'next')]);
   t.deepEqual(await read(101), ['next']);
   await save(storage, book, 2);
@@ -143,7 +143,7 @@ test('close: a snapshot that is still syncing the files of many logs is given up
 
 for (const [what, at] of [
   ['whose state is being written', { folder: '/snapshots/', index: 1 }],
-  ["of another server's, whose records are being synced", { folder: '/store/', index: 9 }],
+  ['from another server whose records are being synced', { folder: '/store/', index: 9 }],
 ] as const) {
   test(`close: a snapshot ${what} is given up, and nothing is lost`, async (t) => {
     const fileSystem = new FaultyFileSystem();
@@ -167,7 +167,7 @@ for (const [what, at] of [
   });
 }
 
-test('close: on a disk that takes too long for the files, a stop leaves them, and the next start has everything', async (t) => {
+test('close: a stop on a slow disk leaves the record files unfinished, and the next start can apply the effects again', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const clock = new ManualClock();
   const logger = new TestLogger();
@@ -175,7 +175,7 @@ test('close: on a disk that takes too long for the files, a stop leaves them, an
   const book = new LogBook();
   const effects = Array.from({ length: 20 }, (_, id) => book.create(id + 1, `log-${id}`));
   fileSystem.intercept = ({ path }) => {
-    // Each log that is created takes as long as a stop may.
+    // Creating one log uses up all the time that a stop allows.
     if (path.endsWith('.data')) clock.advance(CLOSE_FILES_MS);
   };
   storage.applyFiles(effects);
@@ -206,7 +206,7 @@ test('applyFiles: records do not pile up for the snapshot to sync at once', asyn
   await storage.close();
 });
 
-test('applyFiles: logs that are created and written while a snapshot or a long trim is under way', async (t) => {
+test('applyFiles: keeps the records of logs that are created and written during a snapshot or a long trim', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
   storage.onFatal((error) => t.fail(error.message));
@@ -252,7 +252,7 @@ test('applyFiles: a trim comes to an end although its log grows as fast as the d
   await storage.close();
 });
 
-test('Storage.stage: a log that came, went again and is then created keeps its files when the old ones go', async (t) => {
+test('Storage.stage: a log that is staged, deleted and created again keeps its new files when the old ones are removed', async (t) => {
   const storage = await openTest(DIRECTORY, { fileSystem: new FaultyFileSystem() });
   const book = new LogBook();
   const release = storage.holdRecords();
@@ -271,11 +271,11 @@ test('Storage.stage: a log that came, went again and is then created keeps its f
   await storage.close();
 });
 
-test('applyFiles: any sequence of effects reads as the book has it, through snapshots and restarts', async (t) => {
+test('applyFiles: after any sequence of effects, snapshots and restarts, the records match the model', async (t) => {
   for (let seed = 1; seed <= scale(100); seed++) await anySequence(t, seed);
 });
 
-test('applyFiles: the same with starts that leave the files of the logs to be put right later', async (t) => {
+test('applyFiles: the records also match the model if each start repairs the files of the logs later', async (t) => {
   for (let seed = 1; seed <= scale(100); seed++) await anySequence(t, seed, 0);
 });
 
@@ -319,7 +319,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
   }
 }
 
-test('onFatal: comes also if the disk answers nothing more after its first error', async (t) => {
+test('onFatal: is called even if the disk stops answering after its first error', async (t) => {
   const { disk, book } = await makeLog(['alpha']);
   const storage = await openTest(DIRECTORY, { fileSystem: disk });
   const fatal = new Promise<Error>((resolve) => storage.onFatal(resolve));

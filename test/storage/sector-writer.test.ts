@@ -1,5 +1,5 @@
-// Small durable writes over zeros, on the real file system: the file has the same bytes as with plain writes, and the disk gets
-// fewer.
+// Small durable writes over zeros, on the real file system. The file ends up the same as with plain writes, but fewer
+// bytes go to the disk.
 
 import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -37,7 +37,7 @@ test.serial(
 );
 
 test.serial(
-  'SectorWriter: writes sectors and not pages, and nothing where it does not know of zeros',
+  'SectorWriter: writes sectors instead of pages, and only where it knows that the file holds zeros',
   async (t) => {
     const path = `${await temporaryDirectory(t)}/log`;
     const file = await open(path, 'w+');

@@ -1,4 +1,4 @@
-// Damage that is moved aside: a new disk, whatever the crash in the middle of the moving left behind.
+// The storage moves damaged files aside and starts as a new disk, even after a crash in the middle of the move.
 
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ async function damaged(
   return { directory, id: storage.recovered.storageId };
 }
 
-test('openStorage: damage is refused, or set aside where others have copies, by name', async (t) => {
+test('openStorage: refuses a damaged directory, or with setsDamageAside moves the files aside and logs where', async (t) => {
   const { directory, id } = await damaged(t);
   await t.throwsAsync(() => openTest(directory), { instanceOf: DamageError });
   const logger = new TestLogger();
@@ -44,7 +44,7 @@ test('openStorage: damage is refused, or set aside where others have copies, by 
   ]);
 });
 
-test('openStorage: a crash while damage is set aside leaves damage, never an empty or a sound directory', async (t) => {
+test('openStorage: after a crash while damage is set aside, the directory still counts as damaged, not as empty or sound', async (t) => {
   const moved = ['identity', 'files', 'store', 'snapshots'];
   for (let count = 1; count <= moved.length; count++) {
     const { directory } = await damaged(t);

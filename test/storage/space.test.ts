@@ -37,7 +37,7 @@ async function leaveFree(fileSystem: FaultyFileSystem, bytes: number): Promise<v
   fileSystem.capacityBytes = 2 ** 40 - freeBytes + bytes;
 }
 
-test('Space: a full disk gives back ballast, so that small writes go on', async (t) => {
+test('Space: on a full disk the storage frees ballast, so that small writes continue', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const logger = new TestLogger();
   const storage = await open(fileSystem, logger);
@@ -70,7 +70,7 @@ test('Space: when the ballast is used up too, writes wait, lose nothing, and go 
   t.is(watch.last?.write, 1, 'nothing is reported that is not durable');
   t.true(storage.unpersistedBytes > RESERVE);
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, 0);
-  // A power cut now: what was durable, and nothing else.
+  // A power cut at this point must leave exactly what was durable.
   const cut = fileSystem.powerCut({ names: 'all', data: 'all' });
   cut.capacityBytes = Infinity;
   t.deepEqual((await openTest(DIRECTORY, { fileSystem: cut, clock: abandonedClock })).recovered.entries, [
@@ -89,9 +89,9 @@ test('Space: when the ballast is used up too, writes wait, lose nothing, and go 
   await again.close();
 });
 
-// A small one is written over zeros, and those meet the full disk.
+// A small batch is written over zeros, so it is the writing of the zeros that meets the full disk.
 for (const [what, sizeBytes] of Object.entries({ small: 10, large: RUNWAY_BYTES })) {
-  test(`Space: a ${what} batch that met a full disk at any byte is written whole, and nothing is left behind it`, async (t) => {
+  test(`Space: a ${what} batch that meets a full disk at any byte is later written whole, with no stray bytes after it`, async (t) => {
     const written = entry(2, 'y'.repeat(sizeBytes));
     for (let room = 0; room < RUNWAY_BYTES; room += 8_192) {
       const fileSystem = new FaultyFileSystem();
@@ -99,7 +99,7 @@ for (const [what, sizeBytes] of Object.entries({ small: 10, large: RUNWAY_BYTES 
       const watch = new DurableWatch(storage);
       await leaveFree(fileSystem, room);
       for (const one of [entry(1), written]) await watch.reach(storage.write({ entries: [one] }));
-      // The log goes on in another segment, for which the one before must end with its last batch.
+      // The log continues in a new segment, so the previous segment must end with its last batch.
       t.true(await storage.saveSnapshot(new LogBook().snapshot(1)));
       await storage.close();
       const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
@@ -114,7 +114,7 @@ test('openStorage: starts on a disk without a free byte, and writes small entrie
   const watch = new DurableWatch(first);
   await watch.reach(first.write({ entries: [entry(1, 'z'.repeat(5_000))] }));
   await leaveFree(fileSystem, 0);
-  // Torn, so that recovery has something to cut.
+  // Tears the last batch, so that recovery has something to cut.
   const disk = fileSystem.reboot();
   const wal = `${DIRECTORY}/wal/0000000000000001.wal`;
   disk.put(wal, Buffer.concat([disk.get(wal), Buffer.from('torn')]));
@@ -129,7 +129,7 @@ test('openStorage: starts on a disk without a free byte, and writes small entrie
   await first.close();
 });
 
-test('openStorage: a fresh directory on a small file system gets what ballast there is room for', async (t) => {
+test('openStorage: a fresh directory on a small file system gets as much ballast as fits', async (t) => {
   const fileSystem = new FaultyFileSystem();
   fileSystem.capacityBytes = 100_000;
   const storage = await open(fileSystem);
@@ -140,7 +140,7 @@ test('openStorage: a fresh directory on a small file system gets what ballast th
   t.pass();
 });
 
-test('saveSnapshot: for want of room it is given up, and nothing is lost', async (t) => {
+test('saveSnapshot: gives up when the disk has no room, and loses nothing', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -188,7 +188,7 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), book.plain(1));
 });
 
-test('applyFiles: a trim whose tail finds no room for a copy fills no disk, and is done when there is room', async (t) => {
+test('applyFiles: a trim writes nothing while there is no room to copy the kept records, and finishes once there is', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const logger = new TestLogger();
   const storage = await open(fileSystem, logger);
@@ -211,7 +211,7 @@ test('applyFiles: a trim whose tail finds no room for a copy fills no disk, and 
   await storage.close();
 });
 
-test('applyFiles: a trim whose short tail meets a full disk begins its copy anew, at the expense of the ballast', async (t) => {
+test('applyFiles: if the copy of a short tail meets a full disk, the trim frees ballast and copies again', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const book = new LogBook();
@@ -225,7 +225,7 @@ test('applyFiles: a trim whose short tail meets a full disk begins its copy anew
   await storage.close();
 });
 
-test('saveSnapshot: refused while its records wait for room, it holds up nothing that comes after them', async (t) => {
+test('saveSnapshot: a snapshot that is refused because its records wait for room does not delay later work', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -245,7 +245,7 @@ test('saveSnapshot: refused while its records wait for room, it holds up nothing
   await storage.close();
 });
 
-test('close: while writes wait for room it ends, and what was durable is there', async (t) => {
+test('close: returns while writes wait for room, and keeps what was durable', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -263,7 +263,7 @@ test('close: while writes wait for room it ends, and what was durable is there',
 });
 
 for (const what of ['state', 'records']) {
-  test(`close: while the ${what} of another server's snapshot waits for room it ends, and the old log is whole`, async (t) => {
+  test(`close: returns while the ${what} of another server's snapshot waits for room, and the old log stays whole`, async (t) => {
     const fileSystem = new FaultyFileSystem();
     const storage = await open(fileSystem);
     const failures: Error[] = [];

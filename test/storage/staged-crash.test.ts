@@ -1,5 +1,5 @@
-// Stops the machine at every call while the records of another server's snapshot are taken, and looks at what the next start
-// makes of it: the old state or the new one, each with exactly its files.
+// Crashes the machine at every call while it stores the records of another server's snapshot. The next start must
+// recover either the old state or the new one, with exactly the files of that state.
 
 import test, { type ExecutionContext } from 'ava';
 import { concatBytes, utf8, utf8Text } from '#core/base/bytes.ts';
@@ -25,7 +25,7 @@ function begin(book: LogBook) {
   ];
 }
 
-/** The leader's: a has gone on, b is another log of that name, c was trimmed beyond what is here, d is new, and e is empty. */
+/** The leader's logs: a has grown, b is a new log of that name, c is trimmed past our end, d is new, e is empty. */
 function leaders(): LogBook {
   const book = new LogBook();
   begin(book);
@@ -42,7 +42,7 @@ function leaders(): LogBook {
   return book;
 }
 
-/** As a follower does it: the records first, then what the manifest does not have goes, then the snapshot. */
+/** Works like a follower: stores the records, deletes the logs that the manifest lacks, then saves the snapshot. */
 async function receive(storage: Storage): Promise<void> {
   const book = leaders();
   for (const { info, records } of book.logs.values()) {
@@ -79,7 +79,7 @@ async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Pro
 interface Expected {
   readonly book: LogBook;
   readonly about: string;
-  /** A start with many logs leaves what a crash has left until the next snapshot. */
+  /** With many logs, a start keeps the leftovers of a crash until the next snapshot. */
   readonly mayHaveMore?: boolean;
 }
 
@@ -151,7 +151,7 @@ async function everyCut(t: ExecutionContext, logsCheckedMax: number): Promise<vo
   }
 }
 
-test('stage: a log of a name that another one still has takes it over, and nothing is left of the other', async (t) => {
+test('stage: a new log takes over the name of an older log, and files/ keeps no extra file', async (t) => {
   const disk = new FaultyFileSystem();
   await live(disk, { snapshot: 0 });
   const files = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();

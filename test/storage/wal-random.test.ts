@@ -1,4 +1,4 @@
-// Random lives of a log: leaders that replace one another's entries, snapshots, and restarts.
+// Random sequences of events in a log: leaders that replace one another's entries, snapshots, and restarts.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -10,7 +10,7 @@ import { abandonedClock, entries, LogBook, openTest } from '../support/storage-k
 const LIVES = 5;
 const STEPS = 40;
 
-test('recoverLog: the entries behind the snapshot come back, whatever replaced what', async (t) => {
+test('recoverLog: recovers the entries after the snapshot, whichever entries replaced which', async (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const prng = new Prng(seed);
     let disk = new FaultyFileSystem();

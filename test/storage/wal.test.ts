@@ -47,7 +47,7 @@ function flipped(bytes: Uint8Array, at: number, bit: number): Uint8Array {
   return copy;
 }
 
-/** Every position in the long tier, some dozens in the quick one, the edges always. */
+/** Every position in the long tier, a few dozen in the quick one. Always includes the edges. */
 function positions(low: number, high: number): number[] {
   const count = Math.min(high - low, scale((high - low) * 2));
   const all = new Set([low, high - 1]);
@@ -55,7 +55,7 @@ function positions(low: number, high: number): number[] {
   return [...all];
 }
 
-/** The directory as it is but for the lock. */
+/** The contents of the directory, without the lock. */
 function unlocked(fileSystem: FaultyFileSystem): [string, string][] {
   return [...fileSystem.contents()].map(([path, bytes]) => [path, bytes.toString('hex')]);
 }
@@ -126,7 +126,7 @@ test('recoverLog: a bit flipped anywhere below the last batch is damage, named b
   }
 });
 
-test('recoverLog: and so are two batches in a row', async (t) => {
+test('recoverLog: two damaged batches in a row are reported as damage too', async (t) => {
   const disk = await writeBatches(BATCHES);
   const whole = disk.get(FIRST);
   const [, second = 0, third = 0] = recordOffsets(whole);
@@ -134,7 +134,7 @@ test('recoverLog: and so are two batches in a row', async (t) => {
   await assertDamage(t, damaged, { file: FIRST, offset: second, about: 'two of four' });
 });
 
-test('openStorage: the last batch is written again, since its first writing may have failed after the fact', async (t) => {
+test('openStorage: rewrites the last batch after a crash, because its first write may not have reached the disk', async (t) => {
   const disk = await writeBatches(BATCHES);
   const offsets = recordOffsets(disk.get(FIRST));
   const lastBytes = disk.get(FIRST).length - (offsets.at(-2) as number);
@@ -153,7 +153,7 @@ test('openStorage: the last batch is written again, since its first writing may 
   t.is((await written(crashed.reboot())).bytes, 0, 'after a clean stop all of it is proved');
 });
 
-test('recoverLog: a flipped final batch cannot be told from a torn one and is cut', async (t) => {
+test('recoverLog: a final batch with a flipped bit looks like a torn one, and is cut off', async (t) => {
   const disk = await writeBatches(BATCHES);
   const whole = disk.get(FIRST);
   const last = recordOffsets(whole).at(-2) as number;
@@ -164,7 +164,7 @@ test('recoverLog: a flipped final batch cannot be told from a torn one and is cu
   }
 });
 
-test('recoverLog: after a clean stop a flipped final batch is damage', async (t) => {
+test('recoverLog: after a clean stop, a flipped bit in the final batch is damage', async (t) => {
   const disk = await writeBatches(BATCHES, { close: true });
   const whole = disk.get(FIRST);
   const offsets = recordOffsets(whole);
@@ -178,7 +178,7 @@ test('recoverLog: after a clean stop a flipped final batch is damage', async (t)
   t.false(storage.recovered.sealed);
 });
 
-test('recoverLog: a write after a clean stop unseals, and its torn batch is cut again', async (t) => {
+test('recoverLog: a write after a clean stop lifts the seal, so a torn last batch is cut off again', async (t) => {
   const disk = await writeBatches(BATCHES.slice(0, -1), { close: true });
   const storage = await open(disk);
   t.true(storage.recovered.sealed);
@@ -200,7 +200,7 @@ test('Wal: a stop without a write in between writes no second seal', async (t) =
   t.is(disk.get(FIRST).toString('hex'), before);
 });
 
-test('recoverLog: in older segments the last batch too is below a proved offset', async (t) => {
+test('recoverLog: in an older segment, a flipped bit or a cut is damage even in the last batch', async (t) => {
   const disk = await writeBatches(BATCHES, { segmentBytes: 300 });
   const whole = disk.get(FIRST);
   t.deepEqual((await open(disk.reboot())).recovered.entries, BATCHES.flat());
@@ -241,7 +241,7 @@ test('recoverLog: a segment that is missing or under another name is damage', as
   await assertDamage(t, swapped, { file: SECOND, offset: 0, about: "another's bytes" });
 });
 
-test('recoverLog: the segment that a snapshot is followed by must be there, though older ones are', async (t) => {
+test('recoverLog: a missing segment after the snapshot is damage, even if older segments exist', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -268,7 +268,7 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
   const segment = disk.get(FIRST);
   const head = decodeSegmentHeader(segment);
   if (!head.ok) throw new Error(head.problem);
-  // The best forgery there is: an own record of this segment, copied from where it truly stands.
+  // The best possible forgery: a real record, copied from elsewhere in this segment.
   const offsets = recordOffsets(segment);
   const copied = segment.subarray(offsets[0], offsets[1]);
   const proved = { segment: 1, offset: offsets[0] as number };
@@ -324,7 +324,7 @@ test('Wal: small batches are written over zeros, so that the file grows once for
   t.is(again.recovered.entries.length, index);
 });
 
-test('Wal: a write begins at once, and what comes during its sync shares the next', async (t) => {
+test('Wal: a write begins at once, and writes that arrive during its sync share the next sync', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -356,7 +356,7 @@ test('Wal: a write begins at once, and what comes during its sync shares the nex
   );
 });
 
-test('Wal: of the votes that share a batch the last one stands', async (t) => {
+test('Wal: if several votes share a batch, the last one counts', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -375,7 +375,7 @@ test('Wal: an idle storage writes nothing', async (t) => {
   await watch.reach(storage.write({ entries: entries(1, 5) }));
   const { calls } = fileSystem;
   const { bytesWritten } = storage.counters;
-  // A generous number of turns and of questions, long enough for every timer there is.
+  // Runs many turns of the event loop, and enough time for every timer to fire.
   const until = performance.now() + 700;
   while (performance.now() < until) {
     t.is(storage.space, 'ok');
@@ -387,7 +387,7 @@ test('Wal: an idle storage writes nothing', async (t) => {
   await storage.close();
 });
 
-test('Wal: segments follow one another at their size, and a batch that is larger has one of its own', async (t) => {
+test('Wal: starts a new segment when one is full, and gives an oversized batch its own segment', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem, 2_000);
   const watch = new DurableWatch(storage);
@@ -413,7 +413,7 @@ test('recoverLog: an entry may replace the end of a segment that a snapshot has 
   t.deepEqual(again.recovered.entries, [entry(3, 'of the next leader', 2)]);
 });
 
-test('recoverLog: and a later entry may replace more of it', async (t) => {
+test('recoverLog: a later entry may replace even more of a segment that a snapshot has made superfluous', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);

@@ -1,4 +1,5 @@
-// What an endpoint keeps of others, and what it lets wait for them, is bounded: whom it forgets, and what that costs.
+// An endpoint limits what it remembers about remotes and what it queues for them. These tests check which remotes it
+// forgets, and what follows.
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
@@ -21,7 +22,7 @@ import { encodeHeader } from '#core/wire/frame.ts';
 import { pair, party, record, SERVER_ADDRESS } from '../support/endpoints.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('Endpoint.send: without an answer, messages wait within bounds and are dropped by name', (t) => {
+test('Endpoint.send: while a remote does not answer, messages queue up to a limit, and further ones are dropped with a reason', (t) => {
   const { clock, client } = pair({ seed: 13 });
   const nowhere = '10.9.9.9:1';
   t.true(client.endpoint.send(nowhere, utf8('x')));
@@ -42,14 +43,14 @@ test('Endpoint.send: without an answer, messages wait within bounds and are drop
   t.is(accepted, 0, 'and as many again when those were dropped');
 });
 
-test('Endpoint.send: small messages that wait are bounded by their number', (t) => {
+test('Endpoint.send: the number of small messages that wait is limited too', (t) => {
   const { client } = pair({ seed: 13 });
   let accepted = 0;
   while (client.endpoint.send('10.9.9.9:1', new Uint8Array(1_000))) accepted++;
   t.is(accepted, SEND_QUEUE_MESSAGES_PER_REMOTE);
 });
 
-test('Endpoint.send: what waits for known servers is bounded together, and counts no more once they have started anew', (t) => {
+test("Endpoint.send: the queues for known servers share one limit, and a server's restart frees its part", (t) => {
   const { clock, network, entropy, client } = pair({ seed: 28, delayMs: [1, 1] });
   const addresses = [1, 2, 3, 4, 5].map((number) => `10.0.2.${number}:7700`);
   const start = () => addresses.map((address) => party({ network, clock, entropy, address, role: 'server' }));
@@ -68,7 +69,7 @@ test('Endpoint.send: what waits for known servers is bounded together, and count
   }
 });
 
-test('Remote.isBusy: from when half of what may wait for it does, until that is delivered', (t) => {
+test("Remote.isBusy: is true from when the remote's queue is half full until the queue is delivered", (t) => {
   const { clock, client, server } = pair({ seed: 13 });
   client.endpoint.send(server.address, utf8('x'));
   clock.advance(50);
@@ -119,7 +120,7 @@ test('Endpoint: forged boots, however many, make a server forget no sender and c
   t.deepEqual(client.texts(), ['still known']);
 });
 
-test('Endpoint: clients beyond the bound make a server forget the longest unused one, which is heard again', (t) => {
+test('Endpoint: with too many clients, a server forgets the least recently used one, which can connect again', (t) => {
   const { clock, network, entropy, server } = pair({
     seed: 19,
     server: { bootsMax: { peers: 2, others: 2 } },
@@ -132,7 +133,7 @@ test('Endpoint: clients beyond the bound make a server forget the longest unused
   clock.advance(50);
   const passed = record(network);
   for (const client of clients) {
-    // What somebody else sends once more is no use of it.
+    // A replay by a third party does not count as use of the client's channel.
     for (const { datagram, from } of passed.filter(({ from }) => from === clients[0]!.address))
       network.send(datagram, from, SERVER_ADDRESS);
     clock.advance(50);
@@ -144,7 +145,7 @@ test('Endpoint: clients beyond the bound make a server forget the longest unused
   t.is(server.endpoint.counters.dropped['remote-forgotten'], 1);
   t.true(server.endpoint.reply(fromThird!, utf8('x')));
   t.true(server.endpoint.reply(fromPeer!, utf8('x')));
-  // What was recorded of it could come once more: it is heard when it has asked who is there.
+  // Recorded datagrams of the client could be replayed, so the server accepts it only after a new hello.
   for (const { datagram, from } of passed.filter(({ from }) => from === clients[0]!.address))
     network.send(datagram, from, SERVER_ADDRESS);
   clock.advance(50);
@@ -158,7 +159,7 @@ test('Endpoint: clients beyond the bound make a server forget the longest unused
   t.deepEqual(clients[0]!.texts(), ['again']);
 });
 
-test('Endpoint: of clients that are silent for long a server keeps no channel; they are heard again, and no replay is', (t) => {
+test('Endpoint: a server drops the channel of a long-silent client, accepts the client again later, and refuses replays', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 22, server: { bootsMax: { awake: 1 } } });
   const [first, second, third] = [1, 2, 3].map((number) =>
     party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
@@ -189,7 +190,7 @@ test('Endpoint: of clients that are silent for long a server keeps no channel; t
   t.deepEqual(first!.texts(), ['awake', 'awake again']);
 });
 
-test('Channels: of clients that are asleep no more are remembered than may be awake', (t) => {
+test('Channels: the limit on the number of clients also bounds how many sleeping ones are remembered', (t) => {
   const clock = new ManualClock();
   const channels = new Channels(clock, { others: 2, awake: 0 });
   const boots = ['1', '2', '3', '4', '5'];
@@ -204,7 +205,7 @@ test('Channels: of clients that are asleep no more are remembered than may be aw
   );
 });
 
-test('Endpoint: what was half received from clients that are forgotten, or waited for them, takes no room any more', (t) => {
+test('Endpoint: forgetting a client frees its half-received messages and its send queue', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 29, server: { bootsMax: { others: 1 } } });
   const message = new Uint8Array(MESSAGE_BYTES_MAX);
   const clients = 2 + Math.max(REASSEMBLY_BYTES_TOTAL, SEND_QUEUE_BYTES_TOTAL) / (4 * MESSAGE_BYTES_MAX);
@@ -246,7 +247,7 @@ test('Endpoint: a server that forgot a client never repeats a counter towards it
     seen.add(key);
     return true;
   };
-  // In no order, so that one that was answered seldom is forgotten after one that was answered often.
+  // The order is random, so the server sometimes forgets a rarely answered client after an often answered one.
   for (let count = 0; count < 100; count++) {
     const { endpoint } = entropy.pick(clients);
     endpoint.suspect(server.address);
@@ -260,7 +261,7 @@ test('Endpoint: a server that forgot a client never repeats a counter towards it
   t.is(taken, 100, 'and the clients take every one of them');
 });
 
-test('Endpoint: nor the counter of what was still to be sent to it when it was forgotten', (t) => {
+test('Endpoint: a server does not reuse the counter of a datagram that was still unsent when it forgot the client', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 26, server: { bootsMax: { others: 1 } } });
   const [first, second] = [1, 2].map((number) =>
     party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
@@ -268,7 +269,7 @@ test('Endpoint: nor the counter of what was still to be sent to it when it was f
   first!.endpoint.send(server.address, utf8('a'));
   clock.advance(50);
   const { from } = server.received[0]!;
-  // Turns of the loop that take a while: the second client comes in the one in which the first is answered.
+  // Slows the event loop, so that the second client arrives in the turn in which the server answers the first.
   clock.soon = (callback) => void clock.after(1, callback);
   second!.endpoint.send(server.address, utf8('b'));
   clock.advance(0.5);

@@ -48,7 +48,7 @@ for (const insecure of [false, true]) {
     t.is(clock.timers, 0, 'an idle endpoint has no timer');
   });
 
-  test(`Endpoint: ${kind}: any flipped bit or byte string is refused by a counted reason and delivers nothing`, (t) => {
+  test(`Endpoint: ${kind}: refuses a datagram with a flipped bit or random bytes, counts the reason, and delivers nothing`, (t) => {
     const { clock, network, client, server } = pair({ seed: 2, insecure });
     const passed = record(network);
     client.endpoint.send(server.address, utf8('ping'));
@@ -117,7 +117,7 @@ test('Endpoint: sealed and insecure endpoints do not speak to each other', (t) =
   t.is(sealed.server.received.length + insecure.server.received.length, 0);
 });
 
-test('Endpoint: another cluster key opens nothing', (t) => {
+test('Endpoint: an endpoint with another cluster key cannot open any datagram', (t) => {
   const keys = clientKeyRing(nodeCrypto, newClusterKey(new Prng(99)));
   const { clock, client, server } = pair({ seed: 5, client: { keys } });
   client.endpoint.send(server.address, utf8('x'));
@@ -147,7 +147,7 @@ test('Endpoint: a client answers no hello and takes no datagram of a boot that i
   t.is(client.endpoint.counters.refused['unknown-boot'], 1);
 });
 
-test('Endpoint: peers speak to each other as peers, and a server of another cluster is not believed', (t) => {
+test('Endpoint: servers recognise each other as peers, and refuse a server of another cluster', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 7 });
   const common = { network, clock, entropy, role: 'server' } as const;
   const peer = party({ ...common, address: '10.0.0.2:7700' });
@@ -201,7 +201,7 @@ test('Endpoint: messages of one turn for one address share a datagram, up to its
   for (const { datagram } of passed) t.true(datagram.length <= DATAGRAM_BYTES_MAX);
 });
 
-test('Endpoint: a restarted server is used again one hello after suspect, and gets nothing that the boot before may have begun', (t) => {
+test('Endpoint: after suspect, one hello reaches a restarted server, which gets no message meant for its earlier boot', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 10, delayMs: [1, 1] });
   client.endpoint.send(server.address, utf8('before'));
   clock.advance(1_000);
@@ -225,7 +225,7 @@ test('Endpoint: a restarted server is used again one hello after suspect, and ge
   t.is(clock.timers, 0);
 });
 
-test('Endpoint: what was meant for one cluster is not sent to the next at its address, and the client is told', (t) => {
+test('Endpoint: when another cluster takes over an address, the client is told and its old messages are not sent there', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 12, delayMs: [1, 1] });
   const found: unknown[] = [];
   client.endpoint.onFound((...told) => void found.push(told));
@@ -258,7 +258,7 @@ test('Endpoint: what was meant for one cluster is not sent to the next at its ad
   t.is(clock.timers, 0);
 });
 
-test('Endpoint.suspect: of a server that did not restart changes nothing, and hellos keep their pace', (t) => {
+test('Endpoint.suspect: changes nothing if the server did not restart, and does not speed up the hellos', (t) => {
   const { clock, network, client, server } = pair({ seed: 11, delayMs: [1, 1] });
   client.endpoint.send(server.address, utf8('one'));
   clock.advance(1_000);
@@ -274,7 +274,7 @@ test('Endpoint.suspect: of a server that did not restart changes nothing, and he
   t.is(clock.timers, 0);
 });
 
-test('Endpoint.suspect: of an address that was never sent to does nothing', (t) => {
+test('Endpoint.suspect: does nothing for an address that the endpoint never sent to', (t) => {
   const { clock, network, client } = pair({ seed: 12 });
   const passed = record(network);
   client.endpoint.suspect('10.9.9.9:1');
@@ -282,7 +282,7 @@ test('Endpoint.suspect: of an address that was never sent to does nothing', (t) 
   t.is(passed.length, 0);
 });
 
-test('Endpoint.send: an empty message and one beyond MESSAGE_BYTES_MAX are dropped by name; the largest goes through', (t) => {
+test('Endpoint.send: drops an empty message and one beyond MESSAGE_BYTES_MAX with a reason, and delivers the largest', (t) => {
   const { clock, client, server } = pair({ seed: 14 });
   t.false(client.endpoint.send(server.address, new Uint8Array(0)));
   t.false(client.endpoint.send(server.address, new Uint8Array(MESSAGE_BYTES_MAX + 1)));
@@ -326,7 +326,7 @@ test('Endpoint: small messages are not held up by a large one', (t) => {
   t.deepEqual(server.texts(), ['known', 'quick']);
 });
 
-test('Endpoint: the remote is answered where its newest authentic datagram came from, not where a replay came from', (t) => {
+test('Endpoint: replies go to the source of the newest authentic datagram, not to the source of a replay', (t) => {
   const { clock, network, client, server } = pair({ seed: 17 });
   const passed = record(network);
   client.endpoint.send(server.address, utf8('a'));
@@ -337,7 +337,7 @@ test('Endpoint: the remote is answered where its newest authentic datagram came 
   t.is(from.address, CLIENT_ADDRESS);
   network.filter = ({ datagram, from: source, to }) => {
     if (source !== CLIENT_ADDRESS) return true;
-    // The client moved: what it sends comes from elsewhere.
+    // The client has moved, so its datagrams come from another address.
     network.send(datagram, '10.0.0.77:7', to);
     return false;
   };
@@ -357,7 +357,7 @@ test('Endpoint: the remote is answered where its newest authentic datagram came 
   t.is(from.address, CLIENT_ADDRESS);
 });
 
-test('Endpoint: an old hello reply is stale', (t) => {
+test('Endpoint: refuses an old hello reply as stale', (t) => {
   const { clock, network, client, server } = pair({ seed: 22 });
   const passed = record(network);
   client.endpoint.send(server.address, utf8('a'));
@@ -396,7 +396,7 @@ test('Endpoint: the header is as documented', (t) => {
   t.is(CLUSTER_ID.length, 16);
 });
 
-test('Endpoint.close: a small message of the same turn still leaves', (t) => {
+test('Endpoint.close: still sends a small message that was queued in the same turn', (t) => {
   const { clock, client, server } = pair({ seed: 25 });
   client.endpoint.send(server.address, utf8('a'));
   clock.advance(50);

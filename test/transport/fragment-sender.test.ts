@@ -45,7 +45,7 @@ test('FragmentSender: the window doubles with each round trip until the first lo
   let acknowledged = FRAGMENT_WINDOW_START;
   one.acknowledge(below(1, acknowledged), 10);
   t.is(drain(one, 10).length, 2 * FRAGMENT_WINDOW_START);
-  // Nothing is acknowledged in time: all that is on the way is taken for lost.
+  // No acknowledgement comes in time, so the sender treats all fragments in flight as lost.
   one.expire(one.deadline!);
   const halved = one.window;
   t.is(halved, FRAGMENT_WINDOW_START);
@@ -71,7 +71,7 @@ test('FragmentSender: the window stays within its bounds', (t) => {
   t.true(one.idle);
   one.add(outgoing(100), 10_000);
   for (let round = 0; round < 10; round++) {
-    // Given up after a while, and followed by another.
+    // The sender gives a transfer up after a while, and another one follows.
     if (one.idle) one.add(outgoing(100), 30_000);
     drain(one, one.deadline!);
     one.expire(one.deadline!);
@@ -79,7 +79,7 @@ test('FragmentSender: the window stays within its bounds', (t) => {
   t.is(one.window, FRAGMENT_WINDOW_MIN);
 });
 
-test('FragmentSender: a fragment passed by three later ones is lost, resent first, and halves the window once', (t) => {
+test('FragmentSender: a fragment that three later ones overtake counts as lost, is resent first, and halves the window once', (t) => {
   const one = sender();
   // A round trip while the path's queues are empty; later ones take longer.
   one.add(outgoing(2), 0);
@@ -103,7 +103,7 @@ test('FragmentSender: a fragment passed by three later ones is lost, resent firs
   t.is(one.resent, 2);
 });
 
-test('FragmentSender: a loss while nothing waits on the path takes a fifth of the window', (t) => {
+test('FragmentSender: a loss while the path has no queue shrinks the window by a fifth', (t) => {
   const one = sender();
   one.add(outgoing(500), 0);
   drain(one, 0);
@@ -111,7 +111,7 @@ test('FragmentSender: a loss while nothing waits on the path takes a fifth of th
   t.is(one.window, Math.round(FRAGMENT_WINDOW_START * 0.8));
 });
 
-test("FragmentSender: another message's acknowledgement makes nothing lost", (t) => {
+test('FragmentSender: an acknowledgement for another message marks no fragment as lost', (t) => {
   const one = sender();
   for (let count = 0; count < 4; count++) one.add(outgoing(10), 0);
   const before = one.window;
@@ -175,7 +175,7 @@ test('FragmentSender: a message whose fragments are all lost is sent again, alth
   const sentAgain: number[] = [];
   let timeouts = 0;
   for (let nowMs = 20; nowMs < 2_000; nowMs += 20) {
-    // Timers are not put off when something is acknowledged.
+    // An acknowledgement does not postpone the timers.
     if (nowMs % RESEND_MIN_MS === 0) t.deepEqual(one.expire(nowMs), []);
     timeouts = Math.max(timeouts, one.timeouts);
     one.add(outgoing(2), nowMs);
@@ -187,7 +187,7 @@ test('FragmentSender: a message whose fragments are all lost is sent again, alth
   t.true(timeouts >= SHRINK_AFTER_TIMEOUTS, 'its datagrams may be too large');
 });
 
-test('FragmentSender.expire: at the deadline there is always something to do, whatever fractions the times have', (t) => {
+test('FragmentSender.expire: always finds work at its deadline, even if the times are fractional', (t) => {
   const prng = new Prng(1);
   for (let round = 0; round < 100; round++) {
     const one = sender();
@@ -208,7 +208,7 @@ test('FragmentSender: transfers take turns', (t) => {
   t.deepEqual(ids.slice(0, 4), [1, 2, 1, 2]);
 });
 
-test('FragmentSender: however many transfers wait, each that was begun has its turn before a slow line is taken for dead', (t) => {
+test('FragmentSender: on a slow line, every started transfer gets its turn before it times out, however many wait', (t) => {
   const one = sender();
   for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
   const bases = new Map<number, number>();
@@ -225,7 +225,7 @@ test('FragmentSender: however many transfers wait, each that was begun has its t
   t.is(givenUp, 0);
 });
 
-test('FragmentSender: what waits for its turn towards a dead remote is given up with what has it', (t) => {
+test('FragmentSender: when a remote is dead, the waiting transfers are given up together with the active ones', (t) => {
   const one = sender();
   for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
   drain(one, 0);
@@ -239,7 +239,7 @@ test('FragmentSender: what waits for its turn towards a dead remote is given up 
   t.is(slow.expire(TRANSFER_SILENT_MS).length, 7, 'one that is merely slow has more to come');
 });
 
-test('FragmentSender: what is under way fits the bounds of a receiver', (t) => {
+test('FragmentSender: the transfers in flight stay within the limits of a receiver', (t) => {
   const few = sender();
   for (let count = 0; count < 10; count++) few.add(outgoing(1_000), 0);
   t.is(few.queuedBytes, 10_000 * PART);
@@ -258,7 +258,7 @@ test('FragmentSender: what is under way fits the bounds of a receiver', (t) => {
   t.true(REASSEMBLY_MESSAGES_PER_SENDER < 100);
 });
 
-test('FragmentSender.acknowledge: of an unknown message, of fragments never sent, or repeated changes nothing', (t) => {
+test('FragmentSender.acknowledge: ignores an unknown message, fragments that were never sent, and repeats', (t) => {
   const one = sender();
   one.add(outgoing(500), 0);
   drain(one, 0);

@@ -1,4 +1,4 @@
-// Messages that take many datagrams, over a network that loses, doubles, delays and corrupts by a seed.
+// Messages that need many datagrams, over a seeded network that loses, duplicates, delays and corrupts them.
 
 import test from 'ava';
 import { equalBytes } from '#core/base/bytes.ts';
@@ -80,7 +80,7 @@ test('Endpoint.send: a transfer without any acknowledgement is given up after TR
   t.is(clock.timers, 0, 'and nothing is sent any more');
 });
 
-test('Endpoint.send: a last fragment that is lost comes again after the time that was measured just now', (t) => {
+test('Endpoint.send: a lost last fragment is resent after a delay based on the latest round trip', (t) => {
   const { clock, network, client, server } = pair({ seed: 9, delayMs: [1, 1] });
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(1_000);
@@ -138,7 +138,7 @@ test('Endpoint: late copies of a finished message are acknowledged and not deliv
   t.is(server.received.length, 2);
 });
 
-test('Endpoint.onBegun: of a message that is not wanted hardly more than a window is sent, and its sender has no more to do', (t) => {
+test('Endpoint.onBegun: if the receiver declines a message, the sender stops after about one window and counts it as delivered', (t) => {
   const { clock, client, server } = pair({ seed: 12, delayMs: [1, 1] });
   const begun: number[] = [];
   server.endpoint.onBegun((from, _id, start) => {

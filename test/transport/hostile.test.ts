@@ -1,4 +1,4 @@
-// A sender that has a key and means ill: authentic datagrams full of wrong, lying and random frames.
+// A hostile sender that has a key: it sends authentic datagrams full of malformed, false and random frames.
 
 import test from 'ava';
 import { concatBytes, unhex, utf8 } from '#core/base/bytes.ts';
@@ -42,7 +42,7 @@ test('Endpoint: authentic datagrams of random, lying and mutated frames are refu
   const { clock, network, entropy, client, server } = pair({ seed: 1 });
   const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
   const prng = new Prng(2);
-  // What arrives is answered, so that the evil one's acknowledgements have something to be about.
+  // The server answers every message, so that the hostile acknowledgements have transfers to refer to.
   server.endpoint.onMessage((from, message) => {
     server.received.push({ from, message });
     if (message.length < 100) server.endpoint.reply(from, new Uint8Array(20_000));
@@ -83,7 +83,7 @@ test('Endpoint: authentic datagrams of random, lying and mutated frames are refu
   t.deepEqual(server.texts(), ['good']);
 });
 
-test('Endpoint: a sender that begins messages and never ends them is held to its bounds, and others are not', (t) => {
+test('Endpoint: a sender that never finishes its messages hits its own limit, and other senders are not affected', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 3, delayMs: [1, 1] });
   const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
   const count = 1_024;
@@ -114,7 +114,7 @@ for (const greedy of ['client', 'observer'] as const) {
       for (const size of [MESSAGE_BYTES_MAX, 30_000, 2_000])
         while (server.endpoint.reply(from, new Uint8Array(size)));
     });
-    // They learn the server's boot, and nothing that is longer.
+    // The greedy senders receive the hello reply with the server's boot, but no longer datagram.
     network.filter = ({ to, datagram }) => !to.startsWith('10.6.6.6') || datagram.length < 500;
     for (let host = 1; host <= 8; host++) {
       const address = `10.6.6.6:${host}`;
@@ -134,7 +134,7 @@ for (const greedy of ['client', 'observer'] as const) {
   });
 }
 
-test('Endpoint: a hello that is shorter than its answer would be has none', (t) => {
+test('Endpoint: does not answer a hello that is shorter than the answer would be', (t) => {
   const { clock, network, server } = pair({ seed: 5, insecure: true });
   const body = { challenge: new Uint8Array(1), clusterId: new Uint8Array(1) };
   const fields = {
@@ -152,7 +152,7 @@ test('Endpoint: a hello that is shorter than its answer would be has none', (t) 
 test('Endpoint: a sender that returns a server’s own hello does not pass for the other server', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 4 });
   const peer = party({ network, clock, entropy, address: '10.0.0.2:7700', role: 'server' });
-  // The peer is busy for a moment; somebody without a key is not.
+  // While the peer is briefly busy, a sender without a key reflects the server's hello.
   let isBusy = true;
   network.filter = ({ datagram, from, to }) => {
     if (!isBusy || from !== server.address || to !== peer.address) return true;

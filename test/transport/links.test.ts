@@ -20,7 +20,7 @@ function lostAmong(counters: Iterable<number>): number {
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
 
-test('Gaps: nothing is lost of what comes whole, wherever its numbers begin', (t) => {
+test('Gaps: counts no loss if all datagrams arrive, whatever their first number', (t) => {
   t.is(lostAmong(range(1, 500)), 0);
   t.is(lostAmong(range(70_000, 70_500)), 0);
 });
@@ -31,7 +31,7 @@ test('Gaps: each missing number counts once, as soon as it is late', (t) => {
   t.is(lostAmong(without), 46);
 });
 
-test('Gaps: what others have overtaken is not lost', (t) => {
+test('Gaps: a datagram that others have overtaken does not count as lost', (t) => {
   const prng = new Prng(3);
   const shuffled = range(1, 1_000).sort((a, b) => a - b);
   for (let at = 0; at + 20 < shuffled.length; at += 20) {
@@ -41,11 +41,11 @@ test('Gaps: what others have overtaken is not lost', (t) => {
   t.is(lostAmong(shuffled), 0);
 });
 
-test('Gaps: a cut longer than the window counts whole', (t) => {
+test('Gaps: an outage longer than the window is counted in full', (t) => {
   t.is(lostAmong([...range(1, 100), ...range(5_100, 5_200)]), 5_000);
 });
 
-test('Links: only watched addresses have counters, and not too many', (t) => {
+test('Links: only watched addresses have counters, and their number is limited', (t) => {
   const links = new Links();
   t.is(links.of('10.0.0.2:7700'), undefined);
   const counters = links.watch('10.0.0.2:7700');

@@ -1,4 +1,4 @@
-// Paths that lose large datagrams without a word, as tunnels behind filtered ICMP do.
+// Paths that silently drop large datagrams, as tunnels do when ICMP is filtered.
 
 import test from 'ava';
 import { DATAGRAM_BYTES_MAX, PATH_BYTES_PROBED, PROBE_LOST_MS, PROBE_PAUSE_MS } from '#core/base/limits.ts';
@@ -6,7 +6,7 @@ import { pair } from '../support/endpoints.ts';
 
 const LARGEST = PATH_BYTES_PROBED[0] as number;
 
-/** A client and a server whose path carries so many bytes, and what was lost on it. */
+/** A client and a server on a path with a size limit. Records what the path drops. */
 function narrow(options: { seed: number; carriesBytes: number; packetBytesMax?: number }) {
   const { seed, packetBytesMax = null } = options;
   const { client, server, ...rest } = pair({ seed, delayMs: [1, 1], client: { packetBytesMax } });
@@ -82,7 +82,7 @@ test('Endpoint.send: a path that shrinks gets small datagrams again, and what wa
   t.is(client.endpoint.counters.fragmentsResent, fragmentsResent);
 });
 
-test('Endpoint.send: between Ethernet and the smallest path there is WireGuard', (t) => {
+test("Endpoint.send: finds the datagram size of a WireGuard path, between Ethernet's and the minimum", (t) => {
   const { clock, way, send } = narrow({ seed: 4, carriesBytes: 1_380 });
   for (let round = 0; round < 10; round++) {
     send(5_000);
@@ -92,7 +92,7 @@ test('Endpoint.send: between Ethernet and the smallest path there is WireGuard',
   t.is(way()?.lostBytes, LARGEST);
 });
 
-test('Endpoint.send: nothing is tried that a network of this machine would cut in two', (t) => {
+test('Endpoint.send: never tries a size that a network interface of this machine would fragment', (t) => {
   const { clock, path, way, send } = narrow({ seed: 5, carriesBytes: 65_535, packetBytesMax: 1_420 });
   send(5_000);
   clock.advance(100);

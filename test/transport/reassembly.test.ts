@@ -38,7 +38,7 @@ test('Reassembly: a message is whole with its last fragment, once, and its budge
   t.is(one.acknowledgement(2), null);
 });
 
-test('Reassembly: REASSEMBLY_MESSAGES_PER_SENDER are kept, one more is not', (t) => {
+test('Reassembly: keeps REASSEMBLY_MESSAGES_PER_SENDER unfinished messages, and refuses one more', (t) => {
   const one = new Reassembly(ample());
   for (let id = 1; id <= REASSEMBLY_MESSAGES_PER_SENDER; id++) t.is(one.receive(half(id), 0).type, 'kept');
   t.is(one.receive(half(1_000), 0).type, 'full');
@@ -46,7 +46,7 @@ test('Reassembly: REASSEMBLY_MESSAGES_PER_SENDER are kept, one more is not', (t)
   t.is(one.receive(half(1_000), 0).type, 'kept');
 });
 
-test('Reassembly: a sender that begins its messages again under other ids is not shut out by their first halves', (t) => {
+test('Reassembly: a sender that restarts its messages under new ids is not blocked by their abandoned halves', (t) => {
   const budget = ample();
   const one = new Reassembly(budget);
   for (let id = 1; id <= REASSEMBLY_MESSAGES_PER_SENDER; id++) one.receive(half(id), id);
@@ -58,7 +58,7 @@ test('Reassembly: a sender that begins its messages again under other ids is not
   t.is(one.acknowledgement(1), null);
 });
 
-test('Reassembly: REASSEMBLY_BYTES_PER_SENDER count by full size from the first fragment', (t) => {
+test('Reassembly: a message counts towards REASSEMBLY_BYTES_PER_SENDER with its full size from its first fragment', (t) => {
   const one = new Reassembly(ample());
   const largest = (id: number): Fragment => {
     const count = 1_024;
@@ -116,7 +116,7 @@ test('Reassembly: remembers FINISHED_MESSAGES_REMEMBERED finished messages', (t)
   t.not(one.acknowledgement(2), null);
 });
 
-test('Reassembly: lies are refused and take no budget', (t) => {
+test('Reassembly: refuses fragments with false claims, and they use no budget', (t) => {
   const budget = ample();
   const one = new Reassembly(budget);
   const prng = new Prng(1);

@@ -5,7 +5,7 @@ import { AssertionError } from '#core/base/assert.ts';
 import { SESSION_WINDOW } from '#core/base/limits.ts';
 import { SequenceWindow } from '#core/transport/request-window.ts';
 
-test('SequenceWindow: 32 requests may be open, counted from the oldest that is', (t) => {
+test('SequenceWindow: 32 requests may be open, counted from the oldest open one', (t) => {
   const window = new SequenceWindow();
   for (let count = 0; count < SESSION_WINDOW; count++) t.is(window.begin(), count + 1);
   t.is(window.room, 0);
@@ -19,7 +19,7 @@ test('SequenceWindow: 32 requests may be open, counted from the oldest that is',
   t.is(window.begin(), 33);
 });
 
-test('SequenceWindow: answeredBelow passes what is finished out of order, and nothing else', (t) => {
+test('SequenceWindow: answeredBelow advances only to the oldest open request, even if later ones finish first', (t) => {
   const window = new SequenceWindow();
   t.is(window.answeredBelow, 1);
   const [first, second, third] = [window.begin(), window.begin(), window.begin()];

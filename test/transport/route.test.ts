@@ -1,4 +1,4 @@
-// What goes to an address that may be made up: without keys anybody can write any sender on a datagram.
+// What a server sends to an address that may be forged. Without keys, a datagram can claim any sender.
 
 import test from 'ava';
 import { unhex } from '#core/base/bytes.ts';
@@ -32,7 +32,7 @@ test('Endpoint.reply: insecure: an address that acknowledges nothing gets one da
   const boot = new Uint8Array(16).fill(1);
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   t.is(sent().length, 1);
-  // The numbers that messages have elsewhere are easily guessed.
+  // An attacker can easily guess message ids that count up from 0.
   for (let id = 0; id < 100; id++) say(boot, encodeAckFrame({ id, base: 45, bitmap: new Uint8Array(0) }));
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   t.true(sent().length <= 102);

@@ -1,4 +1,4 @@
-// Faults of the network inside the process: what each does to datagrams between servers, and that nothing else is touched.
+// The shaper simulates network faults inside the process. Each fault must affect only datagrams between servers.
 
 import test from 'ava';
 import type { ServerFault } from '#core/base/faults.ts';
@@ -77,7 +77,7 @@ test('Shaper: without faults everything passes at once', (t) => {
   t.is(clock.timers, 0);
 });
 
-test('Shaper: a one-way cut stops that way alone, and nothing of a client', (t) => {
+test('Shaper: a one-way cut blocks only that direction, and no client traffic', (t) => {
   const {
     out,
     in: arrive,
@@ -92,7 +92,7 @@ test('Shaper: a one-way cut stops that way alone, and nothing of a client', (t) 
   t.is(sent.length, 5);
 });
 
-test('Shaper: a fault towards another server touches nothing here', (t) => {
+test('Shaper: a fault towards another server does not affect this link', (t) => {
   const { out, sent } = bench({ kind: 'partition', peer: 'n3' });
   out(5);
   t.is(sent.length, 5);
@@ -125,7 +125,7 @@ for (const [kind, least, most] of [
   ['loss', 700, 900],
   ['duplicate', 1_100, 1_300],
 ] as const) {
-  test(`Shaper: ${kind} of a fifth changes about a fifth`, (t) => {
+  test(`Shaper: ${kind} at a rate of one fifth affects about a fifth of the datagrams`, (t) => {
     const { out, sent, rules } = bench({ kind, percent: 20 });
     out(1_000);
     t.true(sent.length > least && sent.length < most, `${sent.length} of 1000 passed`);
@@ -133,7 +133,7 @@ for (const [kind, least, most] of [
   });
 }
 
-test('Shaper: reorder lets some overtake the others, and loses none', (t) => {
+test('Shaper: reorder lets some datagrams overtake others, and loses none', (t) => {
   const { out, sent, clock } = bench({ kind: 'reorder', percent: 25 });
   out(100);
   clock.advance(20);
@@ -145,7 +145,7 @@ test('Shaper: reorder lets some overtake the others, and loses none', (t) => {
   );
 });
 
-test('Shaper: a rate is that of each way to each peer, not of all together', (t) => {
+test('Shaper: a rate applies to each direction and each peer separately', (t) => {
   const { out, in: arrive, sent, received, clock } = bench({ kind: 'rate', kilobitsPerSecond: 80 });
   out(2);
   arrive(2);
@@ -168,7 +168,7 @@ test('Shaper: a rate spreads datagrams over the time that their bits take, and d
   t.true(sent.length < 10, `${sent.length} passed`);
 });
 
-test('Shaper: what waits is bounded, and a closed one passes nothing more', async (t) => {
+test('Shaper: its queue is bounded, and it passes nothing after close', async (t) => {
   const { out, sent, clock, shaper } = bench({ kind: 'delay', delayMs: 1_000 });
   out(SHAPED_DATAGRAMS_MAX + 5);
   clock.advance(1_000);

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { FairBuckets, TokenBucket } from '#core/transport/token-bucket.ts';
 
-test('TokenBucket: gives its rate at once, then as time passes, and never saves up more', (t) => {
+test('TokenBucket: allows a full burst at once, refills over time, and never saves up more than one burst', (t) => {
   const bucket = new TokenBucket(10, 0);
   const taken = (nowMs: number) => {
     let count = 0;
@@ -43,7 +43,7 @@ test('FairBuckets: a flood from all ports of one host leaves room for others', (
       for (let port = 0; port < 60; port++) if (buckets.take(`${host}:${ms * 60 + port}`, ms)) flood++;
       if (ms % 10 === 0 && buckets.take(`10.0.0.${ms / 10}:7700`, ms)) others++;
     }
-    // A few share the flood's bucket.
+    // A few of the other sources share the flood's bucket.
     t.true(others >= 90, `${others}`);
     t.true(flood <= 1_400);
   }

@@ -49,7 +49,7 @@ test('UdpSocket.send: what cannot be sent is counted, not thrown', async (t) => 
   socket.send(new Uint8Array(70_000), socket.address);
   while (socket.errors.EMSGSIZE === undefined) await new Promise((resolve) => setImmediate(resolve));
   t.is(socket.errors.EMSGSIZE, 1);
-  // A short one: to everybody on the loopback, which a socket would have to ask for first.
+  // A short datagram to the loopback's broadcast address, for which a socket needs permission first.
   socket.send(utf8('x'), '127.255.255.255:7700');
   while (socket.errors.EACCES === undefined) await new Promise((resolve) => setImmediate(resolve));
   t.is(socket.errors.EACCES, 1);
@@ -58,7 +58,7 @@ test('UdpSocket.send: what cannot be sent is counted, not thrown', async (t) => 
   t.notThrows(() => socket.send(utf8('x'), '127.0.0.1:7700'));
 });
 
-test('UdpSocket.send: what the kernel does not take is kept up to a bound, and counted beyond', async (t) => {
+test('UdpSocket.send: queues datagrams that the kernel does not take up to a limit, and counts those beyond it', async (t) => {
   const socket = await openUdpSocket(ANY);
   t.teardown(() => socket.close());
   const { getSendQueueSize } = Socket.prototype;

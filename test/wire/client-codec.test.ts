@@ -80,14 +80,14 @@ test('decodeRequest: a wrong body behind a sound head keeps the head, so that it
   t.like(trailing, { ok: false, problem: '1 bytes too many' });
 });
 
-test('decodeRequest: a cut head leaves no client to answer', (t) => {
+test('decodeRequest: a request with a truncated head gives no client to answer', (t) => {
   const whole = encodeRequest(PING);
   for (let size = 0; size < whole.length - 1; size++) {
     t.like(decodeRequest(whole.subarray(0, size)), { ok: false, head: null });
   }
 });
 
-test('decodeRequest, decodeResponse: the other family is refused', (t) => {
+test('decodeRequest, decodeResponse: each refuses the messages of the other', (t) => {
   t.false(decodeRequest(encodeResponse({ request: 1, attempt: 1, body: { type: 'ack' } })).ok);
   t.false(decodeResponse(encodeRequest(PING)).ok);
 });

@@ -40,14 +40,14 @@ for (const command of commands) {
     t.deepEqual(decodeCommand(encodeCommand(command)), { ok: true, value: command });
   });
 
-  test(`decodeCommand: every cut and one byte more is a problem: ${JSON.stringify(command).slice(0, 90)}`, (t) => {
+  test(`decodeCommand: refuses every truncation and an extra byte: ${JSON.stringify(command).slice(0, 90)}`, (t) => {
     const bytes = encodeCommand(command);
     for (let size = 0; size < bytes.length; size++) t.false(decodeCommand(bytes.subarray(0, size)).ok);
     t.false(decodeCommand(new Uint8Array([...bytes, 0])).ok);
   });
 }
 
-test('encodeCommand: both lists full still fit a message, and one more is an assertion', (t) => {
+test('encodeCommand: a command with both lists full fits a message, and one more item fails an assertion', (t) => {
   const lock = 'a'.repeat(NAME_BYTES_MAX);
   const most = Number.MAX_SAFE_INTEGER;
   const grants = Array.from({ length: COMMAND_LIST_MAX }, () => ({ lock, token: most }));
@@ -77,7 +77,7 @@ test('decodeCommand: any bytes give a command that encodes to the same bytes, or
   t.true(decodedCount > 0);
 });
 
-test('versionOf: the first cluster version has all commands but those that came later', (t) => {
+test('versionOf: only the commands that were added later need more than the first cluster version', (t) => {
   const fence = { lock: 'a', token: 1 };
   const operation = { type: 'fenced', fence, operation: { type: 'kv-delete', key: 'k' } } as const;
   const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;

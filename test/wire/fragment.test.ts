@@ -13,7 +13,7 @@ import {
 } from '#core/wire/fragment.ts';
 import { same } from '../support/same.ts';
 
-test('geometry: every size is covered by parts in a row, and claimedGeometry agrees with each', (t) => {
+test('geometry: consecutive parts cover a message of any size, and claimedGeometry agrees with each', (t) => {
   const prng = new Prng(5);
   for (let round = 0; round < 60; round++) {
     const partBytesMax = prng.between(FRAGMENT_BYTES_MIN * 2, 8_192);
@@ -32,7 +32,7 @@ test('geometry: every size is covered by parts in a row, and claimedGeometry agr
       const fragment = { id: 1, index, count: shape.count, size, part };
       t.deepEqual(claimedGeometry(fragment), shape);
       t.true(assembly.add(fragment, shape));
-      // The same again changes nothing.
+      // Adding the same fragment again changes nothing.
       t.true(assembly.add(fragment, shape));
     }
     same(t, assembly.message, message);
@@ -44,7 +44,7 @@ test('geometry: the largest message is cut; one byte more fails the assertion', 
   t.throws(() => geometry(MESSAGE_BYTES_MAX + 1, 1_330), { name: 'AssertionError' });
 });
 
-test('claimedGeometry: lies about index, count and size are refused', (t) => {
+test('claimedGeometry: refuses a false index, count or size', (t) => {
   const part = new Uint8Array(500);
   const sound = { id: 1, index: 0, count: 2, size: 1_000, part };
   t.truthy(claimedGeometry(sound));

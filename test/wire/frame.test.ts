@@ -61,7 +61,7 @@ test('decodeHeader: names the first thing that is wrong', (t) => {
   t.is(changed(27, 0xff), 'counter');
 });
 
-test('decodeHeader: data has a counter and a hello has none', (t) => {
+test('decodeHeader: refuses a data header without a counter, and a hello with one', (t) => {
   t.is(decodeHeader(encodeHeader({ ...HEADER, counter: 0 })), 'counter');
   t.is(decodeHeader(encodeHeader({ ...HEADER, kind: 'hello-request', counter: 1 })), 'counter');
 });

@@ -1,4 +1,4 @@
-// Which key derives from which, and what a key file may say.
+// Which key derives from which, and what a key file may contain.
 
 import test from 'ava';
 import { hex } from '#core/base/bytes.ts';
@@ -21,12 +21,12 @@ const CLUSTER = newClusterKey(new Prng(1));
 const CLIENT = deriveKey({ crypto, key: CLUSTER, role: 'client' }) as Key;
 const OBSERVER = deriveKey({ crypto, key: CLUSTER, role: 'observer' }) as Key;
 
-test('deriveKey: client and observer derive from the cluster key, always the same and each its own', (t) => {
+test('deriveKey: derives distinct client and observer keys from the cluster key, the same ones each time', (t) => {
   t.deepEqual(deriveKey({ crypto, key: CLUSTER, role: 'client' }), CLIENT);
   t.is(new Set([CLUSTER, CLIENT, OBSERVER].map((key) => hex(key.bytes))).size, 3);
 });
 
-test('deriveKey: nothing derives upwards or sideways', (t) => {
+test('deriveKey: client and observer keys derive neither the cluster key nor each other', (t) => {
   t.is(deriveKey({ crypto, key: CLIENT, role: 'cluster' }), 'no cluster key derives from a client key');
   t.is(deriveKey({ crypto, key: CLIENT, role: 'observer' }), 'no observer key derives from a client key');
   t.is(deriveKey({ crypto, key: OBSERVER, role: 'client' }), 'no client key derives from a observer key');
@@ -44,7 +44,7 @@ test('serverKeyRing: holds all classes, the current key before the previous one'
   ]);
 });
 
-test('clientKeyRing: the cluster key serves as a client key, an observer key stays one', (t) => {
+test('clientKeyRing: accepts the cluster key as a client key, and an observer key only as an observer key', (t) => {
   t.deepEqual(clientKeyRing(crypto, CLUSTER), clientKeyRing(crypto, CLIENT));
   t.is(clientKeyRing(crypto, OBSERVER).sends, 'observer');
   t.deepEqual([...clientKeyRing(crypto, CLIENT).classKeys.keys()], ['client']);

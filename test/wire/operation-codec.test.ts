@@ -49,13 +49,13 @@ test('decodeOperation: mutated and random bytes give an operation or a problem, 
     const wrong = mutated(prng, bytesOf(operation(prng)));
     const back = decode(wrong, decodeOperation);
     if (!back.ok) problems++;
-    // What decodes has one encoding only.
+    // A value that decodes has only one encoding.
     else if (wrong.length > 0) same(t, bytesOf(back.value), wrong);
   }
   t.true(problems > 0);
 });
 
-test('decodeOperation: names and values that are merely too long for the service still decode, to be refused by name', (t) => {
+test('decodeOperation: decodes names and values that are too long for the service, so that it can refuse them with a reason', (t) => {
   const name = 'n'.repeat(DECODED_NAME_BYTES_MAX);
   const value = 'v'.repeat(DECODED_VALUE_BYTES_MAX);
   const put: Operation = { type: 'kv-put', key: name, value };

@@ -1,4 +1,4 @@
-// What servers say to each other keeps its meaning on the wire, and wrong bytes are refused.
+// Messages between servers survive encoding and decoding, and malformed bytes are refused.
 
 import test from 'ava';
 import { concatBytes } from '#core/base/bytes.ts';
@@ -100,7 +100,7 @@ test('decodeRaftMessage: entries whose terms fall, or pass the message’s own, 
   t.false(decodeRaftMessage(encodeRaftMessage(ahead)).ok);
 });
 
-test('decodeRaftMessage: an entry is a view only of a message that it mostly fills, since the log keeps both', (t) => {
+test("decodeRaftMessage: an entry shares the message's buffer only if it fills most of it, because the log keeps that buffer alive", (t) => {
   const isView = (sizeBytes: number): boolean => {
     const data = new Uint8Array(sizeBytes);
     const entries = [{ index: 5, term: 3, type: 'command', data }] as const;

@@ -22,7 +22,7 @@ test('a refusal says when to come back, and keeps the layout that earlier client
   reader.end();
 });
 
-test('a refusal that names a leader, or for which earlier clients look for one, says nothing else', (t) => {
+test('a refusal carries no time to come back if it names a leader or makes earlier clients look for one', (t) => {
   for (const body of [
     { ...NO_LEADER, leader: '10.0.0.1:7700' },
     { ...NO_LEADER, reason: 'not-leader' } as const,

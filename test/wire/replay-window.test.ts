@@ -1,4 +1,4 @@
-// The replay window against a set that forgets nothing.
+// Compares the replay window with a set that forgets nothing.
 
 import test from 'ava';
 import { REPLAY_WINDOW } from '#core/base/limits.ts';
@@ -33,7 +33,7 @@ test('ReplayWindow: a jump beyond the window forgets everything before it', (t) 
   t.false(window.fresh(1));
 });
 
-test('ReplayWindow: begins behind a counter, with all up to it seen and none above', (t) => {
+test('ReplayWindow: when it starts from a counter, all counters up to that one count as seen, and none above', (t) => {
   for (const highest of [1, 31, 32, 1_055, 2 ** 40 + 31]) {
     const window = new ReplayWindow(highest);
     for (let back = 0; back < 2 * REPLAY_WINDOW; back++) t.false(window.fresh(highest - back));

@@ -23,7 +23,7 @@ for (const [name, aead, extra] of [
   ['sealed', KEY, TAG_BYTES],
   ['insecure', null, CHECKSUM_BYTES],
 ] as const) {
-  test(`open: ${name}: gives back what was sealed, of any size from nothing`, (t) => {
+  test(`open: ${name}: returns what was sealed, for any size from 0 bytes`, (t) => {
     for (const size of [0, 1, 15, 16, 17, 1_300, 8_000]) {
       const plaintext = prng.bytes(size);
       const datagram = seal({ aead, header, nonce, plaintext });
@@ -48,7 +48,7 @@ for (const [name, aead, extra] of [
     }
   });
 
-  test(`openHello: ${name}: gives back the body, as large as any other, and no flipped bit passes`, (t) => {
+  test(`openHello: ${name}: returns the body, all hellos have one size, and any flipped bit is refused`, (t) => {
     const challenge = prng.bytes(16);
     const common = { keyClass: 'client', aead, boot: prng.bytes(16), nonce: prng.bytes(12) } as const;
     const request = encodeHello({
@@ -72,7 +72,7 @@ for (const [name, aead, extra] of [
   });
 }
 
-test('open: another key, or another nonce, opens nothing', (t) => {
+test('open: fails with another key or another nonce', (t) => {
   const datagram = seal({ aead: KEY, header, nonce, plaintext: prng.bytes(40) });
   t.is(open({ aead: OTHER, datagram, headerBytes: HEADER_BYTES, nonce }), null);
   t.is(open({ aead: KEY, datagram, headerBytes: HEADER_BYTES, nonce: new Uint8Array(12) }), null);

@@ -18,7 +18,7 @@ function restored(machine: Machine): Machine {
   return Machine.fromImage(decoded.value);
 }
 
-/** A machine in which everything is there: holders, a queue, kept answers, logs, keys and changes. */
+/** A machine with every kind of state: holders, a queue, kept answers, logs, keys and changes. */
 function busy(): Machine {
   const driver = new Driver();
   driver.apply({ type: 'bootstrap', files: 2 });
@@ -53,14 +53,14 @@ test('encodeMachine: a state without anything of cluster version 4 has the bytes
   t.is(encodeMachine(busy().image())[0], 2);
 });
 
-test('decodeMachine: every cut of the bytes and another version are problems, not exceptions', (t) => {
+test('decodeMachine: returns a problem for truncated bytes or another version, and does not throw', (t) => {
   const bytes = encodeMachine(busy().image());
   for (let size = 0; size < bytes.length; size++) t.false(decodeMachine(bytes.subarray(0, size)).ok);
   t.false(decodeMachine(new Uint8Array([...bytes, 0])).ok);
   t.false(decodeMachine(new Uint8Array([3, ...bytes.subarray(1)])).ok);
 });
 
-test('decodeMachine: any flipped byte gives a problem, an image, or an image that no machine stands on', (t) => {
+test('decodeMachine: any flipped byte gives a problem, a valid image, or an image that Machine.fromImage refuses', (t) => {
   const bytes = encodeMachine(busy().image());
   for (let at = 0; at < bytes.length; at++) {
     for (const flip of [0x01, 0x80, 0xff]) {
@@ -112,7 +112,7 @@ const impossible: [string, (image: MachineImage) => MachineImage][] = [
   ['names out of order', (image) => ({ ...image, logs: [...image.logs].reverse() })],
 ];
 for (const [what, change] of impossible) {
-  test(`Machine.fromImage: ${what} is an assertion`, (t) => {
+  test(`Machine.fromImage: ${what} fails an assertion`, (t) => {
     t.throws(() => Machine.fromImage(change(busy().image())), { instanceOf: AssertionError });
   });
 }
@@ -138,10 +138,10 @@ for (let seed = 1; seed <= scale(60); seed++) {
       }
     }
     same(t, encodeMachine(second.image()), encodeMachine(first.image()));
-    // Some seeds leave their sessions waiting for long; none may do nothing.
+    // With some seeds the sessions wait for long, but every seed must grant some locks.
     t.true(first.tokensIssued > 30);
 
-    /** Whatever an entry answers is what a repetition will be told. */
+    /** Checks that a repeated request will get the same answer that the entry gave. */
     function checkRequest(
       machine: Machine,
       { session, sequence, slot }: Extract<Command, { type: 'request' }>,

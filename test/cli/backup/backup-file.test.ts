@@ -7,7 +7,7 @@ import { BackupReader, writeBackup } from '#core/cli/backup/backup-file.ts';
 import { writeCalls } from '../../support/process-counters.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
-test('writeBackup: of two to one path at a time the later one is there, whole, and the earlier one fails', async (t) => {
+test('writeBackup: when two backups write to one path at once, the later one is kept whole and the earlier one fails', async (t) => {
   const folder = temporaryFolder(t);
   const path = join(folder, 'copy');
   const [begun, finish] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -32,17 +32,17 @@ test('writeBackup: of two to one path at a time the later one is there, whole, a
   t.deepEqual(texts, ['later', 'later, too', '']);
 });
 
-test('writeBackup: what the file system refuses is said in words, and nothing is left', async (t) => {
+test('writeBackup: explains an error of the file system in words, and leaves no file behind', async (t) => {
   const folder = temporaryFolder(t);
   const written = writeBackup(join(folder, 'copy'), async () => {
-    // Made meanwhile, where the copy is to go.
+    // Meanwhile something else appears at the path of the backup.
     mkdirSync(join(folder, 'copy', 'full'), { recursive: true });
   });
   await t.throwsAsync(written, { name: 'CommandError', message: /^Cannot write .*copy: E/ });
   t.deepEqual(readdirSync(folder), ['copy']);
 });
 
-test('writeBackup: takes the place of nothing but a file, such as of a link like /dev/stdout', async (t) => {
+test('writeBackup: refuses to replace a folder or a link such as /dev/stdout', async (t) => {
   const folder = temporaryFolder(t);
   const link = join(folder, 'stdout');
   symlinkSync(join(folder, 'redirected'), link);

@@ -1,4 +1,4 @@
-// What `bramble backup` does about logs that change while they are copied, and `bramble restore` about a file that lies.
+// How `bramble backup` handles logs that change during the copy, and how `bramble restore` handles a forged file.
 
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ import { say } from '../support.ts';
 
 const trimmed = () => new RefusedError('Cannot read "queue"', 8, 'trimmed-away');
 
-test('untilWhole: a copy that trims outran begins anew, and ends with advice after ten', async (t) => {
+test('untilWhole: starts again when a trim overtakes the copy, and gives up with advice after ten copies', async (t) => {
   let copies = 0;
   const problems: string[] = [];
   const outrun = async (problem: string) => void problems.push(problem);
@@ -59,7 +59,7 @@ test('restore: a log whose name is a path writes nothing outside of the data dir
   }
 });
 
-test('restore: on a terminal it says how far it is, in a pipe nothing', async (t) => {
+test('restore: shows progress on a terminal, but not in a pipe', async (t) => {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-restore-'));
   t.teardown(() => rm(folder, { recursive: true }));
   const data = new Uint8Array(1_048_576).fill(7);
@@ -79,7 +79,7 @@ test('restore: on a terminal it says how far it is, in a pipe nothing', async (t
   }
 });
 
-test('backup: to - is refused: a pipe would get no copy, without any sign', async (t) => {
+test('backup: refuses - as the target, because a pipe would silently get no copy', async (t) => {
   const { exit, stderr } = await say(['backup', '-', '--insecure'], { commands: [BACKUP] });
   t.is(exit, 2);
   t.regex(stderr, /give the name of a file/);

@@ -28,7 +28,7 @@ test('Output: on a terminal users’ text cannot move the cursor or set the titl
   t.is(pipe.stdout.text, `${evil}\n`);
 });
 
-test('Output: progress is shown on a terminal and taken away by the next line', (t) => {
+test('Output: shows progress on a terminal, and the next line erases it', (t) => {
   const { output, stderr } = memoryOutput({}, true);
   output.progress('waiting');
   output.message('done');
@@ -44,14 +44,14 @@ test('Output: progress stays quiet in a pipe', (t) => {
   t.is(stderr.text, '');
 });
 
-test('Output: json is one object a line', async (t) => {
+test('Output: json prints one object per line', async (t) => {
   const { output, stdout } = memoryOutput();
   await output.json({ a: 1 });
   await output.json({ b: '\n' });
   t.is(stdout.text, '{"a":1}\n{"b":"\\n"}\n');
 });
 
-test('main: a closed stdout ends a command quietly, or tells one that has something to bring to an end', async (t) => {
+test('main: a closed stdout ends a command quietly, unless the command asked to be told instead', async (t) => {
   const broken = {
     write(_data: unknown, callback: (error?: Error | null) => void): boolean {
       callback(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));

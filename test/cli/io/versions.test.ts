@@ -3,7 +3,7 @@ import { judgeCluster } from '#core/cli/doctor/cluster.ts';
 import { dueRaise } from '#core/cli/io/versions.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
-/** A cluster at version 2, led by n1; `supported`: what each server's program can write, or null if it is silent. */
+/** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for a silent server. */
 function cluster(supported: readonly (number | null)[]): ClusterStatus {
   const servers = supported.map((max, at) => {
     if (max === null) return { address: `${at}`, status: null, problem: 'no answer' };
@@ -21,7 +21,7 @@ function cluster(supported: readonly (number | null)[]): ClusterStatus {
   return { leader: 'n1', members, servers } as unknown as ClusterStatus;
 }
 
-test('dueRaise: only once every server answers and supports more', (t) => {
+test('dueRaise: a raise is due only when every server answers and supports a higher version', (t) => {
   t.is(dueRaise(cluster([2, 2, 2])), null);
   t.is(dueRaise(cluster([3, 2, 3])), null);
   t.is(dueRaise(cluster([3, null, 3])), null);
@@ -29,7 +29,7 @@ test('dueRaise: only once every server answers and supports more', (t) => {
   t.regex(dueRaise(cluster([3, 4, 3])) ?? '', /supports cluster version 3, and 2 is in force.*10,000 locks/);
 });
 
-test('judgeCluster: a raise that is due is a warning, with its command', (t) => {
+test('judgeCluster: warns of a version raise that is due, and names the command for it', (t) => {
   const about = (status: ClusterStatus) =>
     judgeCluster(status, null, '1').filter((finding) => finding.about === 'formats');
   const [due] = about(cluster([3, 3, 3]));

@@ -3,14 +3,14 @@ import { PassThrough } from 'node:stream';
 import test from 'ava';
 import { eachLine, stopTimes } from '#core/cli/job/watch-protocol.ts';
 
-test('stopTimes: TERM an eighth of the ttl before the deadline, KILL just before it', (t) => {
+test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL just before the deadline', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, orderedAtMs: null }), {
     terminateAtMs: 9_750,
     killAtMs: 9_950,
   });
 });
 
-test('stopTimes: an order ends the job at once, with a short grace', (t) => {
+test('stopTimes: an order to stop ends the job at once, with a short grace period', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, orderedAtMs: 5_000 }), {
     terminateAtMs: 5_000,
     killAtMs: 5_250,
@@ -21,7 +21,7 @@ test('stopTimes: an order ends the job at once, with a short grace', (t) => {
   });
 });
 
-test('stopTimes: no order moves the KILL behind the deadline, and no KILL comes before its TERM', (t) => {
+test('stopTimes: an order to stop never moves KILL past the deadline, and KILL never comes before TERM', (t) => {
   for (const ttlMs of [1_000, 2_000, 60_000, 3_600_000]) {
     for (const orderedAtMs of [null, 0, 9_000, 9_990, 10_000, 20_000]) {
       const { terminateAtMs, killAtMs } = stopTimes({ ttlMs, deadlineMs: 10_000, orderedAtMs });

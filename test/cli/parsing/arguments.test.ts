@@ -1,4 +1,4 @@
-// Words to commands, flags and arguments.
+// How the words of a command line become a command, flags and arguments.
 
 import test from 'ava';
 import { findCommand, nearest } from '#core/cli/parsing/arguments.ts';
@@ -45,7 +45,7 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['an unknown flag', ['probe', '--limt', '3'], /unknown flag --limt; did you mean --limit\?/],
   ['an unknown flag with nothing near', ['probe', '--zzzzzz'], /unknown flag --zzzzzz; it takes --limit/],
   ['a prefix of a flag', ['probe', '--lim', '3'], /unknown flag --lim/],
-  ['a short flag that there is not', ['probe', '-x'], /unknown flag -x/],
+  ['an unknown short flag', ['probe', '-x'], /unknown flag -x/],
   ['a value like a flag', ['probe', '-nothing'], /unknown flag -n; .*if it is a value, write -- before it/],
   ['a flag without its value', ['probe', '--limit'], /--limit needs a value: --limit N/],
   [
@@ -67,7 +67,7 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['an unknown command with nothing near', ['zzzzzz'], /bramble help lists the commands/],
 ];
 for (const [what, words, message] of wrong) {
-  test(`main: ${what} is wrong usage, by name`, async (t) => {
+  test(`main: ${what} is a usage error that names the problem`, async (t) => {
     const said = await say(words, { commands: [probe({ flags: FLAGS })] });
     t.is(said.exit, 2);
     t.is(said.stdout, '');
@@ -106,14 +106,14 @@ test('main: a missing argument is named', async (t) => {
   t.regex(said.stderr, /LOG is missing; usage: bramble probe LOG/);
 });
 
-test('main: after -- everything is an argument of a command without CMD', async (t) => {
+test('main: if a command takes no CMD, everything after -- is an argument', async (t) => {
   const command = probe({ flags: FLAGS });
   await say(['probe', '--', '--limit'], { commands: [command] });
   t.deepEqual(command.seen.context?.positionals, ['--limit']);
   t.is(command.seen.context?.child, null);
 });
 
-test('main: after -- everything is CMD, untouched, where a command takes one', async (t) => {
+test('main: if a command takes a CMD, everything after -- is that CMD, unchanged', async (t) => {
   const command = probe({ flags: FLAGS, child: 'optional' });
   await say(['probe', 'x', '--', 'ls', '--json', '--', '-h'], { commands: [command] });
   t.deepEqual(command.seen.context?.positionals, ['x']);
@@ -121,7 +121,7 @@ test('main: after -- everything is CMD, untouched, where a command takes one', a
   t.false(command.seen.context?.settings.switch('json'));
 });
 
-test('main: a name that begins with a dash stands behind a -- of its own, before that of CMD', async (t) => {
+test('main: a name that begins with a dash needs its own --, before the -- of CMD', async (t) => {
   const read = async (...words: string[]) => {
     const command = probe({ positionals: [{ name: 'NAME' }], child: 'optional', flags: FLAGS });
     const { exit } = await say(['probe', ...words], { commands: [command] });
@@ -129,7 +129,7 @@ test('main: a name that begins with a dash stands behind a -- of its own, before
   };
   t.deepEqual(await read('--json', '--', '-x', '--', 'sh', '--', '-c'), [['-x'], ['sh', '--', '-c']]);
   t.deepEqual(await read('--', '--name'), [['--name'], null]);
-  // A CMD whose lock was forgotten is no lock's name.
+  // If the user forgets the lock's name, the CMD must not be taken for it.
   t.is(await read('--', 'sh'), 2);
   t.is(await read('--', 'a', '--', 'sh'), 2);
   t.is(await read('--', '--', 'sh'), 2);
@@ -144,7 +144,7 @@ test('main: CMD without --, nothing after --, and a required CMD left out are wr
   t.regex(required.stderr, /the command to run is missing/);
 });
 
-test('findCommand: the longest words win, and a CMD goes to the command that takes one', (t) => {
+test('findCommand: the longest match wins, and a CMD goes to the command that takes one', (t) => {
   const lock = probe({ words: ['lock'], child: 'optional' });
   const list = probe({ words: ['lock', 'list'] });
   const commands = [lock, list];
@@ -154,14 +154,14 @@ test('findCommand: the longest words win, and a CMD goes to the command that tak
   t.is(findCommand(commands, ['lok']), null);
 });
 
-test('main: a word that needs another says which there are', async (t) => {
+test('main: a command that needs a subcommand lists its subcommands', async (t) => {
   const commands = [probe({ words: ['kv', 'get'] }), probe({ words: ['kv', 'put'] })];
   t.regex((await say(['kv'], { commands })).stderr, /say what to do: get, put/);
   t.regex((await say(['kv', 'set'], { commands })).stderr, /there is no "set"; there are get, put/);
   t.regex((await say(['get', 'x'], { commands })).stderr, /there is no command "get"; did you mean kv get\?/);
 });
 
-test('nearest: a swap of neighbours counts as one edit, and far words are not offered', (t) => {
+test('nearest: a swap of neighbouring letters counts as one edit, and very different words are not suggested', (t) => {
   t.is(nearest('staus', ['status', 'server']), 'status');
   t.is(nearest('sevrer', ['status', 'server']), 'server');
   t.is(nearest('x', ['status', 'server']), null);

@@ -14,7 +14,7 @@ test('parseDuration: a number and its unit give milliseconds', (t) => {
 });
 
 for (const text of ['', '2', '-1s', '2 s', 's', '2S', '2d', '1e3ms', '.5s', '99999999h', '0x1s', '2s ']) {
-  test(`parseDuration: ${JSON.stringify(text)} is no duration`, (t) => {
+  test(`parseDuration: refuses ${JSON.stringify(text)}`, (t) => {
     t.is(parseDuration(text), null);
   });
 }
@@ -26,7 +26,7 @@ test('formatDuration: gives what parseDuration reads back', (t) => {
   t.is(formatDuration(90_000), '90s');
 });
 
-test('humanDuration: rounds to what a person wants to know', (t) => {
+test('humanDuration: rounds to a precision that is useful to a person', (t) => {
   t.is(humanDuration(0.25), '0.25 ms');
   t.is(humanDuration(340.4), '340 ms');
   t.is(humanDuration(1_240), '1.2 s');

@@ -64,7 +64,7 @@ test('help: bramble alone, help and --help list every command but the hidden one
   }
 });
 
-test('help: of a word that begins several commands lists them, of an unknown one is wrong usage', async (t) => {
+test('help: lists the commands that begin with a given word, and treats an unknown word as a usage error', async (t) => {
   t.regex((await say(['help', 'kv'], { commands: COMMANDS })).stdout, /kv get KEY[\s\S]*kv watch/);
   t.regex((await say(['kv', '--help'], { commands: COMMANDS })).stdout, /kv get KEY/);
   t.is((await say(['help', 'kvv'], { commands: COMMANDS })).exit, 2);

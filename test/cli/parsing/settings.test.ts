@@ -18,7 +18,7 @@ const FLAGS: readonly Flag[] = [
   { name: 'config', type: 'text', help: '' },
 ];
 
-test('readSettings: flag, then environment, then file, then default', async (t) => {
+test('readSettings: a flag beats the environment, which beats the file, which beats the default', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'c.json'), JSON.stringify({ waitTime: '2s' }));
   const command = probe({ flags: FLAGS });
@@ -35,7 +35,7 @@ test('readSettings: flag, then environment, then file, then default', async (t) 
   t.is(await waitTime([], { BRAMBLE_WAIT_TIME: '' }), 1_000, 'an empty variable counts as not set');
 });
 
-test('readSettings: one configuration serves all commands of a family, since a name means one type there', (t) => {
+test('readSettings: a flag has the same type in all commands of a family, so they can share one configuration', (t) => {
   const types = new Map<string, string>();
   for (const { family, flags } of COMMANDS) {
     for (const { name, type } of flags) {
@@ -45,7 +45,7 @@ test('readSettings: one configuration serves all commands of a family, since a n
   }
 });
 
-test('Settings.outranks: what is nearer to the command counts more', async (t) => {
+test('Settings.outranks: a flag outranks an environment variable, but not another flag', async (t) => {
   const command = probe({ flags: FLAGS });
   const outranks = async (words: string[], environment: Record<string, string>) => {
     await say(['probe', ...words], { commands: [command], environment });
@@ -107,7 +107,7 @@ const badFiles: readonly (readonly [string, string, RegExp])[] = [
   ['itself', '{"config":"c.json"}', /unknown key "config"/],
 ];
 for (const [what, text, message] of badFiles) {
-  test(`readSettings: a configuration with ${what} is exit 78, by name`, async (t) => {
+  test(`readSettings: a configuration with ${what} exits with 78 and names the problem`, async (t) => {
     const folder = temporaryFolder(t);
     writeFileSync(join(folder, 'c.json'), text);
     const said = await say(['probe', '--config', 'c.json'], { commands: [probe({ flags: FLAGS })], folder });
@@ -116,7 +116,7 @@ for (const [what, text, message] of badFiles) {
   });
 }
 
-test('readSettings: a configuration that is not there is exit 78', async (t) => {
+test('readSettings: a missing configuration file exits with 78', async (t) => {
   const said = await say(['probe', '--config', 'none.json'], {
     commands: [probe({ flags: FLAGS })],
     folder: temporaryFolder(t),
@@ -131,7 +131,7 @@ for (const [name, value] of [
   ['BRAMBLE_WAIT_TIME', '2'],
   ['BRAMBLE_SERVERS', 'a,,b'],
 ] as const) {
-  test(`readSettings: ${name}=${value} is exit 78, by name`, async (t) => {
+  test(`readSettings: ${name}=${value} exits with 78 and names the variable`, async (t) => {
     const said = await say(['probe'], {
       commands: [probe({ flags: FLAGS })],
       environment: { [name]: value },

@@ -9,7 +9,7 @@ import {
 } from '#core/base/errors.ts';
 import { cannotListen, ending } from '#core/cli/process/exit.ts';
 
-test('ending: an outcome that is not certain ends with 3, and no other does', (t) => {
+test('ending: exits with 3 only if the outcome is uncertain', (t) => {
   const exits = [
     new UnknownOutcomeError('a'),
     new BrambleError('a', { code: null, definite: false }),
@@ -23,7 +23,7 @@ test('ending: an outcome that is not certain ends with 3, and no other does', (t
   t.is(ending(new Error('a fault of the program')), null);
 });
 
-test('cannotListen: says what to do where that is known', (t) => {
+test('cannotListen: gives advice for the errors that have a known remedy', (t) => {
   const about = (code: string): string =>
     cannotListen('10.0.0.1:7700', Object.assign(new Error(`bind ${code}`), { code })).message;
   t.regex(about('EADDRINUSE'), /bind EADDRINUSE; another program does: stop it/);

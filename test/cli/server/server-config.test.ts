@@ -1,4 +1,4 @@
-// The flags of `bramble server`: what is accepted, and 78 by name for everything else.
+// The flags of `bramble server`. Anything that it does not accept exits with 78 and names the problem.
 
 import test from 'ava';
 import type { Context } from '#core/cli/parsing/command.ts';
@@ -24,7 +24,7 @@ async function read(
   return { ...said, config };
 }
 
-test('readServerConfig: defaults', async (t) => {
+test('readServerConfig: uses the defaults for flags that are left out', async (t) => {
   const { config } = await read(['--insecure']);
   t.deepEqual(config, {
     node: 'n1',
@@ -42,7 +42,7 @@ test('readServerConfig: defaults', async (t) => {
   });
 });
 
-test('readServerConfig: everything given', async (t) => {
+test('readServerConfig: reads every flag that is given', async (t) => {
   const { config } = await read([
     ...['--node', 'pi-2', '--listen', '[::]:7701', '--advertise', '10.1.0.2', '--data', '/var/x'],
     ...['--peers', 'pi-1=10.0.0.1:7700,pi-2=10.0.0.2', '--cluster', 'home', '--files', '0'],
@@ -67,7 +67,7 @@ test('readServerConfig: everything given', async (t) => {
   });
 });
 
-test('readServerConfig: port 0 is for --listen alone', async (t) => {
+test('readServerConfig: only --listen accepts port 0', async (t) => {
   t.is((await read(['--insecure', '--listen', '127.0.0.1:0'])).config?.listen, '127.0.0.1:0');
   t.is((await read(['--insecure', '--advertise', '127.0.0.1:0'])).exit, 78);
 });
@@ -94,14 +94,14 @@ const wrong: readonly (readonly [readonly string[], RegExp])[] = [
   [['--key-file', 'k'], /Both --key-file \(k\) and --insecure/],
 ];
 for (const [flags, message] of wrong) {
-  test(`readServerConfig: ${flags.join(' ')} is exit 78`, async (t) => {
+  test(`readServerConfig: ${flags.join(' ')} exits with 78`, async (t) => {
     const said = await read(['--insecure', ...flags]);
     t.is(said.exit, 78);
     t.regex(said.stderr, message);
   });
 }
 
-test('readServerConfig: neither key nor --insecure is exit 78', async (t) => {
+test('readServerConfig: exits with 78 if it gets neither a key nor --insecure', async (t) => {
   const said = await read([]);
   t.is(said.exit, 78);
   t.regex(said.stderr, /There is no key: give --key-file FILE .*bramble key new/);
@@ -113,11 +113,11 @@ test('readServerConfig: --insecure as a flag beats BRAMBLE_KEY_FILE, and the oth
   t.is((await read([], { BRAMBLE_KEY_FILE: 'k', BRAMBLE_INSECURE: '1' })).exit, 78);
 });
 
-test('readServerConfig: an unknown flag is wrong usage, not configuration', async (t) => {
+test('readServerConfig: an unknown flag is a usage error, not a configuration error', async (t) => {
   t.is((await read(['--insecure', '--lisen', 'x'])).exit, 2);
 });
 
-test('readServerConfig: without --node, a server is the one of --peers that has its address', async (t) => {
+test('readServerConfig: without --node, a server takes the name of the entry in --peers that has its address', async (t) => {
   const peers = ['--insecure', '--peers', 'n1=10.0.0.1:7700,n2=127.0.0.1:7702,n3=127.0.0.1:7703'];
   const nameOf = async (...flags: string[]) => (await read([...peers, ...flags])).config?.node;
   t.is(await nameOf('--listen', '127.0.0.1:7702'), 'n2');
@@ -128,7 +128,7 @@ test('readServerConfig: without --node, a server is the one of --peers that has 
   t.is(await nameOf('--listen', '0.0.0.0:7700'), 'n1', 'none of its addresses is there');
 });
 
-test('readServerConfig: servers may be given by name, and what is told to the others is a number', async (t) => {
+test('readServerConfig: --peers and --join keep host names, and add the default port', async (t) => {
   const { config } = await read(['--insecure', '--peers', 'n1=pi1.local,n2=pi2.local:7701']);
   t.deepEqual(
     config?.peers?.map(({ address }) => address),
@@ -137,7 +137,7 @@ test('readServerConfig: servers may be given by name, and what is told to the ot
   t.deepEqual((await read(['--insecure', '--join', 'pi1.local'])).config?.join, ['pi1.local:7700']);
 });
 
-test('readServerConfig: localhost is one address to all servers of this machine, and one server calls itself as it likes', async (t) => {
+test('readServerConfig: localhost becomes 127.0.0.1, and a single server may advertise a host name', async (t) => {
   const { config } = await read(['--insecure', '--peers', 'n1=localhost:7701,n2=localhost:7702']);
   t.deepEqual(
     config?.peers?.map(({ address }) => address),
