@@ -1,4 +1,4 @@
-// bramble's client as the bench uses it: as `connect` makes it, with its endpoint's counters in view.
+// bramble's client for the bench. It is built as `connect` builds it, but exposes its endpoint's counters.
 
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Client } from '#core/client/client.ts';

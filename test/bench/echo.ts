@@ -1,7 +1,8 @@
-// The floor under a request: datagrams between two processes that do nothing else. `server` answers each datagram with a
-// smaller one; `client` keeps as many requests on the way as it is told, some to a datagram, and counts the answers.
+// The least that a request can cost: two processes exchange datagrams and do nothing else. `server` answers each
+// datagram with a smaller one. `client` keeps a given number of requests in flight, several in a datagram, and counts
+// the answers.
 //
-// Sealed as bramble seals, by ChaCha20-Poly1305 with a counter as nonce; nothing else of bramble is in it.
+// Datagrams are sealed as in bramble, by ChaCha20-Poly1305 with a counter as nonce. Nothing else of bramble is used.
 
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { createSocket } from 'node:dgram';
@@ -15,7 +16,7 @@ export interface EchoOrder {
   readonly perDatagram: number;
 }
 
-/** An append of 100 bytes and its answer, each with what is said around them. */
+/** The sizes of an append of 100 bytes and of its answer, headers included. */
 const REQUEST_BYTES = 150;
 const ANSWER_BYTES = 50;
 const ALGORITHM = 'chacha20-poly1305';

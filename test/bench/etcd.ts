@@ -1,5 +1,5 @@
-// The etcd that bramble is compared with: the server, and a load generator around etcd's own client. Both are built from their
-// Go modules, which etcd/go.mod names.
+// The etcd that bramble is compared with: the server, and a load generator around etcd's own client. Both are built
+// from their Go modules, which etcd/go.mod names.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ const FOLDER = fileURLToPath(new URL(`../../.artifacts/etcd-${ETCD_VERSION}`, im
 export const ETCD_SERVER = join(FOLDER, 'etcd');
 export const ETCD_LOAD = join(FOLDER, 'etcd-load');
 
-/** Takes minutes at first, and a second when nothing has changed. Returns why there is no etcd, or null. */
+/** The first build takes minutes, later ones a second. Returns the reason why etcd is not available, or null. */
 export function buildEtcd(): string | null {
   const go = firstLine('go', 'version');
   if (go === null) return 'etcd is left out, since the command go is missing';

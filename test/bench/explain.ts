@@ -1,11 +1,11 @@
-// Why a goal is not met and where a curve bends, in sentences made from the figures alone.
+// Writes sentences that explain why a goal is not met and where a curve bends. They are made from the figures alone.
 
 import type { Verdict } from './goals.ts';
 import { number, quantity } from './report.ts';
 import { type Curve, type Figures, figure, type Metric, type Profile, type Results } from './results.ts';
 import { SLOW_SYNC_MS } from './works.ts';
 
-/** A part of the CPU time that is worth a sentence, and what would make it smaller. */
+/** For each part of the CPU time that is worth a mention, an idea that would make it smaller. */
 const IDEAS: Readonly<Record<string, string>> = {
   'garbage collection':
     'fewer objects for each request, since large buffers no longer wait for the collector',
@@ -36,19 +36,19 @@ function profileText({ parts }: Profile): string {
   return `The leader's time goes to ${largest.join(', ')}.`;
 }
 
-/** Work in which one thing waits for another: messages on the way and synced writes that each operation waits for in turn. */
+/** For workloads whose operations run one after the other: the messages and synced writes that each one waits for. */
 const WAITS: Readonly<Record<string, { readonly trips: number; readonly writes: number }>> = {
   'append-1': { trips: 2, writes: 1 },
   // A release is one round trip, and shares the write of the next acquire.
   'lock-1': { trips: 3, writes: 1 },
-  // The entry that releases a lock also grants it to the next.
+  // The entry that releases a lock also grants it to the next waiter.
   'lock-shared': { trips: 2, writes: 1 },
 };
 
 const FASTER_CHAIN =
   'fewer turns of the loop between datagram, write and answer, since each waits for the one before';
 
-/** How much of the time for one operation no program on Node's sockets and ciphers could save on this machine. */
+/** Says how much of an operation's time any program that uses Node's sockets and ciphers needs on this machine. */
 function waitText(results: Results, row: string, theirs: number | null): string {
   const waits = WAITS[row];
   const perSecond = figure(results, row, 'bramble', 'perSecond')?.median;
@@ -65,7 +65,7 @@ function waitText(results: Results, row: string, theirs: number | null): string 
   );
 }
 
-/** Works on a slow disk in which each cycle waits for a sync of its own. */
+/** The workloads on a slow disk in which each cycle waits for a sync of its own. */
 const ONE_SYNC_EACH = ['lock-1-slow', 'lock-shared-slow'];
 
 function syncBoundText(row: string, theirs: number | null): string {
@@ -103,10 +103,10 @@ export function why(results: Results, { goal, theirs: theirFigure }: Verdict): s
   return `${text}${next === undefined ? '' : `Next: ${next}.`}`.trim();
 }
 
-/** By how much a value may change between two points of a flat curve before it is called a bend. */
+/** If a value changes by more than this share between two points of a curve, the curve is said to bend. */
 const BEND = 0.2;
 
-/** Where the rate of a curve leaves its course, and what else changed there. */
+/** Says where a curve's rate bends, and what else changed there. */
 export function bend({ id, points, unit }: Curve, cores: number): string {
   const [system] = points[0]?.systems.map((one) => one.system) ?? [];
   const seen = points.flatMap(({ x, systems }) => {

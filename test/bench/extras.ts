@@ -9,7 +9,7 @@ import type { Run } from './run.ts';
 import { type Driven, drive, load, startBramble } from './systems.ts';
 import { WORKS } from './works.ts';
 
-/** From kill -9 of the leader to the next acknowledged write that began after it. */
+/** Measures the time from kill -9 of the leader to the first acknowledged write that began after it. */
 export async function failover(system: Driven, kills: number): Promise<Figures> {
   const { cluster } = system;
   const watch = drive(system, 'watch');
@@ -41,14 +41,14 @@ export async function failover(system: Driven, kills: number): Promise<Figures> 
   }
 }
 
-/** What each member writes to its disk while nobody asks for anything. */
+/** Measures what each member writes to its disk while no client sends requests. */
 export async function idle(
   systems: readonly Driven[],
   { settleSeconds, seconds }: { settleSeconds: number; seconds: number },
 ): Promise<Figures[]> {
   const written = (): number[][] =>
     systems.map(({ cluster }) => cluster.members.map((member) => usage(member).written));
-  // Until what is written behind the answers is written, and the sessions of those who went without a word are over.
+  // Wait until background writes are done, and the sessions of clients that left without closing have expired.
   await pause(settleSeconds * 1_000);
   const before = written();
   await pause(seconds * 1_000);
@@ -69,7 +69,7 @@ export function memory({ name, cluster }: Driven): Figures {
   return { system: name, figures: { residentMebibytes, ownMebibytes } };
 }
 
-/** Tells a program that holds things how many it should hold, and waits until it does. */
+/** Tells a helper process how many sessions, locks or bytes it should hold, and waits until it does. */
 export class Holder {
   readonly #child: ReturnType<typeof drive>;
   readonly #lines: AsyncIterator<string>;
@@ -103,7 +103,7 @@ export async function memoryWithSessions(system: Driven, sessions: number): Prom
 
 const PROFILED = ['lock-64', 'append-1', 'append-64', 'append-64k', 'read-64'];
 
-/** Where the CPU time of servers goes; in clusters of their own, since looking costs time. */
+/** Measures where the servers' CPU time goes. It uses separate clusters, since profiling slows the servers down. */
 export async function profiles(run: Run, seconds: number): Promise<void> {
   for (const { id, work } of WORKS) {
     if (!PROFILED.includes(id) || !run.wants(`profile-${id}`, `profile of ${id}`)) continue;

@@ -1,4 +1,4 @@
-// What the machine can do at best: datagrams to and fro, and writes that are on the disk when they return.
+// Measures the best that the machine can do: round trips of datagrams, and synced writes.
 
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -60,7 +60,7 @@ export function syncs(folder: string, { size, seconds }: { size: number; seconds
   };
 }
 
-/** Three writers at once, each writing every byte twice, with an fsync each megabyte: what three servers' disks must take. */
+/** Simulates the disk load of three servers: three writers each write every byte twice, with an fsync per megabyte. */
 export async function writers(folder: string, seconds: number): Promise<Round> {
   const data = new Uint8Array(1_000_000).fill(120);
   const began = performance.now();

@@ -1,5 +1,5 @@
-// What a full run measures beside the works: what the machine can do at best, what happens when a leader dies or packets are lost,
-// memory, profiles, and how cost grows.
+// What a full run measures besides the workloads: the best that the machine can do, what happens when a leader dies or
+// packets are lost, memory, profiles, and how cost grows.
 
 import { failover, idle, memoryWithSessions, profiles } from './extras.ts';
 import { echo, syncs, writers } from './floors.ts';
@@ -13,7 +13,7 @@ import { slowSyncsMissing } from './slow-syncs.ts';
 import type { Driven } from './systems.ts';
 import { SLOW_SYNC_MS, SLOW_WORKS } from './works.ts';
 
-/** The same for each system; one that fails gets a new cluster and costs only its own figures. */
+/** Measures the same for each system. If a system fails, only its own figures are lost, and it gets a new cluster. */
 async function ofEach(
   run: Run,
   measureOne: (system: Driven) => Promise<Figures>,
@@ -31,7 +31,7 @@ async function ofEach(
   return failures.length === 0 ? systems : { systems, failure: failures.join('; ') };
 }
 
-/** The works whose synced writes take long, in clusters that have no other work. */
+/** Measures the workloads with slow synced writes, in clusters of their own. */
 async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; rounds: number }): Promise<void> {
   const works = SLOW_WORKS.filter(({ id, title }) => run.wants(id, title));
   if (works.length === 0) return;
@@ -56,7 +56,7 @@ async function slowSyncs(run: Run, { seconds, rounds }: { seconds: number; round
   }
 }
 
-/** `small`: to try whether all of it works, in a few minutes. */
+/** `small` shortens the run to a few minutes, to check that all of it works. */
 export async function measureRest(
   run: Run,
   { seconds, rounds, small }: { seconds: number; rounds: number; small: boolean },

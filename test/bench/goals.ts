@@ -8,13 +8,13 @@ type Place = readonly [row: string, system: string, metric: Metric];
 interface Goal {
   readonly title: string;
   readonly ours: Place;
-  /** Null: the figure itself is judged. */
+  /** The figure to compare with. If it is null, bramble's figure is judged by itself. */
   readonly theirs: Place | null;
   readonly atLeast?: number;
   readonly atMost?: number;
-  /** The work whose profile says why it is not met. */
+  /** The workload whose profile explains why the goal is not met. */
   readonly profile?: string;
-  /** What to try when no profile says it. */
+  /** What to try next if no profile suggests anything. */
   readonly next?: string;
 }
 
@@ -95,7 +95,7 @@ export interface Verdict {
   readonly goal: Goal;
   readonly ours: number;
   readonly theirs: number | null;
-  /** Ours in terms of theirs, or ours alone. */
+  /** bramble's figure divided by the other one, or bramble's figure itself if there is no other. */
   readonly value: number;
   readonly isMet: boolean;
 }

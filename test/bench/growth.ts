@@ -1,5 +1,5 @@
-// How cost grows: with the servers, the clients, the length of a log and the number of held locks. Each curve has a cluster of
-// its own, so that only one thing grows.
+// How cost grows: with the servers, the clients, the length of a log and the number of held locks. Each curve has a
+// cluster of its own, so that only one thing grows.
 
 import { Holder, memory } from './extras.ts';
 import { pause } from './processes.ts';
@@ -42,7 +42,7 @@ export async function growth(
     return { measure, close: () => Promise.all(systems.map(({ cluster }) => cluster.stop())) };
   });
 
-  /** Over what one program makes grow in one cluster. */
+  /** A curve for which one helper process makes `what` grow in one cluster. */
   const held =
     (what: string, work: Work): Open =>
     async () => {

@@ -1,5 +1,5 @@
-// Makes a bramble cluster larger on command and keeps it so. Each line of its input says up to where in all, and is answered
-// with `done` or with what went wrong:
+// Fills a bramble cluster on command and keeps it filled. Each line of input names the total to reach. The program
+// answers with `done` or with what went wrong:
 //
 //   sessions 10000     open sessions
 //   locks 100000       held locks
@@ -27,7 +27,7 @@ async function each(count: number, atOnce: number, make: (index: number) => Prom
   await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
-/** All in one process and over one socket, as no program would have them. */
+/** All sessions share one process and one socket, which no real program would do. */
 const sessions: Sessions[] = [];
 let channel: Channel | null = null;
 async function holdSessions(wanted: number): Promise<void> {
@@ -52,7 +52,7 @@ async function holdLocks(wanted: number): Promise<void> {
     holders.push((await connectCounted(servers, keyFile)).client);
   await each(wanted - first, 128, async (index) => {
     const serial = first + index;
-    // A lease that nobody needs to renew while the bench runs.
+    // The lease is so long that it needs no renewal while the bench runs.
     await holders[Math.floor(serial / LOCKS_PER_CLIENT)]?.lock(`held-${serial}`, { ttlMs: TTL_MAX_MS });
     locksHeld += 1;
   });
@@ -65,7 +65,7 @@ async function fill(wanted: number): Promise<void> {
   writer ??= (await connectCounted(servers, keyFile)).client;
   const client = writer;
   if (length === 0) {
-    // What a warm-up has appended is not to count.
+    // The records that a warm-up has appended must not count.
     if ((await client.logs.list()).some((log) => log.name === 'bench')) await client.logs.delete('bench');
     await client.logs.create('bench');
   }
@@ -73,7 +73,7 @@ async function fill(wanted: number): Promise<void> {
   await each(Math.ceil(missing / RECORD_BYTES), 8, async (index) => {
     const size = Math.min(RECORD_BYTES, missing - index * RECORD_BYTES);
     const data = new Uint8Array(size).fill(120);
-    // Whether one that got no answer was appended does not matter here: the log may well be a little longer.
+    // Repeat an append that got no answer. If it was appended after all, the log is a little longer, which is fine.
     while (!(await client.append('bench', data).catch(() => null)));
     length += size;
   });

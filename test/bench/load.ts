@@ -1,8 +1,8 @@
 // A load generator in a process of its own: callers that repeat one kind of work as fast as they are answered.
-// Argument: a Target in JSON. Each line of its input is an Order; it prints `begin` and `end` around what it measures, then a
-// Result in JSON. It lives on between two orders, as the programs of users do, and ends with its input.
+// Argument: a Target in JSON. Each line of its input is an Order; it prints `begin` and `end` around what it measures,
+// then a Result in JSON. It keeps running between orders, as users' programs do, and ends when its input ends.
 //
-// bramble through its library; `--etcd3` in front drives etcd through the client that Node programs use.
+// It drives bramble through its library. With `--etcd3` as first argument it drives etcd through its client for Node.
 
 import { createInterface } from 'node:readline';
 import { connectCounted } from './client.ts';
@@ -12,7 +12,7 @@ import { type Order, quantile, type Result, type Target, type Work } from './wor
 type Step = (caller: number) => Promise<void>;
 
 interface Load {
-  /** Makes what a work needs. */
+  /** Sets up what a workload needs. */
   prepare(work: Work): Promise<Step>;
   datagrams?(): number;
   close(): Promise<void>;
@@ -50,10 +50,10 @@ async function etcd({ servers }: Target): Promise<Load> {
       return async (caller) => void (await client.put(`bench-${caller}`).value(value));
     }
     return async (caller) => {
-      // Keys as well, which nobody else may have written.
+      // etcd's locks are keys too, so their names must differ from the keys that other workloads write.
       const name = work.shared ? 'lock' : `lock-${caller}`;
       for (;;) {
-        // It does not wait for a lock, so a caller that does not get it tries again.
+        // This client does not wait for a lock, so a caller that does not get it tries again.
         const lock = await client
           .lock(name)
           .ttl(10)
@@ -69,7 +69,7 @@ async function etcd({ servers }: Target): Promise<Load> {
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** As warm as a program that has run for a while: with few callers the engine would still be compiling for a minute. */
+/** Runs the workload until V8 has optimized it. With few callers V8 would still be compiling for a minute. */
 async function warmUp(step: Step, { work, warmUpSeconds }: Order): Promise<void> {
   const until = performance.now() + warmUpSeconds * 1_000;
   const callers = work.size > 1_000 ? work.clients : Math.max(64, work.clients);

@@ -1,4 +1,5 @@
-// One client's appends while packets are lost: real netem, in user-mode Linux, since the machine's own kernel often lacks it.
+// One client's appends while packets are lost: real netem, in user-mode Linux, since the machine's own kernel often
+// lacks it.
 
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -53,7 +54,7 @@ export async function loss(
     try {
       process.kill(-(guest.pid as number), 'SIGKILL');
     } catch {
-      // It has switched itself off.
+      // The guest has already switched itself off.
     }
   };
   process.on('exit', end);

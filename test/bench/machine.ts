@@ -1,4 +1,4 @@
-// What a run was made on, by name.
+// Describes the machine on which a run was made.
 
 import { createRequire } from 'node:module';
 import { cpus, release, totalmem } from 'node:os';

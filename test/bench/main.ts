@@ -1,5 +1,5 @@
-// `npm run bench`: bramble and etcd side by side in one run, in rounds that take turns. Nothing here is a test, and nothing
-// fails for being slow.
+// `npm run bench`: bramble and etcd side by side in one run, in rounds that take turns. Nothing here is a test, and
+// nothing fails for being slow.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -87,7 +87,7 @@ await run.row('memory-fresh', 'memory of a server that has just started', async 
   run.systems.map(memory),
 );
 
-/** Etcd's client for Node gets one round alone: it is there to be looked at, not to be measured against. */
+/** etcd's client for Node gets only one round: it is shown for information, and no goal compares with it. */
 function withNodeClient(systems: readonly Driven[]): (Driven & { rounds: number })[] {
   const others = systems
     .filter(({ name }) => name !== 'bramble')

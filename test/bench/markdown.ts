@@ -89,7 +89,7 @@ function groupsText(results: Results): string {
   );
 }
 
-/** Goals for the same work share one explanation. */
+/** Goals for the same workload share one explanation. */
 function unmetList(results: Results, unmet: readonly Verdict[]): string {
   const rows = Map.groupBy(unmet, ({ goal }) => goal.ours[0]);
   const points = [...rows.values()].map((group) => {

@@ -4,7 +4,7 @@ import { number, quantity } from './report.ts';
 import type { Curve, Metric, Row } from './results.ts';
 
 const WIDTH = 720;
-/** By the order in which systems appear. */
+/** Systems get their colours in the order in which they appear. */
 const STYLE = `
   .back { fill: #ffffff } text { fill: #1f2328; font: 13px system-ui, sans-serif } .faint { fill: #59636e }
   .grid { stroke: #d1d9e0 } .s0 { fill: #0969da } .s1 { fill: #bc4c00 } .s2 { fill: #818b98 }
@@ -35,7 +35,7 @@ function label(text: string, { x, y, anchor = 'start', kind = '' }: Label): stri
   return `<text x="${x.toFixed(1)}" y="${y.toFixed(1)}" text-anchor="${anchor}"${looks}>${escaped(text)}</text>`;
 }
 
-/** For each row one bar a system; bars are compared within their row. */
+/** Draws one bar for each system in each row. Bars are compared within their row. */
 export function bars(title: string, rows: readonly Row[], metric: Metric): string {
   const parts = [label(title, { x: 16, y: 26 })];
   const [left, right, thickness] = [110, 90, 15];
@@ -61,7 +61,7 @@ export function bars(title: string, rows: readonly Row[], metric: Metric): strin
   return svg(title, y, parts);
 }
 
-/** A curve over what grows, on a logarithmic axis where it grows by more than tenfold. */
+/** Draws a curve over the quantity that grows. The axis is logarithmic if that grows more than tenfold. */
 export function lines(title: string, curve: Curve, metric: Metric): string {
   const [left, right, top, bottom, height] = [40, 110, 56, 56, 310];
   const { unit } = curve;
@@ -116,7 +116,7 @@ export function lines(title: string, curve: Curve, metric: Metric): string {
   return svg(title, height, parts);
 }
 
-/** 1,000,000 as 1M. */
+/** Writes 1,000,000 as 1M. */
 function amount(value: number): string {
   if (value >= 1e9) return `${number(value / 1e9)}G`;
   if (value >= 1e6) return `${number(value / 1e6)}M`;

@@ -1,4 +1,4 @@
-// Processes of the bench: started here and stopped at the end, whatever ends it, and what the kernel says of them.
+// Starts the bench's processes, stops them however the bench ends, and reads the kernel's counters for them.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -10,7 +10,7 @@ import { createInterface, type Interface } from 'node:readline';
 const started = new Set<ChildProcess>();
 const errors = new WeakMap<ChildProcess, string>();
 
-/** Ends everything that was started here; also on the way out of a failure. */
+/** Ends every process that was started here. It also runs after a failure. */
 export function stopAll(): void {
   for (const child of started) child.kill('SIGKILL');
 }
@@ -20,13 +20,13 @@ export function start(command: string, args: readonly string[]): ChildProcess {
   started.add(child);
   child.on('close', () => started.delete(child));
   child.stdin?.on('error', () => {});
-  // Read and dropped, so that no full pipe holds it up; a caller that wants the output listens as well.
+  // Drain the output, so that a full pipe cannot block the child. A caller that wants the output can listen too.
   child.stdout?.resume();
   child.stderr?.on('data', (data) => errors.set(child, `${lastWords(child)}${data}`.slice(-500)));
   return child;
 }
 
-/** The end of what a process said on stderr. */
+/** The last output of a process on stderr. */
 export function lastWords(child: ChildProcess): string {
   return errors.get(child) ?? '';
 }
@@ -34,7 +34,7 @@ export function lastWords(child: ChildProcess): string {
 /** A process that was asked to end is killed after this time. */
 const STOP_MS_MAX = 15_000;
 
-/** Without a signal it was told to end in another way. */
+/** Stops a child and waits for its end. Pass null as `signal` if the child was already told to end in another way. */
 export async function stop(child: ChildProcess, signal: NodeJS.Signals | null = 'SIGKILL'): Promise<void> {
   if (!started.has(child)) return;
   const closed = once(child, 'close');
@@ -103,7 +103,7 @@ export function firstLine(command: string, ...args: string[]): string | null {
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Rejects if the promise has not settled in time: a row is lost then, and not the run. */
+/** Rejects if the promise does not settle in time, so that a hang costs one row and not the whole run. */
 export async function within<T>(seconds: number, what: string, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {

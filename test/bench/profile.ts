@@ -30,7 +30,7 @@ const PLACES: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/node:/, "Node's own scheduling"],
 ];
 
-/** A native function counts for its caller. */
+/** The time of a native function counts for its caller. */
 function placeOf({ callFrame }: Node, caller: string): string {
   if (callFrame.functionName === '(garbage collector)') return 'garbage collection';
   if (callFrame.functionName === '(program)') return 'native code (system calls, thread pool)';
@@ -38,7 +38,7 @@ function placeOf({ callFrame }: Node, caller: string): string {
   return PLACES.find(([pattern]) => pattern.test(callFrame.url))?.[1] ?? caller;
 }
 
-/** The parts of the time in which the process was busy, between two moments of the monotonic clock in microseconds. */
+/** Splits the process's busy time into parts. `from` and `to` are microseconds of the monotonic clock. */
 export function partsOf(profile: CpuProfile, from = 0, to = Number.POSITIVE_INFINITY): Profile['parts'] {
   const byId = new Map(profile.nodes.map((node) => [node.id, node]));
   const places = new Map<number, string>();

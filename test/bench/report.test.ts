@@ -85,12 +85,12 @@ const results: Results = {
   ],
 };
 
-test('a run that measured nothing to compare with says so, instead of counting no goals', (t) => {
+test('goalsText: if a run measured nothing to compare with, it says that no goal can be judged', (t) => {
   t.regex(goalsText(results), /^\d+ of \d+ goals met, in 700 s$/m);
   t.regex(goalsText({ ...results, rows: [] }), /^no goal can be judged: /);
 });
 
-test('reportFiles: goals with their ratios, each unmet one with cost, profile and next idea, and what failed', (t) => {
+test('reportFiles: the report lists goals with their ratios, explains each unmet goal, and names what failed', (t) => {
   const files = reportFiles(results);
   const page = files.get('BENCHMARKS.md') ?? '';
   t.true(page.includes('| 8,000 | 1,000 | 8× | ≥ 8 | met |'), page);
@@ -114,7 +114,7 @@ test('reportFiles: goals with their ratios, each unmet one with cost, profile an
   t.false(/NaN|undefined|Infinity/.test([...files.values()].join('')));
 });
 
-test('reportFiles: works with slow syncs have a goal, and a table that says how the disk was slowed', (t) => {
+test('reportFiles: workloads with slow syncs have a goal, and a table that says how the disk was slowed', (t) => {
   const page = reportFiles(results).get('BENCHMARKS.md') ?? '';
   t.true(page.includes('| 20 | 10 | 2× | ≥ 2.5 | **not met** |'), page);
   const [, slow = ''] = page.split('## On a slow disk');
@@ -124,7 +124,7 @@ test('reportFiles: works with slow syncs have a goal, and a table that says how 
   t.false(reportFiles(without).get('BENCHMARKS.md')?.includes('slow disk'));
 });
 
-test('BENCHMARKS.md: says what the results beside its plots say', (t) => {
+test('BENCHMARKS.md: matches the results that are stored beside its plots', (t) => {
   const measured = JSON.parse(readFileSync(RESULTS, 'utf8')) as Results;
   for (const [path, text] of reportFiles(measured)) {
     t.is(readFileSync(path, 'utf8'), text, `${path}: write it anew by npm run bench -- --report`);
@@ -145,7 +145,7 @@ test('verdicts: a goal without figures is not judged, and a limit is met when it
   );
 });
 
-test('bend: names the point where a rate falls, and whether CPU or waiting is behind it', (t) => {
+test('bend: names the point where a rate falls, and whether CPU or waiting is the cause', (t) => {
   const of = (...points: [number, number, number][]): string => bend(curve('grow-log', 'bytes', points), 2);
   t.regex(of([1, 100, 10], [10, 95, 10], [100, 90, 10]), /^It does not bend/);
   t.regex(of([1, 100, 10], [10, 95, 10], [100, 50, 10]), /^It bends at 100 bytes.* it waits/);
@@ -155,12 +155,12 @@ test('bend: names the point where a rate falls, and whether CPU or waiting is be
   );
 });
 
-test('spread: the middle of an even number of rounds lies between two', (t) => {
+test('spread: the median of an even number of rounds lies between the two middle values', (t) => {
   t.deepEqual(spread([4, 1, 3, 2]), { median: 2.5, least: 1, most: 4 });
   t.deepEqual(spread([7]), { median: 7, least: 7, most: 7 });
 });
 
-test('partsOf: native functions count for their caller; idle time and what lies outside count for no part', (t) => {
+test('partsOf: native functions count for their caller; idle time and samples outside the interval do not count', (t) => {
   const frame = (id: number, functionName: string, url: string, children: number[] = []) => ({
     id,
     children,

@@ -1,4 +1,4 @@
-// A run's figures as lines for a terminal, and the words for numbers that the written report shares.
+// Formats a run's figures for a terminal. The written report shares the functions that format numbers.
 
 import { verdicts } from './goals.ts';
 import type { Figures, Metric, Results, Row } from './results.ts';
@@ -17,7 +17,7 @@ const BYTES: readonly (readonly [size: number, name: string])[] = [
   [1e3, 'kB'],
 ];
 
-/** What grows along a curve: 1 client, 64 clients, 1 GB. */
+/** Formats the quantity that grows along a curve: 1 client, 64 clients, 1 GB. */
 export function quantity(value: number, unit: string): string {
   const [size, name] = (unit === 'bytes' && BYTES.find(([least]) => value >= least)) || [1, unit];
   return `${number(value / size)} ${value === 1 ? name.replace(/s$/, '') : name}`;

@@ -1,6 +1,6 @@
 // What a run leaves behind: one JSON file, written again after every row, from which the report and the plots are made.
 
-/** Everything that is measured of a system doing some work. Names end in their unit. */
+/** Everything that is measured while a system runs a workload. Names end in their unit. */
 export type Metric =
   | 'perSecond'
   | 'p50Ms'
@@ -24,7 +24,7 @@ export type Metric =
   | 'startMs'
   | 'downMs';
 
-/** Over the rounds. */
+/** How a figure varies over the rounds. */
 export interface Spread {
   readonly median: number;
   readonly least: number;
@@ -41,21 +41,21 @@ export interface Row {
   readonly id: string;
   readonly title: string;
   readonly systems: readonly Figures[];
-  /** What went wrong; there may be figures all the same. */
+  /** What went wrong. The row may still have figures. */
   readonly failure?: string;
 }
 
 export interface Curve {
   readonly id: string;
   readonly title: string;
-  /** What grows. */
+  /** The unit of the quantity that grows. */
   readonly unit: string;
   readonly points: readonly { readonly x: number; readonly systems: readonly Figures[] }[];
-  /** Why it ends before its time. */
+  /** Why the curve ends early. */
   readonly failure?: string;
 }
 
-/** Where a server's CPU time went, as parts of what it was busy; the largest first. */
+/** Where a server's CPU time went, as shares of its busy time, the largest first. */
 export interface Profile {
   readonly id: string;
   readonly role: 'leader' | 'follower';
@@ -72,7 +72,7 @@ export interface Results {
   };
   readonly versions: Readonly<Record<string, string>>;
   readonly began: string;
-  /** Runnable processes that the machine had on average when it began (uptime's first figure). */
+  /** The machine's load average when the run began (uptime's first figure). */
   readonly loadBefore: number;
   readonly seconds: number;
   readonly rounds: number;

@@ -1,4 +1,4 @@
-// One work by several systems in rounds that take turns, so that a busy moment of the machine meets all.
+// Runs one workload on several systems in alternating rounds, so that a busy moment of the machine affects them all.
 
 import { type Usage, usage } from './processes.ts';
 import { type Figures, type Metric, summarize } from './results.ts';
@@ -7,7 +7,7 @@ import type { Work } from './works.ts';
 
 type Round = Partial<Record<Metric, number>>;
 
-/** One system doing one work once. What the servers take is counted from the end of the warm-up on. */
+/** Runs one workload once on one system. What the servers use is counted from the end of the warm-up. */
 export async function once(system: Driven, work: Work, seconds: number): Promise<Round> {
   const { members } = system.cluster;
   const leader = await system.cluster.leader();
@@ -35,7 +35,7 @@ export async function once(system: Driven, work: Work, seconds: number): Promise
   };
 }
 
-/** `rounds`: how many for each system. */
+/** `rounds` is the number of rounds for each system. */
 export async function measure(
   systems: readonly (Driven & { readonly rounds: number })[],
   work: Work,

@@ -14,7 +14,7 @@ export interface RunOptions {
   readonly folder: string;
   readonly results: Results;
   readonly json: string | null;
-  /** Nothing is begun after so many seconds. */
+  /** The run begins no new measurement after this many seconds. */
   readonly secondsMax: number;
   readonly withEtcd: boolean;
   /** Leaves out every row and curve whose id does not contain this. */
@@ -43,12 +43,12 @@ export class Run {
     this.folder = options.folder;
   }
 
-  /** A folder of its own for one more cluster. */
+  /** Gives another cluster a folder of its own. */
   newFolder(name: string): string {
     return join(this.folder, `${name}-${++this.#started}`);
   }
 
-  /** Starts what is compared; without etcd where it is missing. */
+  /** Starts the clusters that are compared. It leaves out etcd if that is missing. */
   async prepare(): Promise<void> {
     const missing = this.#options.withEtcd ? this.#buildEtcd() : 'etcd is left out, as asked for';
     if (missing === null) {
@@ -64,7 +64,7 @@ export class Run {
     return buildEtcd();
   }
 
-  /** What has failed, or did not start, is started anew before the next row. */
+  /** Before the next row, starts each cluster again that has failed or did not start. */
   async #startMissing(): Promise<void> {
     for (const kind of this.#wanted) {
       if (this.#clusters.has(kind)) continue;
@@ -77,7 +77,7 @@ export class Run {
     }
   }
 
-  /** One more cluster, which the caller stops. */
+  /** Starts an extra cluster, which the caller must stop. */
   async startBramble(servers = 3, syncMs = 0): Promise<Driven> {
     const options = { programs: this.folder, servers, syncMs };
     return { name: 'bramble', cluster: await startBramble(this.newFolder('bramble'), options) };
@@ -102,14 +102,14 @@ export class Run {
     }));
   }
 
-  /** For good: what comes later brings its own. */
+  /** Stops the shared clusters for good. Later measurements start their own. */
   async stopClusters(): Promise<void> {
     this.#wanted.clear();
     await Promise.all([...this.#clusters.values()].map((cluster) => cluster.stop()));
     this.#clusters.clear();
   }
 
-  /** Whether its client is there, so that a cluster of it can be started. */
+  /** Whether etcd and its client are available, so that an etcd cluster can be started. */
   get hasEtcd(): boolean {
     return this.#hasEtcd;
   }
@@ -133,7 +133,7 @@ export class Run {
     return performance.now() - this.#beganAt < this.#options.secondsMax * 1_000;
   }
 
-  /** Whether there is time for it and it was asked for. */
+  /** Whether this measurement was asked for and the run has time left for it. */
   wants(id: string, title: string): boolean {
     if (!id.includes(this.#options.only)) return false;
     if (this.#hasTime()) return true;
@@ -194,7 +194,7 @@ export class Run {
   }
 }
 
-/** Four digits say all that such measurements know. */
+/** Rounds to four digits, since the measurements are no more precise than that. */
 function rounded(_: string, value: unknown): unknown {
   return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value;
 }

@@ -1,4 +1,5 @@
-// A disk that takes long to make a write durable, for both systems alike: strace holds up each return from fdatasync and fsync.
+// A disk that takes long to make a write durable, for both systems alike: strace holds up each return from fdatasync
+// and fsync.
 
 import { fileURLToPath } from 'node:url';
 import { firstLine } from './processes.ts';

@@ -43,7 +43,7 @@ export class Cluster {
     return start(command, args);
   }
 
-  /** Which member leads, once one does and all others follow. */
+  /** Waits until one member leads and all others follow, and returns the leader. */
   async leader(): Promise<number> {
     const until = performance.now() + 60_000;
     while (performance.now() < until) {
@@ -61,7 +61,7 @@ export class Cluster {
     this.members[index] = this.#start(index);
   }
 
-  /** Nothing of what loaded it is left in it, once this resolves. */
+  /** Ends the load generators. Once this resolves, their sessions are gone from the cluster. */
   async rest(): Promise<void> {
     const ending = [...this.generators.values()].map((generator) => generator.end());
     this.generators.clear();
@@ -86,7 +86,7 @@ async function ready(cluster: Cluster): Promise<Cluster> {
 
 const bundled = (programs: string): string => join(programs, 'main.js');
 
-/** The program as it is shipped; run from its sources, Node's compiler would stay in memory. */
+/** Builds the program as it is shipped. If it ran from its sources, Node's compiler would stay in memory. */
 export async function buildBramble(programs: string): Promise<void> {
   writeFileSync(bundled(programs), await bundleProgram({ version: 'bench', commit: '' }, {}, true));
 }
@@ -95,13 +95,13 @@ interface BrambleOptions {
   /** The folder that buildBramble was given; without it the servers run from the sources. */
   readonly programs?: string;
   readonly servers?: number;
-  /** For Node. */
+  /** Flags for Node. */
   readonly flags?: readonly string[];
   /** How long each synced write is held up. */
   readonly syncMs?: number;
 }
 
-/** Servers of bramble, with sealed datagrams. */
+/** Starts a bramble cluster whose datagrams are sealed. */
 export async function startBramble(
   folder: string,
   { programs, servers = 3, flags = [], syncMs = 0 }: BrambleOptions = {},
@@ -168,7 +168,7 @@ export async function startEtcd(
   return ready(cluster);
 }
 
-/** The program that drives a system; the Target, in JSON, comes behind it. */
+/** The program that drives a system. The caller adds the Target, in JSON, as the last argument. */
 function driver(name: SystemName, role: 'load' | 'watch' | 'hold'): Program {
   if (name === 'etcd (Go)') return { command: ETCD_LOAD, args: [role] };
   const args = [here(`./${role}.ts`), ...(name === 'etcd (Node)' ? ['--etcd3'] : [])];
@@ -188,8 +188,8 @@ export function drive({ name, cluster }: Driven, role: 'watch' | 'hold'): ChildP
 }
 
 /**
- * Programs that load a cluster, for as long as it is there: users' programs live long, and in one that has just begun the engine
- * still compiles.
+ * A process that puts load on a cluster and lives as long as the cluster. Users' programs live long too, and in a new
+ * process V8 is still compiling.
  */
 class Generator {
   readonly #name: SystemName;
@@ -205,7 +205,10 @@ class Generator {
     this.#lines = linesOf(this.#child)[Symbol.asyncIterator]();
   }
 
-  /** A long one for the first work of a kind: V8 compiles for 7 s, here and in the servers, and longer on slow cores. */
+  /**
+   * The first workload of a kind gets a long warm-up: V8 compiles for 7 s, here and in the servers, and longer on slow
+   * cores.
+   */
   #warmUpSeconds({ type, shared, size }: Work, seconds: number): number {
     const kind = `${type} ${shared} ${size > 1_000}`;
     if (this.#known.has(kind)) return seconds / 10;
@@ -228,7 +231,7 @@ class Generator {
     return within(3 * seconds + 30, `${this.#name}, ${work.type}, ${work.clients} clients`, reading);
   }
 
-  /** Its sessions end with it, and not half a minute later. */
+  /** Ends the process so that its sessions close at once, instead of expiring half a minute later. */
   async end(): Promise<void> {
     this.#child.stdin?.end();
     await stop(this.#child, null);
@@ -239,7 +242,7 @@ class Generator {
   }
 }
 
-/** Has a system do one work; `on` is called when what it measures begins, and when that is over. */
+/** Runs one workload on a system. `on` is called when the measured time begins and when it ends. */
 export async function load(
   system: Driven,
   { work, seconds }: { work: Work; seconds: number },

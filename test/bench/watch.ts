@@ -1,5 +1,5 @@
-// Begins a write to bramble every 10 ms, whatever became of the others, and prints for each that was acknowledged when it
-// began and when its answer came, in milliseconds of the wall clock.
+// Begins a write to bramble every 10 ms without waiting for earlier ones. For each acknowledged write it prints when
+// the write began and when its answer came, in milliseconds of the wall clock.
 
 import { connectCounted } from './client.ts';
 import type { Target } from './works.ts';
@@ -13,7 +13,7 @@ const beginning = setInterval(() => {
     () => {},
   );
 }, 10);
-// Its session ends with it, and not half a minute later.
+// Close the session now, so that it does not linger for half a minute.
 process.once('SIGTERM', async () => {
   clearInterval(beginning);
   await client.close();

@@ -1,12 +1,12 @@
-// What is measured: kinds of work, and what a load generator is told and says.
+// The workloads that are measured, and the input and output of a load generator.
 
 export interface Work {
   readonly type: 'append' | 'lock' | 'read';
-  /** Callers at once; they share one connection, as the callers of one program do. */
+  /** The number of concurrent callers. They share one connection, as the callers of one program do. */
   readonly clients: number;
   /** Bytes of a record or value. */
   readonly size: number;
-  /** Locks: one that all take in turn, or one for each caller. */
+  /** For locks: whether all callers take turns at one lock. Otherwise each has its own. */
   readonly shared: boolean;
 }
 
@@ -19,7 +19,7 @@ export interface NamedWork {
   readonly full?: true;
 }
 
-/** How long each synced write takes in those of SLOW_WORKS, beside what it takes anyway. */
+/** The time that is added to each synced write in SLOW_WORKS. */
 export const SLOW_SYNC_MS = 15;
 
 export const append = (clients: number, size = 100): Work => ({
@@ -42,7 +42,7 @@ export const WORKS: readonly NamedWork[] = [
   { id: 'read-64', title: 'linearizable read, 64 clients', work: read(64) },
 ];
 
-/** As on a worn card, or one that the system is busy with. In clusters of their own. */
+/** Workloads on a slow disk, such as a worn or busy card. They run in clusters of their own. */
 export const SLOW_WORKS: readonly NamedWork[] = (
   [
     ['lock-1-slow', 'acquire + release, one client', lock(1)],
@@ -64,7 +64,7 @@ export interface Order {
   readonly warmUpSeconds: number;
 }
 
-/** What it says at the end. When its measured time begins, after a warm-up, it says `begin`; when that is over, `end`. */
+/** What a load generator prints last. Before that it prints `begin` and `end` around the measured time. */
 export interface Result {
   readonly operations: number;
   readonly perSecond: number;
@@ -72,11 +72,11 @@ export interface Result {
   readonly p99Ms: number;
   /** CPU seconds that the load generator itself took meanwhile. */
   readonly cpuSeconds: number;
-  /** Datagrams that it sent meanwhile; bramble alone. */
+  /** Datagrams that it sent meanwhile. They are counted only for bramble. */
   readonly datagrams?: number;
 }
 
-/** A part of the sorted values, 0 to 1; 0 where there are none. */
+/** The quantile `part` (0 to 1) of the sorted values, or 0 if there are no values. */
 export function quantile(sorted: readonly number[], part: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))] ?? 0;
 }

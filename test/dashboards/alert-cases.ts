@@ -1,14 +1,14 @@
-// For each alert, series on which it must fire and series on which it must stay quiet. Values are in promtool's notation:
-// `a+bxn` is a, then n more, each b higher; `_` is a scrape without the series.
+// For each alert, series on which it must fire and series on which it must stay quiet. Values are in promtool's
+// notation: `a+bxn` is a, then n more, each b higher; `_` is a scrape without the series.
 
 export interface AlertCase {
   readonly alert: string;
   /** What happens, for the failure's message. */
   readonly when: string;
   readonly series: Readonly<Record<string, string>>;
-  /** Since the first scrape. */
+  /** The time at which the alert is checked, counted from the first scrape. */
   readonly at: string;
-  /** What is told, for each firing alert: its labels and its words. Empty: quiet. */
+  /** The labels and summary of each alert that must fire. If this is empty, the alert must stay quiet. */
   readonly tells: readonly { readonly labels: Readonly<Record<string, string>>; readonly summary: string }[];
 }
 
@@ -33,7 +33,7 @@ const up = {
 };
 const voters = each('bramble_voters', Array(3).fill(always(3)));
 
-/** A histogram of which so many a scrape lie below 1 ms and the others between 0.3 s and 1 s. */
+/** A histogram that gains, with each scrape, `fast` syncs below 1 ms and `slow` syncs between 0.3 s and 1 s. */
 function fsyncs(fast: number, slow: number): Record<string, string> {
   const rising = (count: number): string => `0+${count}x400`;
   return {

@@ -1,4 +1,4 @@
-// Every alert on series that it must and must not fire on, by Prometheus' own tool.
+// Uses promtool to check every alert on series that must make it fire and on series that must not.
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -32,7 +32,7 @@ function promtoolTest({ alert, when, series, at, tells }: AlertCase): object {
   };
 }
 
-/** What promtool says against the cases; empty if nothing. */
+/** promtool's complaints about the cases, or an empty string. */
 async function complaints(cases: readonly AlertCase[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-alerts-'));
   try {

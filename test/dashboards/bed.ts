@@ -1,5 +1,5 @@
-// A cluster under observation for tests: `bramble lab --monitoring` as anybody starts it, and beside it a cluster of one
-// server whose agent and node_exporter read the files of a Raspberry Pi.
+// A monitored cluster for tests: `bramble lab --monitoring`, started as a user starts it. Beside it runs a cluster of
+// one server whose agent and node_exporter read the files of a Raspberry Pi.
 
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -30,7 +30,7 @@ interface LabJson {
 export class Bed {
   readonly prometheus: Prometheus;
   readonly nodes: readonly string[];
-  /** Of the lab. */
+  /** The lab's folder. */
   readonly folder: string;
   readonly #agent: string;
   readonly #token: string;
@@ -78,10 +78,10 @@ export class Bed {
   }
 }
 
-/** `forSecondsMax`: no alert waits for longer, which is the only difference to the rules as they are deployed. */
+/** No alert waits longer than `forSecondsMax` before it fires. Apart from that, the rules are the deployed ones. */
 export async function startBed(t: Teardown, { forSecondsMax }: { forSecondsMax: number }): Promise<Bed> {
   const folder = join(temporaryFolder(t), 'lab');
-  // Prometheus and its like are given the first ports that are free; another lab may not look for them meanwhile.
+  // Prometheus and the other monitoring programs get the first free ports, so only one lab may start at a time.
   const leave = await takeTurn(t, 'monitoring');
   const lab = startBramble(t, ['lab', '--monitoring', '--json', '--dir', folder]);
   const description = JSON.parse(await lab.line(/^\{"servers"/)) as LabJson;

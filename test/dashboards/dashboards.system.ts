@@ -1,7 +1,8 @@
-// The dashboards and alerts as an operator meets them: a real cluster, real faults of every kind, Debian's Prometheus with
-// the provisioned files. Every panel must have data of its shape, every fault its region, and alerts must tell the truth.
+// The dashboards and alerts as an operator meets them: a real cluster, real faults of every kind, Debian's Prometheus
+// with the provisioned files. Every panel must get data that it can draw, every fault must show as a region, and the
+// right alerts must fire.
 //
-// BRAMBLE_PICTURES=DIR also draws the dashboards at the end; so dashboards/pictures was made.
+// With BRAMBLE_PICTURES=DIR the test also draws the dashboards at the end. That is how dashboards/pictures was made.
 
 import test, { type ExecutionContext } from 'ava';
 import type { FaultKind, FaultRequest } from '../../agent/api.ts';
@@ -26,7 +27,7 @@ const KINDS: readonly FaultKind[] = [
   'slow-disk',
   'full-disk',
 ];
-/** Longer than any phase, and as long as a pause may be; each fault is ended as soon as it has shown what it should. */
+/** Longer than any phase, and the longest that a pause may last. The test ends each fault once its effect has shown. */
 const TTL_SECONDS = 60;
 const PATIENCE_MS = 90_000;
 const FOR_SECONDS_MAX = 5;
@@ -34,7 +35,7 @@ const FOR_SECONDS_MAX = 5;
 const lab = { cluster: 'bramble', node: 'n1', endurance: '30' };
 const now = (): number => Date.now() / 1_000;
 
-/** Fire or not as it happens: whether this machine has a time server, and how many elections the faults cost. */
+/** These alerts may or may not fire. That depends on the machine's time server and on the number of elections. */
 const EITHER_WAY = ['BrambleClockUnsynchronised', 'BrambleLeaderFlapping'];
 
 /** Injects faults, waits until these alerts fire and each fault was scraped, and ends them. */
@@ -66,7 +67,7 @@ async function healthy(bed: Bed): Promise<void> {
   );
 }
 
-/** Every kind of fault at least once. */
+/** Injects every kind of fault at least once. */
 async function storm(bed: Bed): Promise<void> {
   const leader = (await bed.leader())!;
   const [first, second] = bed.nodes.filter((node) => node !== leader) as [string, string];
@@ -104,7 +105,7 @@ async function storm(bed: Bed): Promise<void> {
   await healthy(bed);
 }
 
-/** What only scenarios bring about: a lock lost with its holder asleep, the time of recovery, a verdict. */
+/** Runs scenarios for data that only they produce: a lock lost by a paused holder, the recovery time, a verdict. */
 async function scenarios(t: ExecutionContext, bed: Bed): Promise<void> {
   for (const name of ['paused-holder', 'flaky-link']) {
     const ended = await bramble(t, ['chaos', name, '--duration', '1s', '--dir', bed.folder]);
@@ -140,7 +141,7 @@ async function panels(t: ExecutionContext, bed: Bed, window: TimeWindow): Promis
   if (BRAMBLE_PICTURES !== undefined) await screenshots(pages, BRAMBLE_PICTURES);
 }
 
-test('dashboards: faults of every kind, seen in every panel, as regions, and by the right alerts', async (t) => {
+test('dashboards: with faults of every kind, every panel has data, faults show as regions, and the right alerts fire', async (t) => {
   const bed = await startBed(t, { forSecondsMax: FOR_SECONDS_MAX });
   await eventually(
     async () => (await bed.prometheus.query('up == 1', { from: 0, to: now() }, null)).length >= 8,

@@ -15,12 +15,12 @@ const read = (...path: string[]): string => readFileSync(join(folder, ...path), 
 const committed = (name: string): DashboardJson =>
   JSON.parse(read('grafana', 'dashboards', 'bramble', `${name}.json`));
 
-test('build: the committed files are what the sources say', (t) => {
+test('build: the committed files match what the sources generate', (t) => {
   t.deepEqual(outdatedFiles(), []);
 });
 
 for (const name of Object.keys(DASHBOARDS)) {
-  test(`dashboard ${name}: nothing to find fault with`, (t) => {
+  test(`dashboard ${name}: the lint finds no mistake`, (t) => {
     const dashboard = committed(name);
     t.true(dashboard.panels.length > 10);
     t.deepEqual(dashboardFaults(dashboard), []);
@@ -78,7 +78,7 @@ test('dashboardFaults: names each planted mistake', (t) => {
   t.regex(faultsAfter({ fieldConfig: fieldConfig! }, 'table'), /empty cells that look good/);
 });
 
-test('seriesIn: names of series, without functions, labels and keywords', (t) => {
+test('seriesIn: finds the names of series, and skips functions, labels and keywords', (t) => {
   const expression =
     'histogram_quantile(0.99, sum by (le, node) (rate(a_bucket{b="c d"}[5m]))) - on (node) group_right () max(e offset 30s) or 1e9 * f:g{h=~"[a-z]"}';
   t.deepEqual(seriesIn(expression), ['a_bucket', 'e', 'f:g']);

@@ -1,4 +1,4 @@
-// What expressions say of series where a mistake would mislead the reader, by Prometheus' own tool.
+// Uses promtool to check the dashboards' expressions on series where a mistake would mislead the reader.
 
 import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -34,7 +34,7 @@ async function check(t: ExecutionContext, { series, expression, expected }: Case
   await t.notThrowsAsync(promisify(execFile)('promtool', ['test', 'rules', file], { timeout: 60_000 }));
 }
 
-test('loss: a way on which nothing arrives any more has lost everything, the way back nothing', async (t) => {
+test('loss: a direction in which nothing arrives any more shows full loss, and the opposite direction shows none', async (t) => {
   const there = '{cluster="c",node="n1",peer="n2"}';
   const back = '{cluster="c",node="n2",peer="n1"}';
   await check(t, {
@@ -51,7 +51,7 @@ test('loss: a way on which nothing arrives any more has lost everything, the way
   });
 });
 
-test('lossOfSender: the mean of a sender’s ways, under its own name', async (t) => {
+test('lossOfSender: gives the mean loss of a sender’s links, labelled with the sender’s name', async (t) => {
   const series = (node: string, peer: string, reachable: number) => ({
     [`bramble_peer_reachable{cluster="c",node="${node}",peer="${peer}"}`]: `${reachable}+0x60`,
     [`bramble_peer_datagrams_received_total{cluster="c",node="${node}",peer="${peer}"}`]: '0+50x60',
@@ -64,7 +64,7 @@ test('lossOfSender: the mean of a sender’s ways, under its own name', async (t
   });
 });
 
-test('board: a Raspberry Pi by its name, and a word for any other machine', async (t) => {
+test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “no answer” for other nodes', async (t) => {
   const pi = 'cluster="c",node="n1"';
   const other = 'cluster="c",node="n2"';
   const silent = 'cluster="c",node="n3"';
@@ -87,7 +87,7 @@ test('board: a Raspberry Pi by its name, and a word for any other machine', asyn
 });
 
 for (const step of [5, 20, 900]) {
-  test(`fault, alerts, role: what lasted 40 s is there with ${step} s between two points`, async (t) => {
+  test(`fault, alerts, role: an event of 40 s shows when the points are ${step} s apart`, async (t) => {
     const asked = expressions({ ...ALERT_SCOPE, interval: `${step}s` });
     const labels = 'cluster="c",node="n1"';
     const fault = 'kind="loss",peer="n2",direction="out",hand="tc"';
@@ -107,7 +107,7 @@ for (const step of [5, 20, 900]) {
     await check(t, { series, expression: asked.role, expected: { [at]: { [`{${labels}}`]: 0 } } });
   });
 
-  test(`graphs: what a fault of 40 s did is there with ${step} s between two points`, async (t) => {
+  test(`graphs: the effect of a fault of 40 s shows when the points are ${step} s apart`, async (t) => {
     // Grafana's $__rate_interval, for a scrape every five seconds.
     const window = `${Math.max(20, step + 5)}s`;
     const asked = expressions({ ...ALERT_SCOPE, interval: `${step}s`, window });
@@ -172,7 +172,7 @@ test('disks, alertsNow: the first screen tells of a full disk, a slow one and al
   await check(t, { series, expression: ask.alertsNow, expected: { '745s': cluster(0), '750s': cluster(1) } });
 });
 
-test('leaderless: one server that was cut off says nothing of the others, which had a leader', async (t) => {
+test('leaderless: one server that was cut off does not make the cluster count as leaderless', async (t) => {
   const series = (node: string, sum: string, count: string) => ({
     [`bramble_election_duration_seconds_sum{cluster="c",node="${node}"}`]: sum,
     [`bramble_election_duration_seconds_count{cluster="c",node="${node}"}`]: count,
@@ -186,7 +186,7 @@ test('leaderless: one server that was cut off says nothing of the others, which 
   });
 });
 
-test('ofEveryNode: a node that is missing has its place, without a value', async (t) => {
+test('ofEveryNode: a node that is missing still gets a series, without a value', async (t) => {
   const node = (id: string) => `{cluster="c",node="${id}"}`;
   await check(t, {
     series: {
@@ -200,7 +200,7 @@ test('ofEveryNode: a node that is missing has its place, without a value', async
   });
 });
 
-test('requestP99Now: without a leader nothing is served, whatever was measured before', async (t) => {
+test('requestP99Now: without a leader it gives -1 instead of the latency that was measured before', async (t) => {
   const bucket = (le: string) => `bramble_request_duration_seconds_bucket{cluster="c",node="n1",le="${le}"}`;
   await check(t, {
     series: {
@@ -213,7 +213,7 @@ test('requestP99Now: without a leader nothing is served, whatever was measured b
   });
 });
 
-test('alerts: one while it fires; none that only waits', async (t) => {
+test('alerts: an alert shows while it fires, and not while it is pending', async (t) => {
   const down = 'alertname="BrambleNodeDown",cluster="c",node="n1"';
   await check(t, {
     series: {

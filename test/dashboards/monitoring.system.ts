@@ -41,7 +41,7 @@ test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and en
   }
 });
 
-/** Answers as Grafana does when it is ready, and keeps what it was told. No Grafana can be had here. */
+/** A stand-in for Grafana, which the tests cannot install. It answers that it is ready and records its settings. */
 const STAND_IN = `#!${process.execPath}
 const { createServer } = require('node:http');
 const { writeFileSync } = require('node:fs');
@@ -57,7 +57,7 @@ test('lab --monitoring: names the packages that are missing, and shows Grafana t
   writeFileSync(join(home, 'conf', 'defaults.ini'), '');
   writeFileSync(join(home, 'bin', 'grafana'), STAND_IN);
   chmodSync(join(home, 'bin', 'grafana'), 0o755);
-  // Only the shell that keeps the programs, so that whatever else is installed is not found.
+  // The PATH gets only the shell that supervises the programs, so the lab finds nothing else that is installed.
   writeFileSync(join(home, 'bin', 'sh'), '#!/bin/sh\nexec /bin/sh "$@"\n');
   chmodSync(join(home, 'bin', 'sh'), 0o755);
   const lab = startBramble(t, ['lab', '--monitoring', '--no-workload', '--nodes', '1', '--json'], {

@@ -1,5 +1,5 @@
-// A dashboard as a page, drawn from the JSON that Grafana gets and the answers of a real Prometheus: the same grid, the same
-// words, near enough to judge the layout and whether each panel has data. It is not Grafana.
+// A dashboard as a page, drawn from the JSON that Grafana gets and the answers of a real Prometheus: the same grid, the
+// same words, near enough to judge the layout and whether each panel has data. It is not Grafana.
 
 import type { DashboardJson } from '../../dashboards/json.ts';
 import { judged } from './format.ts';
@@ -8,7 +8,7 @@ import { type PanelData, panelStep, type Region, type TimeWindow } from './prome
 
 export const PAGE_WIDTH = 1_360;
 const MARGIN = 12;
-/** Of Grafana's grid. */
+/** The height of a cell in Grafana's grid. */
 const CELL_HEIGHT = 30;
 const GAP = 8;
 const TITLE_HEIGHT = 28;

@@ -1,5 +1,5 @@
-// Pictures of the three dashboards: `node test/dashboards/pictures.ts PROMETHEUS_URL FOLDER [MINUTES]` asks a Prometheus for
-// the last minutes and writes FOLDER/{cluster,node,chaos}.webp by way of Chromium.
+// Pictures of the three dashboards: `node test/dashboards/pictures.ts PROMETHEUS_URL FOLDER [MINUTES]` asks a
+// Prometheus for the last minutes and writes FOLDER/{cluster,node,chaos}.webp by way of Chromium.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const hasQueries = ({ type }: PanelJson): boolean => type !== 'row';
 
 export interface DrawnFrom {
   readonly dashboard: DashboardJson;
-  /** What the reader chose; a test may choose for each panel. */
+  /** The values of the dashboard's variables. A test may choose them for each panel. */
   readonly variables: (panel: PanelJson) => Variables;
   readonly window: TimeWindow;
 }
@@ -47,7 +47,7 @@ export async function drawn(
   return { html: page({ dashboard, data, regions, window }), data };
 }
 
-/** Pages as pictures, of their whole height. */
+/** Takes a screenshot of each page in its full height. */
 export async function screenshots(pages: ReadonlyMap<string, string>, target: string): Promise<void> {
   mkdirSync(target, { recursive: true });
   const browser = await chromium.launch({

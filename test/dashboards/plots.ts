@@ -18,7 +18,7 @@ const TOP = 6;
 export const escapeText = (text: string): string =>
   text.replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-/** As the panel says it, or by the series' place among the others. */
+/** The colour that the panel sets for a series, or else one that follows from the series' position. */
 export function colorOf({ panel, series }: PanelData, name: string): string {
   const { overrides = [] } = panel.fieldConfig!;
   const fixed = overrides
@@ -46,7 +46,7 @@ function timeAxis({ data, window, regions, width, height }: Frame) {
     21600;
   const parts = regions.map(({ from: start, to: end }) => {
     const a = x(Math.max(start, from));
-    // One point alone is a line.
+    // A region of a single point is drawn as a thin line.
     const b = Math.max(a + 2, x(Math.min(end, to)));
     return `${box(a, TOP, b - a, bottom - TOP, '#ff9830', 'opacity="0.05"')}${box(a, bottom, b - a, 3, '#ff9830')}`;
   });
@@ -87,7 +87,7 @@ export function lineChart(frame: Frame, step: number): string {
   const values = series.flatMap(({ points }) => points.map(([, value]) => value)).filter(Number.isFinite);
   const low = defaults.min ?? Math.min(...values);
   let high = defaults.max ?? Math.max(...values, low, custom.axisSoftMax ?? low);
-  // As Grafana has it: nothing but zeros get an axis up to 100.
+  // As in Grafana, a graph with only zeros gets an axis up to 100.
   if (high === low) high = low === 0 ? 100 : low + Math.abs(low) / 10;
   const gap = Math.max(niceStep(high - low, 4), defaults.decimals === 0 ? 1 : 0);
   const [floor, ceiling] = [Math.floor(low / gap) * gap, defaults.max ?? Math.ceil(high / gap) * gap];
@@ -184,7 +184,7 @@ export function stateChart(frame: Frame, step: number): string {
   return parts.join('');
 }
 
-/** Cumulative buckets, as Prometheus has them, become one row for each. */
+/** Turns Prometheus' cumulative buckets into a heatmap with one row for each bucket. */
 export function heatChart(frame: Frame, step: number): string {
   const series = frame.data.series.toSorted((a, b) => bound(a) - bound(b));
   const rows = series.map(({ points }, index) => {

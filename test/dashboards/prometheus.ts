@@ -4,10 +4,10 @@ import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
 
 /** Prometheus' scrape_interval, which the provisioned datasource tells Grafana. */
 const SCRAPE_SECONDS = 5;
-/** Grafana asks for as many points as a panel has pixels, and for regions of a hundred. */
+/** Grafana asks for as many points as a panel has pixels. For annotations it asks for a hundred. */
 export const PANEL_COLUMN_PIXELS = 56;
 const ANNOTATION_POINTS = 100;
-/** Grafana's steps in seconds, each with the spans that are rounded to it: from 1.5 s on 2 s, from 3.5 s on 5 s, and so on. */
+/** How Grafana rounds a step, in seconds: 1.5 s and more become 2 s, 3.5 s and more become 5 s, and so on. */
 const STEPS: readonly (readonly [number, number])[] = [
   [0, 1],
   [1.5, 2],
@@ -33,7 +33,7 @@ export interface TimeWindow {
 }
 
 export interface Series {
-  /** As the panel's legend shows it. */
+  /** The name in the panel's legend. */
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   /** Seconds since 1970 and the value, which may be NaN. */
@@ -43,7 +43,7 @@ export interface Series {
 export interface PanelData {
   readonly panel: PanelJson;
   readonly series: readonly Series[];
-  /** What Prometheus said against a query. */
+  /** The errors with which Prometheus answered the queries. */
   readonly errors: readonly string[];
 }
 
@@ -58,7 +58,7 @@ export function stepOf({ from, to }: TimeWindow, points: number): number {
   return Math.max(SCRAPE_SECONDS, round);
 }
 
-/** Between the points of a panel. */
+/** The seconds between two points of a panel. */
 export function panelStep({ gridPos, maxDataPoints }: PanelJson, window: TimeWindow): number {
   return stepOf(window, maxDataPoints ?? (gridPos?.w ?? 24) * PANEL_COLUMN_PIXELS);
 }

@@ -1,4 +1,5 @@
-// The tools of the dashboards' system test: variables are replaced as Grafana does it, and data of a wrong shape is noticed.
+// The tools of the dashboards' system test: variables are replaced as Grafana does it, and data of a wrong shape is
+// noticed.
 
 import test from 'ava';
 import type { PanelJson } from '../../dashboards/json.ts';
@@ -18,7 +19,7 @@ function faults(type: string, series: readonly Series[], panel: Partial<PanelJso
   return shapeFaults({ panel: { type, ...panel }, series, errors: [] }, 2);
 }
 
-test('substitute: chosen values, a range of four scrapes at least, the whole window', (t) => {
+test('substitute: fills in the chosen values, a rate interval of at least four scrapes, and the whole window', (t) => {
   const window = { from: 1_000, to: 1_300 };
   t.is(
     substitute(
@@ -33,16 +34,16 @@ test('substitute: chosen values, a range of four scrapes at least, the whole win
   t.is(substitute('[$__rate_interval] [$__interval]', {}, { window: day, step }), '[905s] [900s]');
 });
 
-test('stepOf: Grafana’s round steps, for the regions of five minutes, half an hour and a day', (t) => {
+test('stepOf: gives Grafana’s round steps for windows of five minutes, half an hour and a day', (t) => {
   const steps = [300, 1_800, 86_400].map((to) => stepOf({ from: 0, to }, 100));
   t.deepEqual(steps, [5, 20, 900]);
 });
 
-test('legend: labels by name, nothing for one that is missing', (t) => {
+test('legend: fills in labels by name, and leaves out a label that is missing', (t) => {
   t.is(legend('{{kind}} on {{ node }}{{none}}', { kind: 'loss', node: 'n1' }), 'loss on n1');
 });
 
-test('shapeFaults: each kind of panel is refused what it could not draw', (t) => {
+test('shapeFaults: reports data that a panel of its kind could not draw', (t) => {
   const line = one([
     [1, 1],
     [2, 2],
@@ -71,7 +72,7 @@ test('shapeFaults: each kind of panel is refused what it could not draw', (t) =>
   t.deepEqual(faults('table', [line]), ['1 cells for 2 nodes']);
 });
 
-test('isOfPi: only panels that ask for what a Raspberry Pi has', (t) => {
+test('isOfPi: is true only for panels that ask for metrics of a Raspberry Pi', (t) => {
   const asking = (expr: string): PanelJson => ({ type: 'stat', targets: [{ expr }] });
   t.true(isOfPi(asking('max by (node) (node_thermal_zone_temp{node="n1"})')));
   t.false(isOfPi(asking('max by (node) (node_boot_time_seconds{node="n1"})')));

@@ -1,6 +1,6 @@
 // The first screen of the dashboard Cluster in every state of states.ts, over five minutes, half an hour and a day:
-// `node test/dashboards/state-pictures.ts FOLDER [STATE …]` writes FOLDER/{STATE}.webp, by way of Prometheus, promtool and
-// Chromium; without a name all of them.
+// `node test/dashboards/state-pictures.ts FOLDER [STATE …]` writes FOLDER/{STATE}.webp, by way of Prometheus, promtool
+// and Chromium; without a name all of them.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { createWriteStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -48,13 +48,13 @@ const server = spawn(
     `--config.file=${join(folder, 'prometheus.yml')}`,
     `--storage.tsdb.path=${join(folder, 'data')}`,
     `--web.listen-address=127.0.0.1:${port}`,
-    // Of a series that ends, made-up scrapes do not tell the end.
+    // Made-up scrapes do not mark the end of a series, so Prometheus must look back only briefly.
     '--query.lookback-delta=70s',
     '--log.level=error',
   ],
   { stdio: ['ignore', 'inherit', 'inherit'] },
 );
-/** Also when somebody ends this program early. */
+/** Also runs when the user ends this program early. */
 const tidy = (): void => {
   server.kill('SIGKILL');
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });

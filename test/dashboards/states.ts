@@ -1,12 +1,12 @@
-// Made-up clusters in the states that a person may find one in, each with a day of history: what pictures of the first screen are
-// drawn from, since a test cannot wait for a day. Each cluster is called as its state.
+// Made-up clusters in the states that an operator may meet, each with a day of history. The pictures of the first
+// screen are drawn from them, since a test cannot wait for a day. Each cluster is named after its state.
 
 /** One cluster at one moment, node by node. */
 interface Moment {
   /** Ids of the servers that are down; their agents answer. */
   readonly down: readonly string[];
   readonly leader: string | null;
-  /** Whose datagrams no other node gets. */
+  /** The node whose datagrams reach no other node. */
   readonly unheard: string | null;
   readonly fsyncSeconds: number;
   readonly isDiskFull: boolean;
@@ -17,13 +17,13 @@ interface Moment {
 export interface State {
   readonly name: string;
   readonly nodes: number;
-  /** Before so many seconds there is nothing. */
+  /** How many seconds back the history goes. */
   readonly knownForSeconds: number;
-  /** How it is since the trouble began. */
+  /** What has changed since the trouble began. */
   readonly trouble: Partial<Moment>;
   /** Alerts that fire since then, by node. */
   readonly alerts: Readonly<Record<string, string>>;
-  /** A fault that stands since then. */
+  /** A fault that has been in force since then. */
   readonly fault: string | null;
 }
 
@@ -69,11 +69,11 @@ export const STATES: readonly State[] = [
 
 type Series = Map<string, number>;
 
-/** Everything that counts, and so needs what was before. */
+/** The counters, whose next values depend on their previous ones. */
 class Counters {
   readonly #values = new Map<string, number>();
 
-  /** What a series has come to. */
+  /** Adds to a series and returns its new total. */
   add(series: string, amount: number): number {
     const value = (this.#values.get(series) ?? 0) + amount;
     this.#values.set(series, value);
@@ -81,7 +81,7 @@ class Counters {
   }
 }
 
-/** Entries of the log. */
+/** How many entries the cluster writes to its log in that time. */
 const writtenIn = ({ leader, isDiskFull }: Moment, seconds: number): number =>
   leader === null || isDiskFull ? 0 : 40 * seconds;
 
@@ -142,7 +142,7 @@ function putNode(
   }
 }
 
-/** How it was so many seconds before the end, with the faults and alerts of the moment. */
+/** Writes the cluster's state `ago` seconds before the end, with the faults and alerts of that moment. */
 function putCluster(into: Series, counters: Counters, one: State, ago: number, seconds: number): void {
   const isPaused = ago <= PAUSE.secondsAgo && ago > PAUSE.secondsAgo - PAUSE.seconds;
   const isTrouble = ago <= TROUBLE_SECONDS;
@@ -160,7 +160,10 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   }
 }
 
-/** Scrapes lie further apart where only the day is looked at: so many seconds before the end, the seconds to the next. */
+/**
+ * Yields each scrape as its seconds before the end and the seconds to the next. Scrapes that only the picture of the
+ * whole day shows lie further apart.
+ */
 function* scrapes(knownForSeconds: number): Generator<readonly [number, number]> {
   for (let ago = knownForSeconds; ago >= 0; ) {
     const isFine = ago <= 2_000 || Math.abs(ago - PAUSE.secondsAgo) < 120;

@@ -46,21 +46,24 @@ async function roundTrip(t: ExecutionContext, program: string, runner: readonly 
   t.is((await server.ended).code, 0);
 }
 
-test.serial('binary: a server and a client', async (t) => {
+test.serial('binary: runs as a server and as a client', async (t) => {
   await roundTrip(t, await programFor(), []);
 });
 
-test.serial('binary for arm64: its version, a server and a client, by QEMU', async (t) => {
-  const program = await programFor({ architecture: 'arm64' });
-  const runner = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'];
-  const said = execFileSync(runner[0]!, [...runner.slice(1), program, 'version'], { encoding: 'utf8' });
-  t.log(said.trim());
-  t.regex(said, new RegExp(`Node ${process.version}`));
-  await roundTrip(t, program, runner);
-});
+test.serial(
+  'binary for arm64: under QEMU it prints its version and runs as a server and as a client',
+  async (t) => {
+    const program = await programFor({ architecture: 'arm64' });
+    const runner = ['qemu-aarch64-static', '-L', '/usr/aarch64-linux-gnu'];
+    const said = execFileSync(runner[0]!, [...runner.slice(1), program, 'version'], { encoding: 'utf8' });
+    t.log(said.trim());
+    t.regex(said, new RegExp(`Node ${process.version}`));
+    await roundTrip(t, program, runner);
+  },
+);
 
 test.serial(
-  'binaries for Macs and Windows: each has its system’s format, and Macs’ a signature for every page',
+  'binaries for Macs and Windows: each has its system’s format, and those for Macs have every page signed',
   async (t) => {
     const identity = identityOfCheckout();
     const bundle = Buffer.from(await bundleProgram(identity));
@@ -72,7 +75,7 @@ test.serial(
       const program = readFileSync(await builtProgram(target, identity));
       t.is(program.readUInt32LE(4), processor);
       t.is(signatureProblem(program), null);
-      // The whole bundle, not a word of it: esbuild breaks long lines inside strings, too.
+      // Search for the whole bundle. A single word may be split, since esbuild breaks long lines inside strings too.
       const at = program.indexOf(bundle);
       t.not(at, -1, `the binary for ${target} holds the program`);
       program.writeUInt8(program.readUInt8(at) ^ 1, at);
@@ -114,7 +117,7 @@ test.serial('build: the same sources give the same bytes in another folder', asy
   ]) {
     cpSync(join(ROOT, name), join(elsewhere, name), { recursive: true });
   }
-  // Links instead of copies; it has many files.
+  // Use hard links instead of copies, since node_modules has many files.
   execFileSync('cp', ['--archive', '--link', join(ROOT, 'node_modules'), elsewhere]);
   execFileSync(process.execPath, ['deploy/build/main.ts', '--arch', process.arch], { cwd: elsewhere });
 

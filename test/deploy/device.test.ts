@@ -22,7 +22,7 @@ test('refusal: a card that is not in use may be written to', (t) => {
   t.is(refusal(card({ children: [partition(null)] }), IMAGE_BYTES, false), null);
 });
 
-test('refusal: never a disk in use, --yes or not', (t) => {
+test('refusal: a disk that is in use is refused, even with --yes', (t) => {
   for (const yes of [false, true]) {
     const used = (place: string): string | null =>
       refusal(card({ children: [partition(null), partition(place)] }), IMAGE_BYTES, yes);

@@ -66,7 +66,7 @@ function bootFile(folder: string, name: string): string {
   return execFileSync('mtype', ['-i', place, `::${name}`], { encoding: 'utf8' });
 }
 
-test('flash: on a device, an image with cloud-init gets its three files, and is otherwise as it was', async (t) => {
+test('flash: on a device, an image with cloud-init gets its three files and is otherwise unchanged', async (t) => {
   const folder = temporaryFolder(t);
   const stock = {
     'cmdline.txt': CMDLINE,
@@ -124,7 +124,7 @@ for (const packed of ['os.img.gz', 'os.zip']) {
   });
 }
 
-test('flash --show: the settings are those of Ansible, in every form of inventory', async (t) => {
+test('flash --show: reads the settings as Ansible does, from YAML with variable folders and from INI', async (t) => {
   const folder = temporaryFolder(t);
   const file = (name: string, text: string): string => {
     const path = join(folder, name);

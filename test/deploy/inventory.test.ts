@@ -98,7 +98,7 @@ pis: { <<: *common, hosts: { pi1: { ansible_host: 10.0.0.11 } } }
   t.is(readNode(merged, 'pi1').user, 'pi');
 });
 
-test('readNode: what only Ansible can read is refused by name', (t) => {
+test('readNode: refuses an inventory that only Ansible can read, and says why', (t) => {
   const refuses = (inventory: string, message: RegExp): void => {
     t.throws(() => readNode(inventory, 'pi1'), { message });
   };
@@ -115,7 +115,7 @@ test('readNode: a node without a cable has its Wi-Fi, and no message shows the p
   const withWifi = (more: string): string => INVENTORY.replace('  vars:\n', `  vars:\n    ${more}\n`);
   const wifi = withWifi('bramble_wifi_name: Home\n    bramble_wifi_country: GB');
   t.deepEqual(readNode(wifi, 'pi1').wifi, { name: 'Home', country: 'GB', password: null });
-  // To YAML this country is a truth value.
+  // YAML reads this country code as a boolean.
   t.throws(() => readNode(withWifi('bramble_wifi_name: Home\n    bramble_wifi_country: NO'), 'pi1'), {
     message: /bramble_wifi_country is false; .*quotes/,
   });

@@ -1,5 +1,6 @@
-// The package `bramble`, however npm gets it: packed, from a git address and from a folder. In an empty project each gives the
-// command, which runs a server, and the library, which takes a lock there: to ES modules, to CommonJS and to TypeScript.
+// Installs the package `bramble` into an empty project in each way that npm offers: packed, from a git address and from
+// a folder. The command must run a server. The library must take a lock there, from ES modules, CommonJS and
+// TypeScript.
 
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -58,7 +59,7 @@ const TYPED = `import { type Client, connect } from 'bramble'; import { RpcConne
 function checkTypes(t: ExecutionContext, project: string): void {
   const files = ['typed.mts', 'typed.cts'];
   for (const file of files) writeFileSync(join(project, file), TYPED);
-  // No @types/node and no skipLibCheck: what the declarations need beyond the language is a fault.
+  // Without @types/node and skipLibCheck, the compiler fails if the declarations need more than the language.
   const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, noEmit: true, types: [] };
   writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }));
   run(t, project, [process.execPath, COMPILER, '-p', '.']);
@@ -71,7 +72,7 @@ const SOURCES: Readonly<Record<string, (t: ExecutionContext) => readonly string[
     return [join(folder, readdirSync(folder)[0] as string), '--ignore-scripts', '--offline'];
   },
   'a folder': () => [ROOT],
-  // What is committed there.
+  // This installs only what is committed.
   'a git address': () => [`git+file://${ROOT}`],
 };
 
@@ -93,7 +94,7 @@ for (const [source, packageOf] of Object.entries(SOURCES)) {
   });
 }
 
-test('core/pack.ts: refuses what resolves in the checkout alone, and leaves nothing half built', (t) => {
+test('core/pack.ts: refuses an import that resolves only in the checkout, and leaves nothing half built', (t) => {
   const folder = temporaryFolder(t);
   const core = join(folder, 'core');
   mkdirSync(core);

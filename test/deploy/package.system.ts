@@ -9,7 +9,7 @@ import { eventually, temporaryFolder } from '../support/processes.ts';
 const SERVER = { node: 'pi1', listen: '0.0.0.0:7700', keyFile: '/etc/bramble/cluster.key' };
 const AGENT = { node: 'pi1', keyFile: '/etc/bramble/observer.key', tokenFile: '/etc/bramble/agent.token' };
 
-test('package: installed, configured, killed, stopped in its tracks, misconfigured, removed', async (t) => {
+test('package: the units behave when installed, configured, killed, frozen, misconfigured and removed', async (t) => {
   t.timeout(20 * 60_000, 'the image is made first, where there is none');
   const bed = await Bed.open(t);
   const node = bed.node(1);
@@ -39,30 +39,30 @@ test('package: installed, configured, killed, stopped in its tracks, misconfigur
   const findings = await run('bramble doctor');
   t.notRegex(findings, /^wrong/m);
 
-  // The kernel keeps the directory for the unit's server, and a second one that root starts by hand keeps off.
+  // The kernel locks the directory for the unit's server, so a second server that root starts by hand is refused.
   t.notRegex(await run('journalctl -u bramble --output=cat'), /the kernel cannot lock/);
   const byHand = 'bramble server --insecure --listen 127.0.0.1:7799 --data /var/lib/bramble';
   t.regex(await run(`${byHand} 2>&1 || true`), /Cannot open .*process .*has it open/);
 
-  // Killed: it comes back by itself, with what it had.
+  // A server that is killed comes back by itself, with its data.
   const client = 'BRAMBLE_KEY_FILE=/etc/bramble/cluster.key bramble';
   await run(`${client} kv put greeting hello`);
   await run('systemctl kill --signal=KILL bramble');
   await eventually(async () => (await show('bramble', 'NRestarts')) === '1', 'systemd starts it again');
   t.is(await run(`${client} kv get greeting`), 'hello\n');
 
-  // Killed as an experiment: it stays down until that is over.
+  // A server that is killed as an experiment stays down until the experiment is over.
   // The agent looks at its server once a second, and must have seen it.
   const inject = (kind: string, ttl: string): string =>
     `until bramble fault add --token-file /etc/bramble/agent.token ${kind} --ttl ${ttl}; do sleep 1; done`;
   await run(inject('kill', '10s'));
   await eventually(async () => (await show('bramble', 'SubState')) === 'start-pre', 'systemd holds it down');
   await eventually(async () => (await show('bramble', 'SubState')) === 'running', 'the fault is over');
-  // Paused as an experiment, and the agent dies: nothing of its faults outlives it.
+  // If the agent dies while it has paused the server, its faults end with it.
   await run(`${inject('pause', '50s')}; systemctl kill --signal=KILL bramble-agent`);
   t.is(await run(`${client} kv get greeting`), 'hello\n');
 
-  // Stopped in its tracks for longer than the watchdog waits.
+  // The server freezes for longer than the watchdog waits.
   await run(`mkdir -p /run/systemd/system/bramble.service.d
     printf '[Service]\\nWatchdogSec=15s\\n' >/run/systemd/system/bramble.service.d/soon.conf
     systemctl daemon-reload; systemctl restart bramble`);
@@ -79,14 +79,14 @@ test('package: installed, configured, killed, stopped in its tracks, misconfigur
   }, 'the watchdog replaces it');
   await run('rm -r /run/systemd/system/bramble.service.d; systemctl daemon-reload');
 
-  // Bad configuration is for a person to mend: systemd does not try again.
+  // A person must mend a bad configuration, so systemd does not try again.
   await run(`cd /etc/bramble; cp --preserve server.json right; echo '{"lissten":"x"}' >server.json
     systemctl restart bramble || true`);
   t.is(await show('bramble', 'ExecMainStatus'), '78');
   t.is(await show('bramble', 'ActiveState'), 'failed');
   t.regex(await run('journalctl -u bramble --output=cat'), /unknown key "lissten"; did you mean "listen"/);
 
-  // Removed in the middle of an experiment.
+  // The package is removed in the middle of an experiment.
   await run('cd /etc/bramble; mv right server.json; systemctl restart bramble bramble-agent');
   await run(`${inject('pause', '50s')}; dpkg --remove bramble`);
   const last = await run('journalctl -u bramble --output=cat | grep "^{" | tail -n 1');

@@ -6,7 +6,7 @@ import test from 'ava';
 import { keepUsed } from '../../deploy/build/program.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-test('keepUsed: what was used last stays, also where the machine’s clock was set back since the others', (t) => {
+test('keepUsed: the programs that were used last stay, even if the machine’s clock was set back', (t) => {
   const folder = temporaryFolder(t);
   const tomorrow = Date.now() / 1_000 + 86_400;
   for (let number = 0; number < 10; number++) {

@@ -3,7 +3,7 @@ import { releasePage } from '../../deploy/build/release-page.ts';
 
 const IDENTITY = { version: '1.2.3', commit: 'abc' };
 
-test('releasePage: says what each file is for, and which never ran where it belongs', (t) => {
+test('releasePage: says what each file is for, and which files never ran on their own platform', (t) => {
   const files = [
     'bramble_1.2.3_arm64.deb',
     'bramble-linux-x64',

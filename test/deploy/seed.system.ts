@@ -1,4 +1,4 @@
-// What the flasher writes, read by what reads it at a first boot: Debian's cloud-init, and a shell.
+// Gives the flasher's files to the programs that read them at a first boot: Debian's cloud-init, and a shell.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
@@ -54,12 +54,12 @@ test('a seed: a node that boots with it has its name, address, user, key and tim
   const seed = '/var/lib/cloud/seed/nocloud';
   await put(seed, cloudInitFiles(settings('newer', 3)));
   t.log((await bed.on(node, `cloud-init schema --config-file ${seed}/user-data`)).trim());
-  // Raspberry Pi OS has NetworkManager to act on what cloud-init says of the network, a test node has this.
+  // On Raspberry Pi OS, NetworkManager applies cloud-init's network settings. A test node uses systemd-networkd.
   await bed.on(node, 'systemctl enable systemd-networkd');
   await bed.cutPower(node);
   const again = { name: node.name, address: bed.node(3).address };
   await bed.start(again);
-  // It gives a new node new host keys, and starts sshd anew when it may have been reached already.
+  // cloud-init gives a new node new host keys and restarts sshd, possibly after the test has already reached it.
   await eventually(
     async () => {
       rmSync(bed.knownHosts, { force: true });

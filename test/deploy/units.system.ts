@@ -18,19 +18,19 @@ function exposure(unit: string): number {
   return Number(/Overall exposure level for .*: ([\d.]+)/.exec(said)?.[1]);
 }
 
-test('bramble.service: exposes the machine at most by 2.0', (t) => {
+test('bramble.service: systemd rates its exposure at 2.0 or less', (t) => {
   const level = exposure('bramble.service');
   t.log(`exposure ${level}`);
   t.true(level <= 2);
 });
 
-test('bramble-agent.service: exposes the machine at most by 3.0', (t) => {
+test('bramble-agent.service: systemd rates its exposure at 3.0 or less', (t) => {
   const level = exposure('bramble-agent.service');
   t.log(`exposure ${level}`);
   t.true(level <= 3);
 });
 
-test('bramble-gateway.service: exposes the machine at most by 2.0', (t) => {
+test('bramble-gateway.service: systemd rates its exposure at 2.0 or less', (t) => {
   const level = exposure('bramble-gateway.service');
   t.log(`exposure ${level}`);
   t.true(level <= 2);

@@ -3,7 +3,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
-// It has no types of its own, and one call needs none.
+// The package has no types, and this single call needs none.
 // @ts-expect-error
 import OidcProvider from 'oidc-provider';
 import { AccountService } from '../../examples/feed/services/accounts.ts';
@@ -27,7 +27,7 @@ async function listen(t: Teardown, server: Server, port = 0): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A provider that lets anybody in, and asks for a name and for consent. */
+/** A provider that accepts every login, and asks for a name and for consent. */
 async function openProvider(t: Teardown, site: string): Promise<string> {
   const server = createServer();
   const issuer = await listen(t, server);

@@ -31,7 +31,7 @@ async function openSite(t: Teardown): Promise<{ readonly url: string; readonly o
   return { url: await listen(), otherUrl: await listen() };
 }
 
-test('site: a feed has the posts of those whom one follows, and no others', async (t) => {
+test('site: a feed has the posts of the authors that the visitor follows, and no others', async (t) => {
   const { url } = await openSite(t);
   const [ann, bob, cid] = [new Visitor(url), new Visitor(url), new Visitor(url)];
   t.is((await ann.register('Ann')).path, '/');
@@ -55,7 +55,7 @@ test('site: a feed has the posts of those whom one follows, and no others', asyn
   t.is((await ann.open('/@%E0%A4%A')).status, 404);
 });
 
-test('site: names and posts are text wherever they are shown', async (t) => {
+test('site: markup in names and posts is shown as text', async (t) => {
   const { url } = await openSite(t);
   const ann = new Visitor(url);
   const bad = `"><script>alert('1')</script>`;
@@ -72,7 +72,7 @@ test('site: names and posts are text wherever they are shown', async (t) => {
   t.is((await ann.open(`/@${encodeURIComponent(bad)}`)).text.includes('<script>alert'), false);
 });
 
-test('site: a form that is sent twice posts once, with another text it posts again', async (t) => {
+test('site: a form that is sent twice posts once, unless its text has changed', async (t) => {
   const { url, otherUrl } = await openSite(t);
   const ann = new Visitor(url);
   await ann.register('ann');
@@ -115,7 +115,7 @@ test('site: forms without this visitor’s token are refused, and keep what was 
   t.regex((await ann.open('/')).text, /Log in/);
 });
 
-test('site: a password opens its account alone, and wrong ones are few', async (t) => {
+test('site: a name can be registered only once, and too many wrong passwords block the login', async (t) => {
   const { url } = await openSite(t);
   const ann = new Visitor(url);
   t.is((await ann.register('ann', 'short')).status, 400);
@@ -131,7 +131,7 @@ test('site: a password opens its account alone, and wrong ones are few', async (
   t.is((await ann.send('/log-in', { name: 'ann', password: 'ann has a long password' })).status, 429);
 });
 
-test('site: new posts come as events, and a lost connection goes on where it ended', async (t) => {
+test('site: new posts come as events, and a new connection resumes after the last event', async (t) => {
   const { url, otherUrl } = await openSite(t);
   const ann = new Visitor(url);
   await ann.register('ann');
@@ -159,7 +159,7 @@ test('site: new posts come as events, and a lost connection goes on where it end
   t.is((await new Visitor(url).open('/live?of=feed&from=0')).status, 401);
 });
 
-test('tokens: only what was signed as this kind, and in time, is read', (t) => {
+test('tokens: a token is accepted only if its signature and kind are right and it has not expired', (t) => {
   const token = tokens.sign('session', { name: 'ann' }, 1_000);
   t.is(tokens.read<{ name: string }>('session', token)?.name, 'ann');
   t.is(tokens.read('form', token), null);

@@ -1,4 +1,4 @@
-// What examples/feed keeps: the storage in memory and the one on bramble promise the same.
+// The storages of examples/feed: the one in memory and the one on bramble must behave the same.
 
 import test from 'ava';
 import { type Client, connect } from '#core/index.ts';
@@ -28,7 +28,7 @@ const accountStorages: Record<string, (client: Client) => [AccountStorage, Accou
 };
 
 for (const [kind, make] of Object.entries(accountStorages)) {
-  test(`accounts in ${kind}: of two who want one name, one gets it`, async (t) => {
+  test(`accounts in ${kind}: when two people register the same name at once, only one gets it`, async (t) => {
     const [one, other] = make(await open(t));
     const made = await Promise.all([one.create(account('ann')), other.create(account('ann', 'provider 1'))]);
     t.deepEqual([...made].sort(), [false, true]);
@@ -40,7 +40,7 @@ for (const [kind, make] of Object.entries(accountStorages)) {
     t.is(await one.find('bob2'), null);
   });
 
-  test(`accounts in ${kind}: following in two tabs at the same time keeps both`, async (t) => {
+  test(`accounts in ${kind}: when two tabs follow authors at the same time, no change is lost`, async (t) => {
     const [one, other] = make(await open(t));
     t.deepEqual(await one.following('cid'), []);
     await Promise.all(
@@ -55,7 +55,7 @@ for (const [kind, make] of Object.entries(accountStorages)) {
     );
   });
 
-  test(`accounts in ${kind}: tries are few, and come back when they are returned`, async (t) => {
+  test(`accounts in ${kind}: each name has a limited number of tries, and a try that is given back can be used again`, async (t) => {
     const [one, other] = make(await open(t));
     const first = await one.takeTry('dan', 2);
     t.truthy(first);
@@ -80,7 +80,7 @@ const postStorages: Record<string, (client: Client) => Promise<[PostStorage, Pos
 };
 
 for (const [kind, make] of Object.entries(postStorages)) {
-  test(`posts in ${kind}: a form posts once, whichever service gets it and whenever`, async (t) => {
+  test(`posts in ${kind}: a form posts only once, even if several services get it or it comes again later`, async (t) => {
     const [one, other] = await make(await open(t));
     const drafts = Array.from({ length: 20 }, (_, at) => ({
       author: 'ann',

@@ -21,7 +21,7 @@ export interface Rule {
 }
 
 export interface Verdict {
-  /** What the servers, the clients and the clocks did before a promise was broken; empty if none can be. */
+  /** What the servers, the clients and the clocks did before a promise broke. Empty if no promise can break. */
   readonly steps: readonly string[];
   /** The promise that was broken, or null. */
   readonly broken: string | null;
@@ -30,7 +30,7 @@ export interface Verdict {
   readonly isWhole: boolean;
 }
 
-/** The rules as the model declares them, the first lines that give a name a number and a text. */
+/** The model's rules: each `#define` that has a name, a number and a comment of the form `topic: text`. */
 export function rules(): Rule[] {
   const lines = readFileSync(MODEL, 'utf8').matchAll(
     /^#define ([A-Z_]+) +(\d+) +\/\* (\w[\w ]+: .*) \*\/$/gm,
@@ -46,7 +46,8 @@ export async function check(without: Rule | null): Promise<Verdict> {
   const setting = `-DWITHOUT=${without?.number ?? 0}`;
   try {
     await run('spin', '-a', setting, MODEL);
-    // The whole search takes longer than the compiler; what ends at a broken promise does not.
+    // Optimizing pays off only for the whole search. A search that ends at a broken promise is quicker than the
+    // compiler.
     const effort = without === null ? '-O2' : '-O0';
     await run('gcc', effort, '-w', '-DSAFETY', '-DBFS', '-DNOREDUCE', '-DMEMLIM=4000', '-o', 'pan', 'pan.c');
     const said = await run(join(folder, 'pan'));

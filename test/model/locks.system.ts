@@ -27,7 +27,7 @@ const EXPECTED: Readonly<Record<string, readonly [broken: string, step: RegExp]>
   NONE_ON_WAY: ['a client waits for a lock that was released', /keeps .'s release in memory/],
 };
 
-test('the model has no rule that is not left out below', (t) => {
+test('every rule of the model has a test that leaves it out', (t) => {
   t.deepEqual(
     rules().map(({ name }) => name),
     Object.keys(EXPECTED),

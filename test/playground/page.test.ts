@@ -20,7 +20,7 @@ test('playground: every agent serves the page, which runs nothing but its own sc
   t.regex(policy, /worker-src blob:/);
 });
 
-test('addressOf: a failing seed has the address of a page that is there', (t) => {
+test('addressOf: the address for a failing seed leads to a page that exists', (t) => {
   const address = new URL(addressOf(7, '2,5') ?? 'nothing:');
   t.is(address.hash, '#seed=7&faults=2.5');
   address.hash = '';

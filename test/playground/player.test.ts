@@ -1,4 +1,4 @@
-// How the page keeps its time beside that of the worker's cluster.
+// How the page keeps the time that it shows in step with the time of the worker's cluster.
 
 import test, { type ExecutionContext } from 'ava';
 import { Player, type WorkerPort } from '../../playground/page/player.ts';
@@ -16,7 +16,7 @@ class Played implements WorkerPort {
 
   terminate(): void {}
 
-  /** Answers so many orders, or all that it has heard. */
+  /** Answers the first `orders` orders, by default all that it has received. */
   tell(nowMs: number, interventions: readonly Intervention[] = [], orders = this.heard.length - 1): void {
     const data = { isThere: true, orders, nowMs, trace: '', end: null, interventions, news: [] };
     this.onmessage?.({ data });
@@ -46,7 +46,7 @@ function open(t: ExecutionContext): { player: Player; workers: [Played, ...Playe
 const KILL = { verb: 'kill', at: 'n1', to: '' } as const;
 const START = { verb: 'start', at: 'n1', to: '' } as const;
 
-test('Player: what a person does next leaves in force what the cluster did a little later than the page showed', (t) => {
+test('Player: if the cluster carries out an action later than the page showed, the next action does not undo it', (t) => {
   const { player, workers } = open(t);
   player.act(KILL);
   workers[0].tell(1_200, [{ ...KILL, taken: 9, nowMs: 1_150 }]);
@@ -56,7 +56,7 @@ test('Player: what a person does next leaves in force what the cluster did a lit
   t.deepEqual(workers[0].verbs, ['kill', 'start']);
 });
 
-test('Player: a slow frame does not make the present look like the past, in which a press would undo the one before', (t) => {
+test('Player: after a slow frame, a second action does not undo the first', (t) => {
   const { player, workers } = open(t);
   player.isPlaying = true;
   player.frame(100);
@@ -69,7 +69,7 @@ test('Player: a slow frame does not make the present look like the past, in whic
   t.deepEqual(workers[0].verbs, ['kill', 'start']);
 });
 
-test('Player: what a person does during a replay is done after it', (t) => {
+test('Player: actions that a person takes during a replay are carried out after it', (t) => {
   const { player, workers } = open(t);
   player.seek(990);
   player.act(KILL);
@@ -81,7 +81,7 @@ test('Player: what a person does during a replay is done after it', (t) => {
   );
 });
 
-test('Player: “Next event” counts also while the worker is busy', (t) => {
+test('Player: “Next event” works even while the worker is busy', (t) => {
   const { player, workers } = open(t);
   player.act(KILL);
   player.seekNext('moment');

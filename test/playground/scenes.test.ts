@@ -1,5 +1,5 @@
-// The playground's scenes without a browser: each can be played to its end as its words say, however fast or slow the student
-// and the machine are, and a replay from the seed repeats the run.
+// The playground's scenes without a browser: each can be played to its end as its words say, however fast or slow the
+// student and the machine are, and a replay from the seed repeats the run.
 
 import { execFile } from 'node:child_process';
 import process from 'node:process';
@@ -44,7 +44,7 @@ for (const scene of STORIES) {
 }
 
 for (const { name } of SCENES) {
-  test.serial(`${name}: students come to its end with any delays, servers and seeds`, async (t) => {
+  test.serial(`${name}: students can finish it with varied delays, servers and seeds`, async (t) => {
     const { stdout } = await promisify(execFile)(process.execPath, [STUDENTS, name, `${scale(100)}`]);
     t.is(stdout, '');
   });

@@ -2,8 +2,8 @@
 //
 //   node test/playground/students.ts SCENE COUNT [FIRST]
 //
-// A student's number is the seed of the delays and of the choices. Every second student also gets another seed for the cluster,
-// as a change of core would give it. Prints a line for each student who could not finish.
+// A student's number is the seed of the delays and of the choices. Every second student also gets another seed for the
+// cluster, as a change of core would give it. Prints a line for each student who could not finish.
 
 import { registerHooks } from 'node:module';
 import process from 'node:process';
@@ -27,7 +27,7 @@ registerHooks({
   },
 });
 
-// Only now, so that the hook sees every file.
+// Import only now, so that the hook sees every file.
 const { Prng } = await import('#core/base/prng.ts');
 const { Student } = await import('../support/playground.ts');
 
@@ -39,7 +39,7 @@ for (let number = Number(first); number < Number(first) + Number(count); number+
       const prng = new Prng(number);
       const seed = number % 2 === 0 ? 100 + number : scene.setting.seed;
       const student = new Student({ ...scene, setting: { ...scene.setting, seed } }, prng.fork());
-      // Every fifth student talks for long before one of the presses.
+      // Every fifth student takes a long break before one of the presses.
       let untilTalk = number % 5 === 0 ? (number / 5) % presses : -1;
       try {
         student.playToEnd(() =>

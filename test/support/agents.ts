@@ -13,7 +13,7 @@ export interface TestAgent {
   readonly directory: string;
   readonly tokenFile: string;
   get(path: string): Promise<Response>;
-  /** With the token. */
+  /** Asks the agent for a change, with the token. */
   change(
     method: string,
     path: string,

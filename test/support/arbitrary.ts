@@ -532,7 +532,7 @@ export function response(prng: Prng, type: ResponseBody['type'] = prng.pick(RESP
   return { request: counter(prng), attempt: counter(prng), body: responseBody(prng, type) };
 }
 
-/** A wrong version of `bytes`: flipped bits, a cut, an insertion, a large number somewhere, or all of it random. */
+/** Corrupts `bytes`: flips bits, cuts them off, inserts some, puts in a large number, or makes them all random. */
 export function mutated(prng: Prng, bytes: Uint8Array): Uint8Array {
   const copy = bytes.slice();
   switch (prng.between(0, 5)) {

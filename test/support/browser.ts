@@ -17,7 +17,7 @@ export function findBrowser(names: readonly string[]): string {
         accessSync(path, constants.X_OK);
         return path;
       } catch {
-        // The next one.
+        // Try the next name.
       }
     }
   }
@@ -41,8 +41,8 @@ interface Evaluating {
 }
 
 /**
- * Waits until an expression holds in the page. Playwright's own waitForFunction evaluates text inside the page when it has to ask
- * twice, which the console's policy forbids.
+ * Waits until an expression holds in the page. Playwright's own waitForFunction evaluates text inside the page when it
+ * has to ask twice, which the console's policy forbids.
  */
 export async function holds(page: Evaluating, expression: string): Promise<void> {
   const deadline = performance.now() + PATIENCE_MS;
@@ -52,7 +52,10 @@ export async function holds(page: Evaluating, expression: string): Promise<void>
   }
 }
 
-/** The page from its top left corner, or from another point, as WebP: Playwright does not know it, and it is half as large as the others. */
+/**
+ * Takes a screenshot as WebP, from the page's top left corner or another point. Playwright does not offer WebP, which
+ * is half as large as its formats.
+ */
 export async function webpOf(
   page: Page,
   {

@@ -32,7 +32,9 @@ export async function programFor({
   );
 }
 
-/** Writes a .deb package of the program into `folder` and gives its path. `program`: another executable in its place. */
+/**
+ * Writes a .deb package of the program into `folder` and gives its path. `program`: another executable in its place.
+ */
 export async function packageFor(
   folder: string,
   options: ProgramOptions & { readonly program?: string } = {},

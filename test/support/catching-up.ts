@@ -1,5 +1,5 @@
-// A server that was away while a large log grew: it gets only what it lacks, also when it dies on the way, and nobody waits
-// for it.
+// A server was away while a large log grew. It gets only what it lacks, even if it dies while it catches up, and
+// clients do not wait for it.
 
 import type { ExecutionContext } from 'ava';
 import { type Client, connect } from '#core/index.ts';
@@ -35,7 +35,7 @@ interface Latencies {
   stop(): Promise<void>;
 }
 
-/** Small appends one after the other, as somebody else's work. */
+/** Makes small appends one after the other, as an unrelated client would, and times them. */
 function measure(client: Client): Latencies {
   const ms: number[] = [];
   let stopping = false;
@@ -89,7 +89,7 @@ export async function catchingUp(
   const quiet = work.ms.splice(0);
   const since = performance.now();
   await cluster.launch(away);
-  // Asked alone: with others to wait for, everything would have come before it is killed.
+  // Ask only this server. If the client also waited for the others, the transfer would be over before the kill.
   const own = await connect({ servers: [away.address], insecure: true });
   t.teardown(() => own.close());
   let first = 0;
@@ -116,7 +116,7 @@ export async function catchingUp(
   );
   t.log(`${megabytes(travelled)} travelled, ${megabytes(first)} of these before it was killed; ${seconds} s`);
   t.log(`others' appends before: ${summary(quiet)}; meanwhile: ${summary(work.ms)}`);
-  // What had come when it was killed stood in no snapshot yet: that part comes again.
+  // What the server had received before the kill was in no snapshot yet, so that part is sent again.
   t.true(second < 0.8 * (sizes.before + sizes.missed), 'what it has does not travel again');
   t.log(await cluster.verifyFiles([LOG, 'others']));
 }

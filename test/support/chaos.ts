@@ -1,5 +1,5 @@
-// Three real servers with relays between them, under recorded work: leaders killed, stopped past their leases and cut off one
-// way. Afterwards the program's own checker judges the history, and the plain files are compared with it.
+// Three real servers with relays between them, under recorded work: leaders killed, stopped past their leases and cut
+// off one way. Afterwards the program's own checker judges the history, and the plain files are compared with it.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -57,7 +57,7 @@ async function repeat(times: number, round: (round: number) => Promise<number>):
   return results;
 }
 
-/** All three take part and work is done. */
+/** Waits until all three servers take part and the clients make progress. */
 async function settled({ cluster, client, work }: Scene): Promise<Member> {
   await cluster.until(client, 'all servers take part', ({ leader, members }) => {
     const newest = Math.max(...members.map((member) => member.commitIndex));
@@ -85,7 +85,7 @@ async function pause(scene: Scene): Promise<number> {
   return ms;
 }
 
-/** In turn: nobody hears the leader; the leader hears nobody; one follower does not hear it. */
+/** Cuts one way, by round: all messages from the leader, all messages to it, or its messages to one follower. */
 async function cut(scene: Scene, round: number): Promise<number> {
   const { cluster, work } = scene;
   const leader = await settled(scene);
@@ -105,7 +105,7 @@ function distribution(ms: readonly number[]): string {
   return `least ${at(0)} ms, median ${at(0.5)}, p90 ${at(0.9)}, p99 ${at(0.99)}, most ${at(1)}`;
 }
 
-/** The plain files are the same everywhere, and hold what was acknowledged in the order of its offsets. */
+/** Checks that the plain files are the same everywhere, and hold the acknowledged records in offset order. */
 async function compareFiles(t: ExecutionContext, { cluster, client, work }: Scene): Promise<void> {
   for (const log of LOGS) {
     const { records } = await client.read(log, { limit: 1_000_000 });

@@ -1,4 +1,5 @@
-// Three real servers of which one has trouble with its disk: damage, stalls, no room. The others go on, and it comes back.
+// Three real servers of which one has trouble with its disk: damage, stalls, no room. The others go on, and it comes
+// back.
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +19,7 @@ function damage(member: Member): void {
   writeFileSync(segment, bytes);
 }
 
-/** The log of a follower, or of the leader, is damaged: that server is a voter again without anybody's help. */
+/** Damages the log of a follower or of the leader. That server must become a voter again without an operator's help. */
 export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' | 'follower'): Promise<void> {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
@@ -48,7 +49,10 @@ const TROUBLE = {
 } as const;
 const DISK_ALONE = { peer: null, direction: 'both', jitterMs: 0, percent: 0, kilobitsPerSecond: 0 } as const;
 
-/** A disk stalls or has no room: a leader hands over, a follower holds nobody up, and it takes part again afterwards. */
+/**
+ * A server's disk stalls or is full. A leader must hand over, and a follower must not delay the others. Afterwards the
+ * server takes part again.
+ */
 export async function goesOnWithout(
   t: ExecutionContext,
   whose: 'leader' | 'follower',

@@ -1,8 +1,8 @@
-// Views of a cluster as an agent tells them, for tests of what is made of them.
+// Views of a cluster as an agent reports them, for tests of the code that uses them.
 
 import type { ClusterView, FaultView, NodeView } from '../../agent/api.ts';
 
-/** A server that is well; the first is the leader. */
+/** A healthy server. The first one is the leader. */
 export function nodeView(id: string, changes: Partial<NodeView> = {}): NodeView {
   return {
     id,
@@ -21,7 +21,7 @@ export function nodeView(id: string, changes: Partial<NodeView> = {}): NodeView 
   };
 }
 
-/** Three servers under n1, where nothing is wrong. */
+/** Three healthy servers, led by n1. */
 export function clusterView(changes: Partial<ClusterView> = {}): ClusterView {
   return {
     node: 'n1',

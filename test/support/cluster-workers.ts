@@ -1,4 +1,5 @@
-// A program in node:cluster: each of its two workers opens a socket and tells its address, which the first process prints.
+// A program in node:cluster: each of its two workers opens a socket and tells its address, which the first process
+// prints.
 
 import cluster from 'node:cluster';
 import process from 'node:process';

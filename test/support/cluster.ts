@@ -19,7 +19,7 @@ export interface Member {
   readonly id: string;
   /** Where others reach it. */
   readonly address: string;
-  /** Where it listens: the same, unless a relay stands before it. */
+  /** Where it listens. This differs from `address` only if a relay is in front of it. */
   readonly listen: string;
   readonly relay: Relay | null;
   readonly dataDir: string;
@@ -27,7 +27,7 @@ export interface Member {
 }
 
 export interface ClusterOptions {
-  /** Each server is reached through a relay, so that links can be cut and spoilt. */
+  /** Each server is reached through a relay, so that a test can cut or degrade links. */
   readonly relayed?: boolean;
   readonly run?: RunOptions;
   readonly flags?: readonly string[];
@@ -37,7 +37,7 @@ export class Cluster {
   readonly members: Member[] = [];
   readonly #t: ExecutionContext;
   readonly #folder: string;
-  /** How the next ones are started. */
+  /** The options for servers that are started from now on. */
   run: RunOptions;
   readonly #options: ClusterOptions;
   /** Links that are cut, each `from>to`. */
@@ -72,7 +72,7 @@ export class Cluster {
     return member;
   }
 
-  /** From now on nothing that `from` sends reaches `to`; the other way goes on. */
+  /** From now on nothing that `from` sends reaches `to`. The other direction still works. */
   cut(from: Member, to: Member): void {
     this.#cut.add(`${from.id}>${to.id}`);
   }
@@ -85,12 +85,12 @@ export class Cluster {
     return this.members.map((member) => member.address);
   }
 
-  /** Starts one with the list of all, and waits until it listens. */
+  /** Starts a server with the list of all members, and waits until it listens. */
   async launch(member: Member, flags?: readonly string[]): Promise<void> {
     await this.begin(member, flags).line(/"event":"listening"/);
   }
 
-  /** The same without waiting. */
+  /** Like `launch`, but does not wait. */
   begin(member: Member, flags?: readonly string[]): Running {
     const peers = this.members.map(({ id, address }) => `${id}=${address}`).join(',');
     const how = flags ?? ['--peers', peers];
@@ -103,7 +103,7 @@ export class Cluster {
     return member.running;
   }
 
-  /** A server more, which asks those whom it knows to be let in: all, unless told otherwise. */
+  /** Starts another server, which asks the servers in `known` to let it join. */
   async join(id: string, known: readonly string[] = this.addresses): Promise<Member> {
     const contacts = known.join(',');
     const member = await this.#make(id);
@@ -117,7 +117,7 @@ export class Cluster {
     member.running = null;
   }
 
-  /** SIGTERM, and the exit code. */
+  /** Sends SIGTERM and returns the exit code. */
   async stop(member: Member): Promise<number | null> {
     member.running?.kill('SIGTERM');
     const ended = await member.running?.ended;
@@ -140,7 +140,7 @@ export class Cluster {
 
   async connect(timeoutMs = 30_000): Promise<Client> {
     const client = await connect({ servers: this.addresses, insecure: true, timeoutMs });
-    // Of a cluster that is being taken down nobody can say goodbye; what is under way must not hold up the end.
+    // A client may be unable to close its session while the cluster shuts down. That must not delay the teardown.
     this.#t.teardown(() => Promise.race([client.close(), new Promise<void>((end) => setTimeout(end, 500))]));
     return client;
   }
@@ -169,7 +169,7 @@ export class Cluster {
     }
   }
 
-  /** All running servers have the same files; compares them with what clients were told. */
+  /** Checks that all running servers have the same files, and compares them with what clients were told. */
   async verify(ledger: Ledger, logs: readonly string[]): Promise<string> {
     const client = await this.connect();
     const running = this.members.filter((member) => member.running !== null);
@@ -183,7 +183,7 @@ export class Cluster {
     return `${summary}, lost 0, duplicates 0, double holders 0, ${await this.verifyFiles(logs)}`;
   }
 
-  /** The plain files of these logs become the same on every running server: they are written behind. */
+  /** Waits until the plain files of these logs, which are written in the background, match on all running servers. */
   async verifyFiles(logs: readonly string[]): Promise<string> {
     const running = this.members.filter((member) => member.running !== null);
     for (const log of logs) {
@@ -200,12 +200,12 @@ const EMPTY = { lost: [], duplicates: [], doubleHolders: [], others: [] };
 
 export interface Workload {
   readonly ledger: Ledger;
-  /** How long each append took that was under way while something happened; for figures. */
+  /** The longest time that an append without a lock took since the last call. */
   readonly slowestMs: () => number;
   stop(): Promise<readonly string[]>;
 }
 
-/** Clients that append, under a lock and without, until they are stopped; gives what they could not hide. */
+/** Starts clients that append, with and without a lock. `stop` returns the errors that reached their callers. */
 export async function startWorkload(cluster: Cluster, clients: number): Promise<Workload> {
   const ledger = new Ledger();
   const failures: string[] = [];

@@ -1,4 +1,4 @@
-// The console's page in front of an agent that a test plays, for states that a real cluster shows rarely.
+// Serves the console's page from a fake agent, for states that a real cluster rarely shows.
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -13,7 +13,7 @@ export interface Stand {
   readonly asked: readonly string[];
   show(view: ClusterView): void;
   tell(...happenings: readonly Happening[]): void;
-  /** No program listens at the address any more. */
+  /** Stops listening at the address. */
   stop(): void;
   /** Listens there again. */
   again(): Promise<void>;
@@ -25,7 +25,7 @@ export interface StandOptions {
   readonly recording?: Recording;
   /** The command that starts the lab again. */
   readonly lab?: string;
-  /** Answers a change; by default everything is done. */
+  /** Answers a request for a change. By default every change succeeds. */
   readonly answer?: (method: string, path: string, body: unknown) => { status: number; body: unknown };
 }
 

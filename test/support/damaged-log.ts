@@ -1,5 +1,5 @@
-// Flips bits in the log of a real server's directory and starts the program on it: damage is refused by name and place, a
-// torn last batch is cut.
+// Flips bits in the log of a real server and starts the program on it. The server must refuse a damaged log and name
+// the file and the offset. It must cut off a torn last batch.
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ function readLog(dataDir: string): WrittenLog {
   return { dataDir, bytes: bytes.subarray(0, end), offsets };
 }
 
-/** A copy of the directory in which one bit of the log's byte at `at` is another. */
+/** A copy of the directory in which one bit of the log's byte at `at` is flipped. */
 function flipped(t: ExecutionContext, log: WrittenLog, where: { at: number; bit: number }): string {
   const copy = join(temporaryFolder(t), 'data');
   cpSync(log.dataDir, copy, { recursive: true, verbatimSymlinks: true });
@@ -49,13 +49,16 @@ function flipped(t: ExecutionContext, log: WrittenLog, where: { at: number; bit:
   return copy;
 }
 
-/** What a start on a damaged directory says; it ends by itself. */
+/** Starts a server on a damaged directory, and returns its output once it has ended by itself. */
 function startOn(t: ExecutionContext, dataDir: string): Promise<Ended> {
   const args = ['server', '--insecure', '--listen', '127.0.0.1:0', '--data', dataDir];
   return bramble(t, args);
 }
 
-/** Flips bits at random places in [from, the last record): each is refused, with segment and offset, and nothing is changed. */
+/**
+ * Flips bits at random places in [from, the last record). Each time the server must refuse to start, name the segment
+ * and the offset, and change nothing.
+ */
 export async function refusesFlips(
   t: ExecutionContext,
   log: WrittenLog,

@@ -1,4 +1,4 @@
-// Endpoints on a network in memory, with real keys and a seed behind everything else.
+// Endpoints on a network in memory. Their keys are real, and all other randomness comes from a seed.
 
 import { utf8Text } from '#core/base/bytes.ts';
 import type { Entropy } from '#core/base/ports.ts';

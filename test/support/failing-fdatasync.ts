@@ -1,12 +1,13 @@
 // Loaded into a real server before its own code (NODE_OPTIONS=--import=…): from when the file named by
-// TEST_FAIL_FDATASYNC exists, every fdatasync fails as on a dying card, and so does every write, which may be one with O_DSYNC.
+// TEST_FAIL_FDATASYNC exists, every fdatasync fails as on a dying card, and so does every write, which may be one with
+// O_DSYNC.
 
 import fs from 'node:fs';
 
 const marker = process.env.TEST_FAIL_FDATASYNC as string;
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
-/** The same function, until the card dies; its last argument is the callback. */
+/** Wraps a function so that it fails once the card has died. The function's last argument is its callback. */
 function dying<Arguments extends unknown[]>(name: string, real: (...given: Arguments) => void) {
   return (...given: Arguments): void => {
     if (!fs.existsSync(marker)) return real(...given);

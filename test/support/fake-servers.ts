@@ -139,7 +139,7 @@ export const answer = (value = 0, ttlMs = 0, grantAttempt = 1): ResponseBody => 
   grantAttempt,
 });
 
-/** A kept answer that says no. */
+/** A stored answer that refuses the operation. */
 export const noAnswer = (code: Code, reason: Reason, value = 0): ResponseBody => ({
   type: 'answer',
   answer: { code, reason, value, ttlMs: 0 },
@@ -182,7 +182,7 @@ export function willing(overrides: Partial<Record<string, Handler>> = {}): Handl
         return reply(answer(body.operation.type === 'release' ? 0 : ++others));
       case 'read-log':
         return reply({ type: 'records', from: body.from, count: body.from, records: [] });
-      // Clients that stay ask for the members; silence is an answer too.
+      // Long-lived clients ask for the members. They cope without an answer.
       case 'status':
         return;
       default:
@@ -197,7 +197,7 @@ export interface Scene {
   readonly client: Client;
 }
 
-/** A client of servers at A, B and C as far as they are given a handler; the first is asked first. */
+/** A client of those servers at A, B and C that are given a handler. It asks the first one first. */
 export function scene(
   handlers: Partial<Record<Address, Handler>>,
   given: Partial<Omit<ClientOptions, 'endpoint' | 'clock'>> & { readonly clock?: ManualClock } = {},
@@ -217,12 +217,12 @@ export function scene(
   return { clock, servers, client };
 }
 
-/** Lets everything that promises have started run. */
+/** Lets all pending promise callbacks run. */
 export function flush(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Lets time pass in small steps, so that what promises start in between takes its part. */
+/** Lets time pass in small steps, so that promise callbacks run in between. */
 export async function pass(clock: ManualClock, ms: number, stepMs = 1): Promise<void> {
   await flush();
   for (let passed = 0; passed < ms; passed += stepMs) {
@@ -231,7 +231,7 @@ export async function pass(clock: ManualClock, ms: number, stepMs = 1): Promise<
   }
 }
 
-/** Lets time pass until the promise settles; its value or what it throws. */
+/** Lets time pass until the promise settles, and returns its value or throws its error. */
 export async function settled<T>(clock: ManualClock, promise: Promise<T>, withinMs = 60_000): Promise<T> {
   let done = false;
   const mark = (): void => {

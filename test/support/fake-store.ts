@@ -21,7 +21,7 @@ export class Store {
     for (const wake of [...this.#parked]) if (wake()) this.#parked.delete(wake);
   }
 
-  /** All changes but the last `kept`. */
+  /** Forgets all changes but the last `kept`. */
   forget(kept = 0): void {
     this.forgotten = this.revision - kept;
     this.changes = this.changes.filter(({ revision }) => revision > this.forgotten);

@@ -1,6 +1,6 @@
-// A file system in memory that knows what a power cut would leave: of every file what it was at its last sync, of every
-// directory which names it had at its own. It runs full, fails, stalls, and stops dead at any call that changes something.
-// Its faultless behaviour stands the same suite as the real one (test/storage/file-system.test.ts).
+// A file system in memory that knows what a power cut would leave: each file's content and each directory's names as of
+// their last sync. It can fill up, fail, stall, and crash at any call that changes something. Without faults it passes
+// the same suite as the real one (test/storage/file-system.test.ts).
 
 import type { FileStatus, FileSystem, KernelLock, OpenFile, OpenMode } from '#core/storage/file-system.ts';
 
@@ -21,7 +21,9 @@ export interface Call {
   readonly bytes: number;
 }
 
-/** What a power cut leaves of what was not synced: nothing, or all of it. Real disks do either, and anything between. */
+/**
+ * What a power cut leaves of what was not synced: nothing, or all of it. Real disks do either, and anything between.
+ */
 export interface Remains {
   readonly names: 'synced' | 'all';
   readonly data: 'synced' | 'all' | 'torn';
@@ -47,9 +49,9 @@ export class FaultyFileSystem implements FileSystem {
   readonly processId = 4_242;
   /** Bytes that fit, in whole blocks. */
   capacityBytes = Infinity;
-  /** Calls that change something, so far. */
+  /** How many calls have changed something so far. */
   calls = 0;
-  /** At this call everything stops: it is done by half or not at all, and no call ever comes back again. */
+  /** The number of the call that crashes. That call is half done or not done, and no call returns from then on. */
   crashAt = Infinity;
   /** Called before everything that changes something; throws or waits to make it fail or stall. */
   intercept: (call: Call) => void | Promise<void> = () => {};
@@ -99,7 +101,7 @@ export class FaultyFileSystem implements FileSystem {
     return after;
   }
 
-  /** The same disk for another process, the one before having ended. */
+  /** The same disk as a new process sees it after the previous one has ended. */
   reboot(): FaultyFileSystem {
     return this.powerCut({ names: 'all', data: 'all' });
   }
@@ -308,7 +310,7 @@ export class FaultyFileSystem implements FileSystem {
     return { freeBytes: Math.max(0, totalBytes - this.#usedBytes()), totalBytes };
   }
 
-  /** Of one process, and gone with it, as `reboot` makes another file system. */
+  /** A lock belongs to one process and ends with it, since `reboot` makes a new file system. */
   async lock(path: string): Promise<KernelLock> {
     await this.#alive();
     if (this.#locked.has(path)) return { type: 'taken' };
@@ -322,7 +324,7 @@ export class FaultyFileSystem implements FileSystem {
   }
 }
 
-/** Torn: every other block of what was not synced is there, the blocks between are zero. */
+/** What a power cut leaves of a file. If it is torn, every second unsynced block survives and the others are zero. */
 function leave(node: Node, data: Remains['data']): Buffer {
   if (data === 'all') return Buffer.from(node.bytes);
   if (data === 'synced') return Buffer.from(node.durable);

@@ -12,7 +12,9 @@ export interface Page {
   readonly path: string;
 }
 
-/** A browser without a window: it keeps cookies, follows redirects, and sends the forms of the page that it last saw. */
+/**
+ * A browser without a window: it keeps cookies, follows redirects, and sends the forms of the page that it last saw.
+ */
 export class Visitor {
   readonly url: string;
   readonly cookies = new Map<string, string>();
@@ -62,7 +64,7 @@ export function postsOn({ text }: Page): string[] {
 export interface TestSite {
   readonly url: string;
   readonly running: Running;
-  /** The process that is this part now, such as `web 1`. */
+  /** The id of the process that now runs this part, such as `web 1`. */
   pid(part: string): number;
 }
 
@@ -75,7 +77,7 @@ export async function startFeed(
   const running = startProgram(t, process.execPath, [START], {
     environment: { FEED_PORT: `${port}`, ...environment },
   });
-  // SIGKILL, with which the helper ends what is left, would leave the parts behind.
+  // The helper ends leftover processes with SIGKILL, which would leave the site's parts running.
   t.teardown(async () => {
     running.kill('SIGTERM');
     await running.ended;

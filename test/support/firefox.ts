@@ -1,5 +1,5 @@
-// Debian's Firefox for tests, without a window. Playwright drives only a Firefox of its own, so Puppeteer drives this one.
-// Its pages offer much the same functions as Playwright's.
+// Debian's Firefox for tests, without a window. Playwright drives only a Firefox of its own, so Puppeteer drives this
+// one. Its pages offer much the same functions as Playwright's.
 
 import { type Browser, launch, type Page } from 'puppeteer-core';
 import { findBrowser } from './browser.ts';
@@ -18,7 +18,7 @@ export async function openFirefox(t: Teardown): Promise<Browser> {
 
 export interface FirefoxPage {
   readonly page: Page;
-  /** What the page's scripts failed of. */
+  /** The errors that the page's scripts threw. */
   readonly errors: readonly string[];
 }
 

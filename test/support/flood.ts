@@ -1,5 +1,5 @@
-// A flood of hostile datagrams into a running server: first alone, when nothing may be written, then beside good clients,
-// every one of whose operations must succeed.
+// Floods a running server with hostile datagrams. At first the flood runs alone, and the server must write nothing.
+// Then good clients work during the flood, and all their operations must succeed.
 
 import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -8,7 +8,7 @@ import { capture, Hose, Hostile } from './hostile.ts';
 import { diskBytesWritten, megabytes, residentBytes } from './process-counters.ts';
 import { startServer, type TestServer } from './processes.ts';
 
-/** What the limits on queues and on half-received messages add up to, and what the collector has not yet seen. */
+/** The sum of the limits on queues and half-received messages, plus garbage that is not collected yet. */
 const GROWTH_BYTES_MAX = 384 * 1_048_576;
 
 type Metrics = ReadonlyMap<string, number>;
@@ -23,7 +23,7 @@ async function metrics(client: Client): Promise<Metrics> {
   return new Map(servers[0]?.status?.metrics.map(({ name, value }) => [name, value]));
 }
 
-/** The metrics once nothing is written behind any more. */
+/** The metrics after all background writes have finished. */
 async function settled(client: Client): Promise<Metrics> {
   for (let before = await metrics(client); ; ) {
     await new Promise((resolve) => setTimeout(resolve, 300));
@@ -36,7 +36,7 @@ async function settled(client: Client): Promise<Metrics> {
 const REFUSALS = ['short', 'magic', 'version', 'kind', 'class', 'counter', 'wrong-boot', 'replay', 'seal'];
 const SEALED_REFUSALS = ['frame', 'fragment'];
 
-/** Whatever says that something was refused or dropped, and how often since `before`. */
+/** The metrics that count refusals and drops, with their increase since `before`. */
 function refused(before: Metrics, after: Metrics): Map<string, number> {
   const counts = new Map<string, number>();
   for (const [name, value] of after) {

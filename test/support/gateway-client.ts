@@ -1,5 +1,5 @@
-// The part of the library's client that recorded work needs, over HTTP: each request goes to the next gateway, and one that
-// gets no answer is repeated with its idempotency key.
+// The part of the library's client that recorded work needs, over HTTP: each request goes to the next gateway, and one
+// that gets no answer is repeated with its idempotency key.
 
 import { randomUUID } from 'node:crypto';
 import { request as requestNode } from 'node:http';
@@ -89,7 +89,7 @@ class GatewayClient {
     },
     put: async (key: string, value: string): Promise<void> =>
       void (await this.#ask('PUT', `/kv/${key}`, value)),
-    /** By the revision of the last `get`: each value is written once, so the two agree. */
+    /** Compares the revision of the last `get` instead of the value. Each value is written once, so the two agree. */
     cas: async (key: string, expect: string | null, value: string): Promise<void> => {
       const headers: Record<string, string> =
         expect === null ? { 'if-none-match': '*' } : { 'if-match': `"${this.#revisions.get(key)}"` };
@@ -97,7 +97,7 @@ class GatewayClient {
     },
   };
 
-  /** Waits for a lock; if the gateway dies meanwhile, at the next one. */
+  /** Waits for a lock. If the gateway dies meanwhile, the client asks the next one. */
   async lock(name: string): Promise<object> {
     const deadline = nodeClock.now() + PATIENCE_MS;
     for (;;) {

@@ -63,7 +63,7 @@ export class Reading {
     this.#reader = (response.body as ReadableStream<Uint8Array>).getReader();
   }
 
-  /** Resolves to all that has come once it matches. */
+  /** Waits until the text received so far matches, and resolves to it. */
   async until(pattern: RegExp): Promise<string> {
     while (!pattern.test(this.#text)) {
       const { done, value } = await this.#reader.read();
@@ -79,7 +79,7 @@ export class Reading {
   }
 }
 
-/** What an answer has as JSON. */
+/** Parses an answer's body as JSON. */
 export async function jsonOf<T = Record<string, unknown>>(answer: Response | Promise<Response>): Promise<T> {
   return (await (await answer).json()) as T;
 }

@@ -1,5 +1,5 @@
-// A sender that floods a server: random bytes, mutations and replays of real datagrams, and, sealed as the server expects it,
-// messages and fragments that no client makes.
+// A sender that floods a server: random bytes, mutations and replays of real datagrams, and, sealed as the server
+// expects it, messages and fragments that no client makes.
 
 import { readFileSync } from 'node:fs';
 import { utf8 } from '#core/base/bytes.ts';
@@ -20,7 +20,7 @@ import { mutated, request } from './arbitrary.ts';
 import { encodeAckFrame, encodeFragmentFrame, encodeMessageFrame } from './frames.ts';
 import { eventually, type TestServer } from './processes.ts';
 
-/** What a sender knows who has the key, if there is one, and has said hello. */
+/** What a sender knows after its hello, if it has the key or the server needs none. */
 interface Knowledge {
   readonly keyClass: KeyClass;
   readonly classKey: Uint8Array | null;
@@ -65,7 +65,7 @@ export interface Captured {
   readonly knowledge: Knowledge;
 }
 
-/** Works a little with the server as a client does, and keeps every datagram of it. */
+/** Makes a few requests as a client does, and records every datagram. */
 export async function capture(server: TestServer): Promise<Captured> {
   const keyFile = server.environment.BRAMBLE_KEY_FILE;
   const key = keyFile === undefined ? null : parseKeyFile(readFileSync(keyFile, 'utf8'));
@@ -203,7 +203,7 @@ export class Hostile {
     }
   }
 
-  /** A true beginning with anything behind it. */
+  /** A datagram that begins like a valid one and goes on with random bytes. */
   #nearlyHeaded(): Uint8Array {
     const prng = this.#prng;
     const bytes = prng.bytes(prng.between(4, 100));
@@ -226,7 +226,7 @@ export class Hostile {
     return prng.chance(0.2) ? mutated(prng, hello) : hello;
   }
 
-  /** Well formed, of a session that nobody has. */
+  /** A well-formed request for a session that does not exist. */
   #request(): Uint8Array {
     const made = request(this.#prng);
     return encodeRequest({ ...made, session: 2 ** 40 + this.#prng.u32() });
@@ -260,7 +260,7 @@ export class Hostile {
   }
 }
 
-/** A socket that pours what it is given onto the server, no faster than the server takes it. */
+/** A socket that sends the flood to the server, no faster than the server takes it. */
 export class Hose {
   readonly #socket: UdpSocket;
   readonly #to: string;
@@ -282,7 +282,7 @@ export class Hose {
     const start = await received();
     for (let sent = 0; sent < count; ) {
       const batch = Math.min(1_024, count - sent);
-      // What is sent belongs to the socket, and the hostile end keeps what it has made, to send it again.
+      // Send a copy: the socket owns what it is given, and `hostile` keeps its datagrams to send them again.
       for (let one = 0; one < batch; one++) this.#socket.send(hostile.next().slice(), this.#to);
       sent += batch;
       this.sent += batch;

@@ -25,7 +25,7 @@ async function counters(server: TestServer): Promise<{ lastIndex: number; writte
   }
 }
 
-/** What `look` tells once it has not changed for a while: files are written behind. */
+/** Returns the result of `look` once it has stayed the same for a while, since files are written in the background. */
 async function settled<Seen>(look: () => Seen | Promise<Seen>): Promise<Seen> {
   let before = await look();
   for (let quiet = 0; quiet < 3; quiet++) {
@@ -96,7 +96,7 @@ export async function idle(t: ExecutionContext, options: { readonly renewals: nu
   t.true((await counters(server)).written > after.written, 'a change is written, and counted');
 }
 
-/** The same for a cluster of three: nobody writes, the leader with its leases as little as the others. */
+/** The same for a cluster of three: no server may write, not even the leader, which keeps the leases. */
 export async function idleCluster(
   t: ExecutionContext,
   options: { readonly renewals: number },

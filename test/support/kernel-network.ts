@@ -1,5 +1,5 @@
-// Three servers on a network of the kernel's own: each in a network namespace, joined by this one as their router. One agent,
-// beside the first. For faults by tc and nft, which act on real interfaces.
+// Three servers on a network of the kernel's own: each in a network namespace, joined by this one as their router. One
+// agent, beside the first. For faults by tc and nft, which act on real interfaces.
 //
 // Used by the tests on this machine's kernel, and by netem-guest.ts inside of user-mode Linux.
 
@@ -106,7 +106,7 @@ export class KernelNetwork {
     const token = ['--token-file', join(this.#folder, 'token')];
     this.agent = this.#start(1, ['agent', '--node', 'n1', '--insecure', ...where, ...token]);
     await this.agent.line(/"event":"listening"/);
-    // Before it has heard of the others there is nobody to cut off.
+    // The agent cannot cut off the other servers before it has heard of them.
     await eventually(async () => (await this.view()).leader !== null, 'the agent knows a leader');
   }
 
@@ -116,12 +116,12 @@ export class KernelNetwork {
     await this.agent?.ended;
   }
 
-  /** Nobody is left to undo anything. */
+  /** Kills the agent and its guard, so that no process is left to undo the faults. */
   async killAgentAndGuard(): Promise<void> {
     const parent = `\nPPid:\t${this.agent?.pid}\n`;
     const programs = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
     const guard = programs.find((pid) => readFileSync(`/proc/${pid}/status`, 'latin1').includes(parent));
-    // The agent first: it would replace its guard.
+    // Stop the agent first, or it would replace its guard.
     this.agent?.kill('SIGSTOP');
     process.kill(Number(guard), 'SIGKILL');
     await this.killAgent();
@@ -140,7 +140,7 @@ export class KernelNetwork {
     return this.#ask('GET', '/api/status') as Promise<ClusterView>;
   }
 
-  /** Rejects with why it was refused. */
+  /** Adds a fault. If the agent refuses it, this rejects with the reason. */
   async add(body: unknown): Promise<FaultView> {
     const answer = (await this.#ask('POST', '/api/faults', body)) as FaultView | { error: Error };
     if ('error' in answer) throw new Error(answer.error.message);
@@ -173,7 +173,7 @@ export class KernelNetwork {
     }
   }
 
-  /** Every server loses packets that are larger, on their way in and out, and nobody is told. */
+  /** Makes every server silently lose larger packets, both incoming and outgoing. */
   narrow(packetBytes: number): void {
     const rule = `meta l4proto udp meta length > ${packetBytes} counter drop`;
     const chain = (hook: string): string =>

@@ -1,5 +1,5 @@
-// kill -9 in a loop: a server that is killed at any moment, start-up included, and started again on the same port and
-// directory while clients work; then the books are compared with what is there.
+// kill -9 in a loop: while clients work, a server is killed at any moment, start-up included, and started again on the
+// same port and directory. Then the test compares what the clients were told with what the server holds.
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
@@ -44,7 +44,7 @@ class Workload {
     return client;
   }
 
-  /** Runs `round` again and again; failures that a promise allows are part of the work. */
+  /** Runs `round` again and again, and tolerates the failures that bramble's guarantees allow. */
   async work(client: Client, round: (client: Client, serial: number) => Promise<void>): Promise<void> {
     const loop = async () => {
       for (let serial = 1; !this.#stopping; serial++) {
@@ -59,7 +59,7 @@ class Workload {
     this.#workers.push(loop());
   }
 
-  /** Unknown outcomes, servers that cannot be reached, and answers that the work itself provokes are in order. */
+  /** Accepts unknown outcomes, unreachable servers, and refusals that the workload itself provokes. */
   #judge(error: unknown): void {
     if (!(error instanceof BrambleError)) {
       this.unexpected.push(String(error));
@@ -144,7 +144,7 @@ async function killWhileStarting(t: ExecutionContext, server: TestServer, delayM
   await starting.ended;
 }
 
-/** Values and the counter as they are at the end. */
+/** Checks the values and the counter at the end. */
 async function checkKeys(t: ExecutionContext, client: Client, workload: Workload): Promise<void> {
   for (const [key, possible] of workload.possibleValues) {
     const value = (await client.kv.get(key))?.value ?? null;

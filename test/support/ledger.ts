@@ -1,5 +1,6 @@
-// What clients did and were told, and whether what is on the server afterwards agrees: every acknowledged record once, at
-// its offset, in the plain file too; unknown ones at most once; no lock held twice at a time; tokens that only grow.
+// Records what clients did and were told, and checks the server against it. Each acknowledged record must be there
+// once, at its offset, also in the plain file. A record with an unknown outcome may be there at most once. No lock may
+// be held twice at a time, and tokens must only grow.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +31,7 @@ export interface Findings {
   readonly refused: number;
   readonly unknown: number;
   readonly grants: number;
-  /** Acknowledged and not there, or not at their offset. */
+  /** Records that were acknowledged but are missing, or are not at their offset. */
   readonly lost: readonly string[];
   readonly duplicates: readonly string[];
   readonly doubleHolders: readonly string[];
@@ -51,7 +52,7 @@ export class Ledger {
     return this.#holds.length;
   }
 
-  /** Appends one record that nobody else appends; a failed one rejects, and is remembered as what it was. */
+  /** Appends a unique record. If the append fails, this rejects and notes whether it was refused or is unknown. */
   async append(client: Client, log: string, options: { lock?: LockHandle; padding?: number } = {}) {
     this.#serial += 1;
     const data = `record ${this.#serial} ${'.'.repeat(options.padding ?? 0)}\n`;
@@ -77,7 +78,7 @@ export class Ledger {
     }
   }
 
-  /** Runs `work` while holding a lock; what is lost meanwhile is remembered with its deadline. */
+  /** Runs `work` while holding a lock. If the lock is lost meanwhile, the ledger notes when the hold ended. */
   async holding(
     client: Client,
     lock: { readonly name: string; readonly shared?: boolean; readonly ttlMs?: number },
@@ -114,7 +115,7 @@ export class Ledger {
       const texts = records.map((record) => record.text ?? '');
       this.#compare(log, texts, { lost, duplicates, others });
       others.push(...this.#order(log));
-      // Written behind: after a start the files are brought up to the log while clients are served already.
+      // The files are written in the background: after a start they catch up while clients are already served.
       const path = join(filesFolder, log);
       const whole = texts.join('');
       const isSame = () => existsSync(path) && readFileSync(path, 'utf8') === whole;
@@ -160,7 +161,7 @@ export class Ledger {
     }
   }
 
-  /** What was acknowledged before another append began stands before it. */
+  /** Checks that a record which was acknowledged before another append began comes first in the log. */
   #order(log: string): string[] {
     const own = this.#appends.filter((append) => append.log === log && append.state === 'acknowledged');
     const answered = [...own].sort((one, other) => one.answeredMs - other.answeredMs);

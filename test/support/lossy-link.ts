@@ -1,4 +1,5 @@
-// Many clients behind a link that loses, doubles and reorders by a seed; then the books are compared with the files.
+// Many clients work over a link that loses, duplicates and reorders datagrams by a seed. Then the test compares what
+// they were told with the files.
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
@@ -23,7 +24,7 @@ export async function lossyLink(
     const client = await connect({ servers: [relay.address], insecure: true, timeoutMs: 60_000 });
     try {
       for (let count = 0; count < appends; count++) {
-        // Every tenth under the lock of all; the others at once, side by side with everybody's.
+        // Every tenth append takes the lock that all clients share. The other appends need no lock.
         if (count % 10 === number % 10) {
           await ledger.holding(client, { name: 'files', ttlMs: 8_000 }, async (lock) => {
             await ledger.append(client, 'file_0', { lock });

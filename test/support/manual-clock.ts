@@ -1,5 +1,5 @@
-// A clock that stands still until a test moves it. Same calls, same order: `soon` callbacks run before time passes, timers
-// in the order of their due times, equal ones in the order of their making.
+// A clock that stands still until a test moves it. Its order is deterministic: `soon` callbacks run before time passes,
+// and timers run by their due times. Timers that are due together run in the order in which they were set.
 
 import type { Clock, Timer } from '#core/base/ports.ts';
 

@@ -1,5 +1,5 @@
-// Datagram sockets that are joined by a bad network in memory: it loses, doubles, delays (and so reorders) and corrupts by
-// a seed. What is delivered is a copy, as from a real socket.
+// Datagram sockets that are joined by a bad network in memory: it loses, doubles, delays (and so reorders) and corrupts
+// by a seed. What is delivered is a copy, as from a real socket.
 
 import type { Clock } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
@@ -12,7 +12,7 @@ export interface Conditions {
   corrupt: number;
   /** Each datagram takes a random time in [low, high] milliseconds. */
   delayMs: readonly [number, number];
-  /** What a way carries, and how long a datagram waits for its turn before it is dropped. */
+  /** The bandwidth of one direction, and how long a datagram may wait in its queue before it is dropped. */
   line: { readonly bytesPerMs: number; readonly queueMs: number };
 }
 
@@ -32,7 +32,7 @@ const PERFECT: Conditions = {
 
 export class MemoryNetwork {
   readonly conditions: Conditions;
-  /** Sees every datagram as it is sent; false loses it. */
+  /** Sees every datagram as it is sent. If it returns false, the datagram is lost. */
   filter: (passing: Passing) => boolean = () => true;
   readonly #clock: Clock;
   readonly #prng: Prng;
@@ -59,7 +59,7 @@ export class MemoryNetwork {
     this.#sockets.delete(address);
   }
 
-  /** Sends as if from `from`, which need not be anybody's. */
+  /** Sends as if from `from`. No socket needs to have that address. */
   send(datagram: Uint8Array, from: Address, to: Address): void {
     if (!this.filter({ datagram, from, to })) return;
     const copies = this.#prng.chance(this.conditions.duplicate) ? 2 : 1;

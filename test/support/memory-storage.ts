@@ -1,4 +1,4 @@
-// A storage without a disk, for tests of what stands above it. It stands the same contract suite as the real one.
+// A storage without a disk, for tests of the layers above it. It passes the same contract suite as the real one.
 
 import { assert, unreachable } from '#core/base/assert.ts';
 import { hex } from '#core/base/bytes.ts';
@@ -274,7 +274,7 @@ export class MemoryStorage implements Storage {
     this.#disk.snapshot = { ...snapshot, machine: new Uint8Array() };
     this.#disk.logs = logs;
     this.counters.snapshots += 1;
-    // What is written from now on follows it already.
+    // Entries that are written while this waits already come after the snapshot.
     this.#disk.snapshot = { ...snapshot, machine: await snapshot.machine };
     return true;
   }

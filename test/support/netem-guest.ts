@@ -1,5 +1,5 @@
-// What runs inside of user-mode Linux, whose kernel has netem: faults by tc between three servers, each measured. Tells what
-// it saw in one line of JSON, which faults-netem.system.ts judges.
+// What runs inside of user-mode Linux, whose kernel has netem: faults by tc between three servers, each measured. Tells
+// what it saw in one line of JSON, which faults-netem.system.ts judges.
 
 import { KernelNetwork } from './kernel-network.ts';
 import { eventually } from './processes.ts';
@@ -16,7 +16,7 @@ async function detourMs(): Promise<number> {
   return Math.round(there.roundTripMs - other.roundTripMs);
 }
 
-/** The first detour that is as expected. */
+/** Measures the detour until it is as expected, and returns it. */
 async function detourOnce(isExpected: (ms: number) => boolean, what: string): Promise<number> {
   let ms = 0;
   await eventually(async () => {
@@ -41,7 +41,7 @@ await eventually(async () => ((await network.faults())[0]?.packets ?? 0) > 0, 'd
 const lost = (await network.faults())[0]?.packets;
 await network.clear();
 
-/** A fault of the way from n1 to n2, felt at n2, and by how much more than at n3. */
+/** Injects a fault from n1 to n2, and returns how many more affected datagrams n2 counts than n3. */
 async function felt(kind: string, how: object, by: 'lost' | 'duplicated' | 'reordered'): Promise<number> {
   const counts = async () => [(await network.way(2, 1))[by], (await network.way(3, 1))[by]] as const;
   const [here, there] = await counts();

@@ -1,6 +1,6 @@
-// What a server of an earlier program left on its disk, kept in test/fixtures: a directory as after kill -9, a backup of the
-// same moment, and the state after every entry of the log. `node test/support/old-data.ts FILE` makes one with the program of
-// this checkout; each cluster version needs one, made before the next is written.
+// What a server of an earlier program left on its disk, kept in test/fixtures: a directory as after kill -9, a backup
+// of the same moment, and the state after every entry of the log. `node test/support/old-data.ts FILE` makes one with
+// the program of this checkout; each cluster version needs one, made before the next is written.
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -4,8 +4,9 @@ import { leaderOf } from '../../playground/scenes/scene.ts';
 import type { Glance } from '../../playground/world/record.ts';
 
 /**
- * A button's words, and the thing to choose first: a server, a client, a link as `n1 A`, or '' for the whole cluster. `leader`
- * is the present leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any whose disk has room.
+ * A button's words, and the thing to choose first: a server, a client, a link as `n1 A`, or '' for the whole cluster.
+ * `leader` is the present leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any whose disk
+ * has room.
  */
 export type Press = readonly [words: string, on: string];
 

@@ -52,7 +52,9 @@ export class Visitor {
     return this.page.context().close();
   }
 
-  /** Waits until an expression holds in the page. The page's policy allows no text to be evaluated by the page itself. */
+  /**
+   * Waits until an expression holds in the page. The page's policy allows no text to be evaluated by the page itself.
+   */
   async until(expression: string): Promise<void> {
     const deadline = performance.now() + PATIENCE_MS;
     while (!(await this.page.evaluate(expression))) {
@@ -61,7 +63,7 @@ export class Visitor {
     }
   }
 
-  /** Waits until the worker has carried out all orders, and the page has drawn what came of them. */
+  /** Waits until the worker has carried out all orders, and the page has drawn the results. */
   async rest(): Promise<void> {
     await this.until('globalThis.playground?.player?.isIdle === true');
     await this.page.evaluate('new Promise((drawn) => requestAnimationFrame(() => drawn()))');
@@ -87,8 +89,8 @@ export class Visitor {
   }
 
   /**
-   * Does the first tasks of a scene, or all. The run stands still, and goes on by “Next event” alone. So each press comes at the
-   * same simulated moment on every machine.
+   * Does the first tasks of a scene, or all. The run stands still, and goes on by “Next event” alone. So each press
+   * comes at the same simulated moment on every machine.
    */
   async playScene(scene: string, tasks = Number.POSITIVE_INFINITY): Promise<void> {
     const { page } = this;

@@ -1,5 +1,5 @@
-// The playground's page without a browser: its player, its guide and its worker in this process, on a machine whose delays come
-// from a seed. A student chooses a thing in the picture, presses a button by its words, and waits.
+// The playground's page without a browser: its player, its guide and its worker in this process, on a machine whose
+// delays come from a seed. A student chooses a thing in the picture, presses a button by its words, and waits.
 
 import type { Prng } from '#core/base/prng.ts';
 import { settle } from '#core/cli/sim/run-seed.ts';
@@ -15,7 +15,7 @@ import { MOVES, named, type Press } from './playground-moves.ts';
 /** Simulated time within which a task must be done. */
 const TASK_MS_MAX = 20_000;
 
-/** A worker whose messages wait on their way, and that gets the processor by fits and starts. */
+/** A worker whose messages are delayed, and which gets the processor at irregular times. */
 class LateWorker implements WorkerPort {
   onmessage: WorkerPort['onmessage'] = null;
   readonly #orders: ToWorker[] = [];
@@ -83,13 +83,13 @@ export class Student {
     while (!this.player.isIdle) this.frame();
   }
 
-  /** Looks on for so much of the cluster's time, unless the page stops by itself. */
+  /** Watches for `forMs` of the cluster's time, unless the page stops by itself. */
   watch(forMs: number): void {
     const untilMs = this.player.timeMs + forMs;
     while (this.player.isPlaying && this.player.timeMs < untilMs) this.frame();
   }
 
-  /** Presses the button, and looks on until the page shows the effect. */
+  /** Presses the button, and watches until the page shows the effect. */
   press(press: Press, pick = (nodes: readonly string[]) => nodes[0]): void {
     const { player, glance } = this;
     const [words, on] = named(press, glance, pick);
@@ -111,7 +111,9 @@ export class Student {
     }
   }
 
-  /** Plays the scene at any speed, with any of the servers that its words allow, and takes `delayMs` before each press. */
+  /**
+   * Plays the scene at any speed, with any of the servers that its words allow, and takes `delayMs` before each press.
+   */
   playToEnd(delayMs: () => number): void {
     const { player } = this;
     const prng = this.#prng;

@@ -1,5 +1,5 @@
-// Cuts the power of a whole server while a batch is on its way to the disk, at every byte of it, and looks at what clients
-// find after the next start.
+// Cuts the power of a whole server while a batch is on its way to the disk, at every byte of it, and looks at what
+// clients find after the next start.
 
 import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -17,7 +17,7 @@ interface Stalled {
   readonly disk: FaultyFileSystem;
   readonly network: MemoryNetwork;
   readonly client: Client;
-  /** What was asked for and is in the batch that never became durable. */
+  /** The requests in the batch that never became durable. */
   readonly pending: Promise<unknown>[];
   /** Where the last completed sync ended, and the log with the batch behind it. */
   readonly durableBytes: number;
@@ -104,7 +104,7 @@ async function fillBatch(
   return { durableBytes, pending };
 }
 
-/** The log as a power cut leaves it: cut off, or as long as it was going to be with nothing or anything behind the cut. */
+/** What a power cut may leave of the log: it ends at `cut`, or has zeros or garbage from there on. */
 function remains(log: Buffer, cut: number, prng: Prng): Buffer[] {
   const zeros = Buffer.from(log).fill(0, cut);
   const garbage = Buffer.concat([log.subarray(0, cut), prng.bytes(log.length - cut)]);
@@ -124,7 +124,10 @@ async function stateOn(disk: FaultyFileSystem, seed: number): Promise<unknown> {
   }
 }
 
-/** Nothing cut, and the clients that waited for the batch go on; then every `stride`th byte of it, and its last one. */
+/**
+ * First leaves the batch whole, and lets the clients that waited for it go on. Then cuts the batch at every `stride`th
+ * byte, and at its last one.
+ */
 export async function cutPowerAtBytes(
   t: ExecutionContext,
   options: { readonly stride: number; readonly seed: number },
@@ -132,7 +135,7 @@ export async function cutPowerAtBytes(
   const { stride, seed } = options;
   const stalled = await stallInBatch(t, seed);
   const { disk, durableBytes, log } = stalled;
-  // First, while the clients still wait.
+  // This comes first, while the clients still wait.
   await goOn(t, stalled, { cut: log.length, seed });
   const prng = new Prng(seed);
   const cuts = [log.length - 1];
@@ -141,7 +144,7 @@ export async function cutPowerAtBytes(
   for (const cut of cuts) {
     for (const [which, bytes] of remains(log, cut, prng).entries()) {
       starts += 1;
-      // What was not synced elsewhere is there or not, by turns.
+      // Unsynced data in other files survives every second time.
       const image = disk.powerCut({ names: 'all', data: starts % 2 === 0 ? 'all' : 'synced' });
       image.put(SEGMENT, bytes);
       const about = `cut at ${cut} of ${durableBytes} to ${log.length}, variant ${which}`;
@@ -153,7 +156,7 @@ export async function cutPowerAtBytes(
   );
 }
 
-/** The clients that waited for the torn batch go on with the next server as if nothing had been. */
+/** The clients that waited for the torn batch go on with the next server as if nothing had happened. */
 async function goOn(
   t: ExecutionContext,
   stalled: Stalled,
@@ -167,7 +170,7 @@ async function goOn(
   t.teardown(() => server.die());
   await Promise.all(pending);
   const state = (await visibleState(client)) as typeof WITH_BATCH;
-  // Resent by their own timers, so in any order; each once.
+  // Each client resends by its own timer, so the records may come in any order. Each must be there once.
   for (const records of Object.values(state.logs)) records.sort();
   const expected = structuredClone(WITH_BATCH);
   for (const records of Object.values(expected.logs)) records.sort();

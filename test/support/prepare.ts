@@ -1,5 +1,5 @@
-// Makes what several files of the system tier share, and what the first of them would else wait for: the file system of test
-// nodes, and the program for each system. CI runs this beside other tests.
+// Builds what several files of the system tier share, so that the first of them need not wait for it: the file system
+// of test nodes, and the program for each system. CI runs this beside other tests.
 
 import { identityOfCheckout } from '../../deploy/build/identity.ts';
 import { TARGETS } from '../../deploy/build/node-binary.ts';

@@ -1,5 +1,5 @@
-// What the kernel counts of a process: bytes that it made the disk write, and memory. Only Linux counts what is written (proc(5));
-// elsewhere that is always 0, and the server's own counters have to do.
+// What the kernel counts of a process: bytes that it made the disk write, and memory. Only Linux counts what is written
+// (proc(5)); elsewhere that is always 0, and the server's own counters have to do.
 
 import { readFileSync } from 'node:fs';
 import { processRow } from './process-table.ts';

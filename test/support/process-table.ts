@@ -29,7 +29,7 @@ function rows(...which: readonly string[]): Row[] {
   });
 }
 
-/** The process, also if it is a zombie; undefined: there is none. */
+/** The row of a process, even of a zombie, or undefined if there is no such process. */
 export function processRow(pid: number): Row | undefined {
   return rows('-p', String(pid))[0];
 }

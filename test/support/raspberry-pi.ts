@@ -1,4 +1,4 @@
-// The files below /sys and /proc in which a Raspberry Pi tells how it is.
+// The files below /sys and /proc in which a Raspberry Pi reports its state.
 
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +7,9 @@ import { type Teardown, temporaryFolder } from './processes.ts';
 const RECORDED = join(import.meta.dirname, '..', 'fixtures', 'raspberry-pi');
 const SOC = 'sys/devices/platform/soc';
 
-/** A copy of the tree. The repository cannot hold one name in it as it is: Windows allows no colon. */
+/**
+ * Makes a copy of the tree. One name in it has a colon, which the repository cannot hold because Windows forbids it.
+ */
 export function raspberryPi(t: Teardown): string {
   const folder = temporaryFolder(t);
   cpSync(RECORDED, folder, { recursive: true, verbatimSymlinks: true });

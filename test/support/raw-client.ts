@@ -1,4 +1,4 @@
-// A client without manners: it sends the messages that a test makes, byte by byte if need be, and waits for as many responses
+// A low-level client: it sends the messages that a test makes, byte by byte if need be, and waits for as many responses
 // as the test likes.
 
 import { SILENT_LOGGER } from '#core/base/ports.ts';

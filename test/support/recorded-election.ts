@@ -44,7 +44,7 @@ export class Script {
     this.#due.push({ atMs, run });
   }
 
-  /** `takesMs` null: the message is lost. */
+  /** If `takesMs` is null, the message is lost. */
   send(
     atMs: number,
     way: `${string}>${string}`,

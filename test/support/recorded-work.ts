@@ -1,5 +1,6 @@
-// Clients at work on a cluster whose every operation is written down in the checker's format: locks and guarded appends,
-// appends without a lock, keys. They go on through every fault, and a client number ends with its first unknown outcome.
+// Clients at work on a cluster whose every operation is written down in the checker's format: locks and guarded
+// appends, appends without a lock, keys. They go on through every fault, and a client number ends with its first
+// unknown outcome.
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

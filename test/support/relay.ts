@@ -1,5 +1,6 @@
-// A small UDP relay between clients and one server: drops, doubles, holds back and delays by a seed, and does so on demand to
-// single datagrams. Each client has an upstream socket of its own, as behind a router that translates addresses.
+// A small UDP relay between clients and one server: drops, doubles, holds back and delays by a seed, and does so on
+// demand to single datagrams. Each client has an upstream socket of its own, as behind a router that translates
+// addresses.
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -12,7 +13,7 @@ export interface Weather {
   /** Shares of datagrams, each way. */
   readonly loss: number;
   readonly duplicate: number;
-  /** A delayed datagram comes up to so much later, and so is overtaken. */
+  /** The share of datagrams that is delayed, so that later ones overtake them. */
   readonly delayed: number;
   readonly delayMs: number;
 }
@@ -21,7 +22,7 @@ export const FAIR: Weather = { loss: 0, duplicate: 0, delayed: 0, delayMs: 0 };
 
 interface Passing {
   readonly direction: Direction;
-  /** `host:port` of the one who is not the server. */
+  /** The client's `host:port`. */
   readonly client: string;
   readonly datagram: Buffer;
   deliver(): void;
@@ -84,7 +85,7 @@ export class Relay {
     try {
       socket.send(datagram, to.port, to.host, () => {});
     } catch {
-      // A socket that was closed meanwhile: as lost as on a network.
+      // The socket was closed meanwhile. The datagram is lost, as it may be on a network.
     }
   }
 
@@ -115,7 +116,7 @@ export class Relay {
     this.#timers.add(timer);
   }
 
-  /** Looks at every datagram before the weather does, and says whether it passes. Null: no more. */
+  /** `tap` sees every datagram before the random faults apply, and decides whether it passes. Null removes the tap. */
   tap(tap: ((passing: Passing) => 'pass' | 'drop') | null): void {
     this.#tap = tap;
   }
@@ -130,7 +131,7 @@ export class Relay {
     });
   }
 
-  /** Loses whatever comes back from when a request that holds `text` has passed until it comes again. */
+  /** Once a request that holds `text` has passed, drops all answers until that request comes again. */
   loseAnswer(text: string): void {
     let passed = 0;
     this.tap(({ direction, datagram }) => {

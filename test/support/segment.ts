@@ -1,4 +1,4 @@
-// A segment of the write-ahead log as bytes: where its records stand, without what was written ahead for the next ones.
+// Finds the records in the bytes of a write-ahead log segment, and ignores the space that is reserved after them.
 
 import { decodeRecord, decodeSegmentHeader } from '#core/storage/wal-format.ts';
 

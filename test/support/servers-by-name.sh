@@ -1,6 +1,6 @@
 #!/bin/bash
-# Three servers that know each other by name get other addresses: all at once, and then one. Prints where the cluster has them.
-# Runs in a mount namespace of its own, with an /etc/hosts that nobody else sees: NODE PROGRAM FOLDER PORT
+# Three servers that know each other by name get other addresses: all at once, and then one. Prints where the cluster
+# has them. Runs in a mount namespace of its own, with a private /etc/hosts. Arguments: NODE PROGRAM FOLDER PORT
 set -eu
 node=$1 program=$2 folder=$3 port=$4
 export BRAMBLE_INSECURE=1 BRAMBLE_SERVERS=n1.test:$port,n2.test:$port,n3.test:$port
@@ -17,7 +17,7 @@ start() { # NODE ADDRESS
   pids[$1]=$!
 }
 stop() { kill "${pids[$1]}"; wait "${pids[$1]}" || true; }
-# Until the cluster has them all where they are.
+# Waits until the cluster knows every server's present address.
 known() {
   for _ in $(seq 100); do
     status=$(bramble status --json 2>/dev/null || true)

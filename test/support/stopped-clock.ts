@@ -1,4 +1,4 @@
-// A clock whose process can be stopped: what was due meanwhile rings late, and then the loop goes on.
+// A clock whose process can be stopped. Timers that came due meanwhile fire late, and then the loop goes on.
 
 import { ManualClock } from './manual-clock.ts';
 

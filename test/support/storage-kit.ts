@@ -27,7 +27,7 @@ export const abandonedClock: Clock = {
   ...testClock,
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
-    // A short one is part of a write that the test waits for.
+    // A short timer is part of a write that the test waits for.
     if (delayMs > 100) timer.unref();
     return { cancel: () => clearTimeout(timer) };
   },
@@ -56,7 +56,7 @@ export async function temporaryDirectory(t: Teardown): Promise<string> {
   return directory;
 }
 
-/** Small: tests make many, and the ballast is really written. */
+/** The reserve is small, since tests make many storages and each really writes its ballast. */
 export const TEST_RESERVE_BYTES = 4_096;
 
 export function openTest(directory: string, options: Partial<StorageOptions> = {}): Promise<Storage> {
@@ -105,7 +105,7 @@ export class DurableWatch {
   }
 }
 
-/** Keeps the books that the state machine would: makes effects, and the manifest that fits them. */
+/** Stands in for the state machine's bookkeeping: makes effects, and the manifest that fits them. */
 export class LogBook {
   readonly logs = new Map<number, { info: LogInfo; records: Uint8Array[] }>();
 

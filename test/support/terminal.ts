@@ -1,5 +1,6 @@
-// A real terminal with an interactive shell in it, in tmux: what a person types, and what the screen then shows. The shell is that
-// of a user "tester" with the password "secret", who may use sudo and ssh to this machine; he exists in this terminal alone.
+// A real terminal with an interactive shell in it, in tmux: what a person types, and what the screen then shows. The
+// shell is that of a user "tester" with the password "secret", who may use sudo and ssh to this machine. The user
+// exists only in this terminal.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +10,9 @@ import { eventually, freePort, type Teardown, type TestServer, temporaryFolder }
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** In mounts of its own: /etc with one more user, /run for sshd and sudo, and the checkout where every user may read it. */
+/**
+ * In mounts of its own: /etc with one more user, /run for sshd and sudo, and the checkout where every user may read it.
+ */
 const SCRIPT = `set -e
 cd "$1"
 mkdir layers home && mount -t tmpfs tmpfs layers && mkdir layers/upper layers/work
@@ -28,9 +31,9 @@ exec tmux -S ../tmux -f /dev/null new-session -d -x 250 -y 40 \\
 export interface Terminal {
   /** Where the shell is, and what it may write to. */
   readonly folder: string;
-  /** Of the ssh server on 127.0.0.1. */
+  /** The port of the ssh server on 127.0.0.1. */
   readonly sshPort: number;
-  /** As typed, with Enter behind it. */
+  /** Types the text and presses Enter. */
   line(text: string): void;
   /** Keys by tmux's names, such as C-c and Escape; other text as it is. */
   press(...keys: string[]): void;

@@ -1,5 +1,5 @@
-// An upgrade as people do it, with a program that supports no more than the first cluster version and this one: one server
-// after the other, back again, forward again, and the raise that makes it final.
+// An upgrade as people do it, with a program that supports no more than the first cluster version and this one: one
+// server after the other, back again, forward again, and the raise that makes it final.
 
 import type { ExecutionContext } from 'ava';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
@@ -44,7 +44,7 @@ export async function upgrade(t: ExecutionContext): Promise<void> {
   const early = await run(...fenced);
   t.is(early.code, 4);
   t.regex(early.stderr, /`bramble cluster-version raise`.*\[version-too-low\]/);
-  // Refused while a busy server is late with its heartbeat.
+  // The raise is refused while a busy server is late with its heartbeat.
   const raise = async () => (await run('cluster-version', 'raise')).code === 0;
   await eventually(raise, 'the cluster version rises');
   await shows(new RegExp(`^cluster version ${CLUSTER_VERSION}\\n`));

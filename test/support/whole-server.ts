@@ -1,5 +1,5 @@
-// A whole server in the test's own process, everything real but its disk and its network: what the program puts together,
-// on a file system that can fail and a network in memory. It can die at any moment, as from kill -9.
+// A whole server in the test's own process, everything real but its disk and its network: what the program puts
+// together, on a file system that can fail and a network in memory. It can die at any moment, as from kill -9.
 
 import type { Clock, Timer } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
@@ -122,7 +122,7 @@ export async function startWholeServer(options: {
     logger,
     crypto: nodeCrypto,
     ...(snapshotAfterEntries === undefined ? {} : { snapshotAfterEntries }),
-    // As the program does it: whatever is in memory ends here.
+    // As in the real program, a fatal error ends the server, and its state in memory is lost.
     onFatal: (error) => {
       die();
       failed(error);

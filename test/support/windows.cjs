@@ -1,5 +1,5 @@
-// Loaded before a program (node --require), takes from it what Windows lacks: /proc and /dev, users, file modes, and folders
-// that can be opened.
+// Loaded before a program (node --require), takes from it what Windows lacks: /proc and /dev, users, file modes, and
+// folders that can be opened.
 'use strict';
 
 const fs = require('node:fs');

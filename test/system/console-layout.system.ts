@@ -96,7 +96,7 @@ for (const servers of [3, 4, 5, 9]) {
       const page = await browser.newPage({ viewport: { width: 390, height: 844 } });
       await page.goto(await serveConsole(t, clusterView({ nodes, faults })));
       await page.locator('#ring').getByText('disk +1000 ms').waitFor();
-      // At one moment: the picture moves while the page finds its width.
+      // Measure everything at once, since the picture moves while the page settles on its width.
       const [words, others] = (await page.evaluate(
         `['#ring .labels g', '#ring .server .body, #ring .server .first'].map((selector) =>
           [...document.querySelectorAll(selector)]
@@ -114,7 +114,7 @@ for (const servers of [3, 4, 5, 9]) {
 }
 
 test.serial(
-  'console: the dots move on after a busy browser told late that they are seen again',
+  'console: the dots move again when a busy browser reports “hidden” and “visible” in one batch',
   async (t) => {
     const page = await browser.newPage();
     await page.addInitScript(`window.IntersectionObserver = class {
@@ -153,15 +153,18 @@ test.serial('console: a form that knows no server yet says what is missing', asy
   t.pass();
 });
 
-test.serial('console: a page for which the agent has no room says so, and comes in later', async (t) => {
-  const page = await browser.newPage();
-  await page.route('**/api/events*', (route) => route.fulfill({ status: 429, json: {} }), { times: 1 });
-  await page.goto(await serveConsole(t, clusterView()));
-  await page.getByText('Too many pages are open at this agent.').waitFor();
-  await page.getByText('Live from the agent of n1').waitFor();
-  await page.close();
-  t.pass();
-});
+test.serial(
+  'console: if the agent has too many open pages, the page says so and connects later',
+  async (t) => {
+    const page = await browser.newPage();
+    await page.route('**/api/events*', (route) => route.fulfill({ status: 429, json: {} }), { times: 1 });
+    await page.goto(await serveConsole(t, clusterView()));
+    await page.getByText('Too many pages are open at this agent.').waitFor();
+    await page.getByText('Live from the agent of n1').waitFor();
+    await page.close();
+    t.pass();
+  },
+);
 
 test.serial('console: after the token was confirmed by Enter, the focus is on the button', async (t) => {
   const page = await browser.newPage();

@@ -1,6 +1,7 @@
-// The pages' pictures of the console: `node test/system/console-pictures.ts` starts a lab, makes its leader deaf, and writes
-// agent/console/screenshots/{phone,light,dark}.webp, the first while that lasts, the others when the lab has judged it. Then
-// it replays that election for election.webp, pauses a lock's holder, and writes lock.webp and lecture.webp.
+// The pages' pictures of the console: `node test/system/console-pictures.ts` starts a lab, makes its leader deaf, and
+// writes agent/console/screenshots/{phone,light,dark}.webp, the first while that lasts, the others when the lab has
+// judged it. Then it replays that election for election.webp, pauses a lock's holder, and writes lock.webp and
+// lecture.webp.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ const MARGIN_PIXELS = 10;
 const undos: (() => Promise<void> | void)[] = [];
 const forAll = { teardown: (undo: () => Promise<void> | void) => void undos.push(undo) };
 
-/** Of the page down to the end of a section. */
+/** Takes a picture of the page down to the end of a section. */
 async function take(page: Page, name: string, lastSection: string): Promise<void> {
   const end = await page.locator(lastSection).boundingBox();
   const picture = await webpOf(page, {

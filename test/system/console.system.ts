@@ -1,4 +1,5 @@
-// The console as a person uses it: a real browser on the page of a real lab. Pictures of it are kept in .artifacts/console.
+// The console as a person uses it: a real browser on the page of a real lab. Pictures of it are kept in
+// .artifacts/console.
 
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page, Request } from 'playwright-core';
@@ -50,7 +51,7 @@ async function openConsole(t: ExecutionContext, look: Look = {}): Promise<Page> 
   return page;
 }
 
-/** Waits until somebody leads whom `accept` takes. */
+/** Waits until the page shows a leader that `accept` accepts. */
 async function leader(page: Page, accept: (id: string) => boolean = () => true): Promise<string> {
   const headline = page.locator('.headline');
   const deadline = performance.now() + PATIENCE_MS;
@@ -68,7 +69,7 @@ const link = (page: Page, one: string, other: string) =>
 
 const AT_WORK = 'The agent is at it.';
 
-/** Presses the button that causes a fault until it is done: on a busy machine a server may be too slow for its agent once. */
+/** Presses a fault's button until the fault begins. On a busy machine a server may answer its agent too late once. */
 async function cause(page: Page, button: string): Promise<void> {
   const answer = page.locator('#answer');
   const deadline = performance.now() + PATIENCE_MS;
@@ -151,7 +152,7 @@ test.serial('console: a split is one fault, whichever agents carry it out, and e
   await page.getByText(/^all 3 servers are well/).waitFor();
 });
 
-test.serial('console: a wrong token is answered in words, and the right one is taken', async (t) => {
+test.serial('console: the page explains that a token is wrong, and accepts the right one', async (t) => {
   const { origin, hash } = new URL(address);
   const page = await openConsole(t, { url: `${origin}/#token=wrong`, width: 390, colorScheme: 'dark' });
   const current = await leader(page);
@@ -168,11 +169,11 @@ test.serial('console: a wrong token is answered in words, and the right one is t
   await fault.waitFor();
   await page.screenshot({ path: artifactPath('phone-dark.png'), fullPage: true });
   t.is(await page.evaluate('document.documentElement.scrollWidth'), 390, 'nothing to scroll sideways');
-  // Nobody heals it: it ends by itself.
+  // The test does not heal the fault: it ends by itself.
   await fault.waitFor({ state: 'detached' });
 });
 
-test.serial('console: while an agent takes its time, it says what the person waits for', async (t) => {
+test.serial('console: while an agent is slow to answer, the page says that it is at work', async (t) => {
   const page = await openConsole(t);
   await leader(page);
   const answer = page.locator('#answer');
@@ -190,7 +191,7 @@ test.serial('console: while an agent takes its time, it says what the person wai
 });
 
 test.serial(
-  'console: a fault that another person has ended a moment before is healed all the same',
+  'console: healing a fault that another person has just ended still reports success',
   async (t) => {
     const page = await openConsole(t);
     await leader(page);
@@ -210,7 +211,7 @@ test.serial(
   },
 );
 
-test.serial('console: what is chosen is seen also where a person allows few colours', async (t) => {
+test.serial('console: the selected option stays visible in forced-colours mode', async (t) => {
   const page = await openConsole(t);
   await leader(page);
   await page.emulateMedia({ forcedColors: 'active' });
@@ -255,26 +256,29 @@ test.serial(
   },
 );
 
-test.serial('console: a page in the background leaves its connection to others after a minute', async (t) => {
-  const page = await openConsole(t);
-  await leader(page);
-  await page.clock.install();
-  const show = (hidden: boolean) =>
-    page.evaluate(
-      `Object.defineProperty(document, 'hidden', { configurable: true, value: ${hidden} });
+test.serial(
+  'console: a page in the background closes its connection after a minute, and reconnects when it is shown',
+  async (t) => {
+    const page = await openConsole(t);
+    await leader(page);
+    await page.clock.install();
+    const show = (hidden: boolean) =>
+      page.evaluate(
+        `Object.defineProperty(document, 'hidden', { configurable: true, value: ${hidden} });
        document.dispatchEvent(new Event('visibilitychange'));`,
-    );
-  const isStream = (request: Request) => request.url().includes('/api/events');
-  const left = page.waitForEvent('requestfailed', isStream);
-  await show(true);
-  await page.clock.runFor(61_000);
-  await left;
-  t.is(await page.title(), 'bramble');
-  const again = page.waitForEvent('request', isStream);
-  await show(false);
-  await again;
-  await holds(page, "document.title.includes('leads')");
-});
+      );
+    const isStream = (request: Request) => request.url().includes('/api/events');
+    const left = page.waitForEvent('requestfailed', isStream);
+    await show(true);
+    await page.clock.runFor(61_000);
+    await left;
+    t.is(await page.title(), 'bramble');
+    const again = page.waitForEvent('request', isStream);
+    await show(false);
+    await again;
+    await holds(page, "document.title.includes('leads')");
+  },
+);
 
 test.serial('console: shows a scenario while it runs, and its verdict', async (t) => {
   const page = await openConsole(t);
@@ -297,7 +301,7 @@ test.serial('console: shows a scenario while it runs, and its verdict', async (t
   t.is(code, 0, `${stdout}${stderr}`);
   await scenario.and(page.locator('.passed')).waitFor();
   await page.screenshot({ path: artifactPath('verdict.png') });
-  // It says nothing of what is broken next.
+  // The old verdict must not seem to cover the next fault.
   await cause(page, 'Cut n1 ↔ n2 for 20 s');
   await scenario.filter({ hasText: 'will be checked when the fault is over' }).waitFor();
 });

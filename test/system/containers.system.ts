@@ -1,5 +1,5 @@
-// Server and agent in containers, here PID namespaces of their own: a pause stops the server, or is refused, and never stops
-// another process that has the server's number on the agent's side.
+// Server and agent in containers, here PID namespaces of their own: a pause stops the server, or is refused, and never
+// stops another process that has the server's number on the agent's side.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -22,7 +22,7 @@ interface Result {
   readonly left: string;
 }
 
-test('faults by tc: felt on one way alone, over in time, over with their agent; a foreign qdisc stays', async (t) => {
+test('faults by tc: they affect only one link, end with their time or their agent, and leave a foreign qdisc alone', async (t) => {
   t.timeout(20 * 60_000, 'a kernel starts, and in it five programs');
   const guest = spawn(
     'linux.uml',
@@ -44,7 +44,7 @@ test('faults by tc: felt on one way alone, over in time, over with their agent; 
     try {
       process.kill(-(guest.pid as number), 'SIGKILL');
     } catch {
-      // It has switched itself off.
+      // The guest has already switched itself off.
     }
   });
   let said = '';

@@ -6,10 +6,10 @@ import { eventually } from '../support/processes.ts';
 
 const tables = (network: KernelNetwork): string => network.inside('nft', 'list', 'tables');
 
-/** Servers say something to each other four times a second; this silence is none of a busy machine. */
+/** Servers send to each other four times a second, so a busy machine cannot explain a silence of this length. */
 const CUT_MS = 4_000;
 
-test('faults by nft: a one-way cut is felt at its end alone, ends with its agent, and ends in time', async (t) => {
+test('faults by nft: a one-way cut blocks only that direction, ends with its agent, and ends when its time is up', async (t) => {
   const network = await KernelNetwork.start(t);
   const cut = { kind: 'partition', peer: 'n2', direction: 'out', ttlSeconds: 3_600 };
   const fault = await network.add(cut);
@@ -32,7 +32,7 @@ test('faults by nft: a one-way cut is felt at its end alone, ends with its agent
   t.is((await network.add({ ...cut, direction: 'both', ttlSeconds: 5 })).hand, 'nft');
   await eventually(async () => (await network.faults()).length === 0, 'its time is over');
   await eventually(async () => (await network.way(1, 2)).silentMs < CUT_MS, 'and they hear each other');
-  // Where the kernel was first to end the cut, the guard is still to remove the empty table.
+  // If the kernel ended the cut first, the guard must still remove the empty table.
   await eventually(() => tables(network) === '', 'and nothing is left again');
   t.notRegex(network.agent?.stderr ?? '', /Cannot end/, 'the guard needed one try');
 

@@ -83,7 +83,7 @@ async function killAll(site: TestSite, cluster: Cluster, writers: readonly Write
     const before = writers.map(({ confirmed }) => confirmed.length);
     const each = (): boolean => writers.every(({ confirmed }, at) => confirmed.length > before[at]! + 1);
     await eventually(each, `every person posts after ${after}`);
-    // Eight deaths and the start are two minutes then.
+    // With this pause, the start and the eight kills take two minutes.
     if (isFull) await sleep(11_000);
   };
   await goesOn('the start');

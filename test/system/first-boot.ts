@@ -1,7 +1,8 @@
-// The first boot of a card, rehearsed: `node_modules/.bin/node test/system/first-boot.ts IMAGE`. Lets `npm run flash` write a card from
-// the image and an inventory, boots that on an emulated Raspberry Pi 3, compares the node with the inventory, and lets site.yml
-// deploy to it. Then a client writes under a lock, and the plug is pulled. Prints each step with the seconds since the start, and
-// a verdict; leaves nothing behind. test/support/board/image.sh makes the image.
+// The first boot of a card, rehearsed: `node_modules/.bin/node test/system/first-boot.ts IMAGE`. Lets `npm run flash`
+// write a card from the image and an inventory, boots that on an emulated Raspberry Pi 3, compares the node with the
+// inventory, and lets site.yml deploy to it. Then a client writes under a lock, and the plug is pulled. Prints each
+// step with the seconds since the start, and a verdict; leaves nothing behind. test/support/board/image.sh makes the
+// image.
 
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, truncateSync } from 'node:fs';

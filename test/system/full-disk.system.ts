@@ -1,4 +1,4 @@
-// A real server on a small file system that somebody else fills up. Needs root, for the mount.
+// A real server on a small file system that another program fills up. Needs root, for the mount.
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readdirSync, rmSync, statSync, writeSync } from 'node:fs';
@@ -7,7 +7,7 @@ import test, { type ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
 import { bramble, eventually, startServer, type TestServer, temporaryFolder } from '../support/processes.ts';
 
-/** Ballast takes a sixteenth, and the disk counts as low below as much free space. */
+/** The ballast takes a sixteenth of the disk. The disk counts as low when less than that is free. */
 const SIZE = '24m';
 
 /** A tmpfs of its own, gone when the test has ended. */
@@ -15,12 +15,12 @@ function mountSmall(t: ExecutionContext): string {
   const folder = join(temporaryFolder(t), 'disk');
   mkdirSync(folder);
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${SIZE}`, 'bramble-test', folder]);
-  // Teardowns run backwards: the server is gone by then. Lazily, should something else look into it.
+  // Teardowns run in reverse, so the server is gone by then. The unmount is lazy, in case the folder is in use.
   t.teardown(() => void execFileSync('umount', ['-l', folder]));
   return folder;
 }
 
-/** Another file that takes every byte that is left. */
+/** Writes another file that takes every byte that is left. */
 function fill(folder: string): void {
   const descriptor = openSync(join(folder, 'filler'), 'a');
   try {
@@ -57,7 +57,7 @@ async function metric(server: TestServer, name: string): Promise<number> {
   }
 }
 
-test('server: on a full disk refuses what grows with code 5, renews and releases, and goes on when there is room', async (t) => {
+test('server: on a full disk it refuses new data with code 5, still renews and releases, and recovers when there is room', async (t) => {
   t.timeout(300_000);
   const folder = mountSmall(t);
   const dataDir = join(folder, 'data');
@@ -127,7 +127,7 @@ test('server: on a full disk refuses what grows with code 5, renews and releases
   t.false(server.running.hasEnded);
 });
 
-test('server: killed while the disk is full, and started again while it is', async (t) => {
+test('server: after a kill on a full disk it starts again with its records and locks', async (t) => {
   t.timeout(300_000);
   const folder = mountSmall(t);
   const dataDir = join(folder, 'data');
@@ -140,7 +140,7 @@ test('server: killed while the disk is full, and started again while it is', asy
   fill(folder);
   await untilRefused(first);
   await first.kill();
-  // Whatever the dead server gave back is taken, too.
+  // Also fill any space that the dead server gave back.
   fill(folder);
   const last = await startServer(t, { dataDir, listen: first.address });
   t.is((await client.read('open')).records[0]?.text, 'before\n');
@@ -169,7 +169,7 @@ test('server: does not start on a disk that is full from the beginning, and says
   t.regex(stderr, /ENOSPC|no space/i);
 });
 
-test('bramble backup, restore: where the disk is too small they say so, end, and leave nothing', async (t) => {
+test('bramble backup, restore: if the disk is too small, they say so, exit, and leave no files behind', async (t) => {
   t.timeout(300_000);
   const folder = mountSmall(t);
   const server = await startServer(t);

@@ -132,7 +132,7 @@ test.serial('a history of clients that went through dying gateways is linearizab
 });
 
 test.serial(
-  'a gateway and the leader die between two requests with one key, and one record is there',
+  'a request that is repeated with its key after a gateway and the leader die appends only one record',
   async (t) => {
     const cluster = await Cluster.start(t, 3);
     const admin = await cluster.connect();
@@ -152,7 +152,7 @@ test.serial(
 );
 
 test.serial(
-  'a Python holder is killed: the next has the lock, its bound keys are gone, its late write is refused',
+  'when a Python holder is killed, the next client gets the lock, the holder’s bound keys go, and its late write is refused',
   async (t) => {
     const server = await startServer(t);
     const gateway = await startGateway(t, [server.address]);
@@ -188,38 +188,41 @@ signal.pause()
   },
 );
 
-test.serial('a thousand followers that read nothing stop no one', async (t) => {
-  const server = await startServer(t);
-  const gateway = await startGateway(t, [server.address]);
-  await gateway.ask('/logs/news', { method: 'PUT' });
-  const { hostname, port } = new URL(gateway.url);
-  const request = 'GET /v1/logs/news?as=events HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n';
-  const deaf = await Promise.all(
-    Array.from({ length: 1_000 }, async () => {
-      const socket = connect(Number(port), hostname).on('error', () => {});
-      socket.write(request);
-      await once(socket, 'readable');
-      return socket;
-    }),
-  );
-  t.teardown(() => {
-    for (const socket of deaf) socket.destroy();
-  });
-  const follower = await gateway.ask('/logs/news?as=events');
-  const isFollowed = (async () => {
-    let end = '';
-    for await (const part of follower.body as ReadableStream<Uint8Array>) {
-      end = `${end}${Buffer.from(part)}`.slice(-30_000);
-      if (end.includes('"offset":299')) return true;
+test.serial(
+  'a thousand followers that read nothing block neither a writer nor a follower that reads',
+  async (t) => {
+    const server = await startServer(t);
+    const gateway = await startGateway(t, [server.address]);
+    await gateway.ask('/logs/news', { method: 'PUT' });
+    const { hostname, port } = new URL(gateway.url);
+    const request = 'GET /v1/logs/news?as=events HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n';
+    const deaf = await Promise.all(
+      Array.from({ length: 1_000 }, async () => {
+        const socket = connect(Number(port), hostname).on('error', () => {});
+        socket.write(request);
+        await once(socket, 'readable');
+        return socket;
+      }),
+    );
+    t.teardown(() => {
+      for (const socket of deaf) socket.destroy();
+    });
+    const follower = await gateway.ask('/logs/news?as=events');
+    const isFollowed = (async () => {
+      let end = '';
+      for await (const part of follower.body as ReadableStream<Uint8Array>) {
+        end = `${end}${Buffer.from(part)}`.slice(-30_000);
+        if (end.includes('"offset":299')) return true;
+      }
+      return false;
+    })().catch(() => false);
+    const body = 'x'.repeat(20_000);
+    for (let number = 0; number < 300; number++) {
+      t.is((await gateway.ask('/logs/news', { method: 'POST', body })).status, 201);
     }
-    return false;
-  })().catch(() => false);
-  const body = 'x'.repeat(20_000);
-  for (let number = 0; number < 300; number++) {
-    t.is((await gateway.ask('/logs/news', { method: 'POST', body })).status, 201);
-  }
-  const hasAll = await isFollowed;
-  const { numbers } = await jsonOf<{ numbers: Record<string, number> }>(gateway.ask('/status'));
-  t.log(JSON.stringify(numbers));
-  t.true(hasAll, `a follower that reads gets every record; the gateway said: ${gateway.running.stderr}`);
-});
+    const hasAll = await isFollowed;
+    const { numbers } = await jsonOf<{ numbers: Record<string, number> }>(gateway.ask('/status'));
+    t.log(JSON.stringify(numbers));
+    t.true(hasAll, `a follower that reads gets every record; the gateway said: ${gateway.running.stderr}`);
+  },
+);

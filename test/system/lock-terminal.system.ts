@@ -44,7 +44,7 @@ test.serial('ssh asks for the password, and its command runs', async (t) => {
 });
 
 test.serial(
-  'sudo asks for the password; that its command outlives a lost lock is said before and when it does',
+  'sudo asks for the password; bramble warns that the command may outlive the lock, and says so when it does',
   async (t) => {
     terminal.line(
       `bramble lock sudo -- sudo sh -c 'trap "" TERM; echo user $(id -u); read line; echo "read $line"'; echo "code $?"`,

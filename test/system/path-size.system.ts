@@ -1,12 +1,12 @@
-// Three servers whose network carries packets of 1,280 bytes and tells nobody of the larger ones that it loses, as tunnels do
-// where ICMP is filtered.
+// Three servers whose network carries packets of 1,280 bytes and silently drops larger ones, as tunnels do where ICMP
+// is filtered.
 
 import test from 'ava';
 import { connect } from '../../core/index.ts';
 import { KernelNetwork } from '../support/kernel-network.ts';
 
 const PACKET_BYTES = 1_280;
-/** Around each edge: of one datagram, of what servers would send on Ethernet, of several. */
+/** Record sizes around each limit: one datagram, what servers would send on Ethernet, and several datagrams. */
 const SIZES = [1, 1_100, 1_150, 1_180, 1_200, 1_232, 1_300, 1_400, 1_500, 2_500, 10_000, 300_000, 1_048_576];
 
 test('a path of 1,280 bytes without ICMP carries records of every size, and status names it', async (t) => {

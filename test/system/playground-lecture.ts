@@ -1,6 +1,6 @@
-// Measures a lecture's worth of the playground in Chromium: `node test/system/playground-lecture.ts [MINUTES]` plays five servers
-// at 1/20 of real time for 20 minutes, with 30 interventions, and prints frames and memory. Linux only. Not a test: nothing fails
-// for being slow.
+// Measures a lecture's worth of the playground in Chromium: `node test/system/playground-lecture.ts [MINUTES]` plays
+// five servers at 1/20 of real time for 20 minutes, with 30 interventions, and prints frames and memory. Linux only.
+// Not a test: nothing fails for being slow.
 
 import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';

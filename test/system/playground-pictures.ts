@@ -1,5 +1,5 @@
-// The documentation's pictures of the playground: `node test/system/playground-pictures.ts` writes playground/screenshots. Look at
-// them before you commit them.
+// The documentation's pictures of the playground: `node test/system/playground-pictures.ts` writes
+// playground/screenshots. Look at them before you commit them.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

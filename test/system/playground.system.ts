@@ -1,5 +1,5 @@
-// The playground in a real browser: the same runs as in Node, every scene to its end, and the same moments however often a
-// person goes back to them. Pictures of the scenes' ends are kept in .artifacts/console.
+// The playground in a real browser: the same runs as in Node, every scene to its end, and the same moments however
+// often a person goes back to them. Pictures of the scenes' ends are kept in .artifacts/console.
 
 import test from 'ava';
 import type { Browser } from 'playwright-core';
@@ -122,7 +122,7 @@ for (const finger of [false, true]) {
       const isCut = "playground.glance().cuts.has('n1>n2') && playground.glance().cuts.has('n2>n1')";
       await visitor.pullLink('n1', 'n2', { by: 100, finger });
       await visitor.until(isCut);
-      // An order that comes later shows that a short pull gave none.
+      // The test gives another order afterwards, to show that the short pull gave none.
       await visitor.pullLink('n1', 'n2', { by: 10, finger });
       await visitor.page.evaluate("playground.player.act({ verb: 'kill', at: 'n3', to: '' })");
       await visitor.until("playground.glance().servers.get('n3').state === 'down'");

@@ -1,4 +1,4 @@
-// Prometheus' own judgement of what the agent exports, with a value in as many metrics as one node can have.
+// Lets promtool check what the agent exports, with a value in as many metrics as one node can have.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

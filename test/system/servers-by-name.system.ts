@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import test from 'ava';
 import { ENTRY, freePort, temporaryFolder } from '../support/processes.ts';
 
-test('server: those that know each other by name find each other when all have moved, and when one has', async (t) => {
+test('server: servers that know each other by name find each other after all addresses change, and after one does', async (t) => {
   const script = fileURLToPath(new URL('../support/servers-by-name.sh', import.meta.url));
   const port = String(await freePort());
   const args = ['-m', script, process.execPath, ENTRY, temporaryFolder(t), port];

@@ -1,4 +1,5 @@
-// A node with cable and Wi-Fi in one network: its faults go where its datagrams go, not where its address is.
+// A node with cable and Wi-Fi in one network. Its faults must act on the interface that its datagrams leave through,
+// not on the one that has its address.
 
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -6,7 +7,7 @@ import test from 'ava';
 
 const PROBE = fileURLToPath(new URL('../support/two-interfaces.ts', import.meta.url));
 
-/** All of it goes with its network namespace. */
+/** This setup disappears with its network namespace. */
 const NETWORK = `
 for name in eth0 wlan0; do
   ip link add $name type veth peer name far-$name
@@ -24,7 +25,7 @@ function devices(address: string, more = ''): unknown {
   return JSON.parse(execFileSync('unshare', ['-n', 'sh', '-c', script], { encoding: 'utf8' }));
 }
 
-test('kernelWay: the device that the kernel sends through, for each peer; none where there is no route', (t) => {
+test('kernelWay: gives the device that the kernel sends through for each peer, and none if there is no route', (t) => {
   t.deepEqual(devices('10.9.0.11:7700'), { n2: 'eth0' });
   t.deepEqual(devices('10.9.0.11:7700', 'ip route add 10.8.0.0/24 dev wlan0'), { n2: 'eth0', n3: 'wlan0' });
   const bySource = 'ip rule add from 10.9.0.11 lookup 7\nip route add 10.9.0.0/24 dev wlan0 table 7';

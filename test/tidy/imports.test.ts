@@ -1,4 +1,4 @@
-// The import table holds, and would notice if it did not.
+// The sources keep to the import table, and the check would notice if they did not.
 
 import test from 'ava';
 import { importBreaches, layers } from './layers.ts';
@@ -102,7 +102,7 @@ test('importBreaches: an arrow that is not in the table is named with file, line
   t.is(breach('core/raft/raft.ts', `import { assert } from '../base/assert.ts'; import './log.ts';`), 'none');
 });
 
-test('importBreaches: where the table says types, a value is refused and a type is not', (t) => {
+test('importBreaches: if the table allows only types, importing a value is refused and importing a type is not', (t) => {
   t.regex(breach('core/wire/a.ts', `import { a } from '../raft/a.ts';`), /use import type/);
   t.regex(breach('core/server/a.ts', `import { type A } from '../storage/a.ts';`), /use import type/);
   t.is(breach('core/wire/a.ts', `import type { A } from '../raft/a.ts';`), 'none');
@@ -119,7 +119,7 @@ test('importBreaches: builtins are refused outside their layer, even as types', 
   t.is(breach('agent/faults/guard.ts', `import 'node:fs';`), 'none');
 });
 
-test('importBreaches: a way to a builtin over other layers is refused, but not over types', (t) => {
+test('importBreaches: reaching a builtin through other layers is refused, unless only types are imported', (t) => {
   const wal = { path: 'core/storage/wal.ts', text: `import './files.ts';` };
   const files = { path: 'core/storage/files.ts', text: `import 'node:fs';` };
   const value = { path: 'core/sim/disk.ts', text: `import '../storage/wal.ts';` };
@@ -131,7 +131,7 @@ test('importBreaches: a way to a builtin over other layers is refused, but not o
   t.deepEqual(importBreaches([wal, files, type], []), []);
 });
 
-test('importBreaches: core stands by itself', (t) => {
+test('importBreaches: core may import no package and no file outside its folder', (t) => {
   t.regex(breach('core/cli/a.ts', `import '../../agent/main.ts';`), /reaches out of core/);
   t.regex(breach('core/cli/a.ts', `import x from 'left-pad';`), /core takes none/);
   t.regex(breach('core/cli/a.ts', `import '#core/base/a.ts';`), /relative path/);
@@ -141,7 +141,7 @@ test('importBreaches: core stands by itself', (t) => {
   t.is(breach('core/cli/a.ts', `import manifest from '../package.json' with { type: 'json' };`), 'none');
 });
 
-test('importBreaches: agent comes in by public entries and named dependencies', (t) => {
+test('importBreaches: agent may import only core’s public entries and its declared dependencies', (t) => {
   t.regex(breach('agent/main.ts', `import '../core/cli/index.ts';`), /public entries/);
   t.regex(breach('agent/main.ts', `import 'bramble/raft/raft.ts';`), /neither a dependency/);
   t.regex(breach('agent/main.ts', `import '@scope/other/x';`, ['@scope/one']), /neither a dependency/);
@@ -151,7 +151,7 @@ test('importBreaches: agent comes in by public entries and named dependencies', 
   );
 });
 
-test('importBreaches: a part of agent that stands by itself takes only what its row says', (t) => {
+test('importBreaches: a standalone part of agent may import only what its row allows', (t) => {
   t.regex(breach('agent/gateway/a.ts', `import '../metrics/table.ts';`), /an arrow out of agent\/gateway/);
   t.regex(breach('agent/gateway/a.ts', `import 'bramble/sim';`), /uses bramble and bramble\/cli/);
   t.is(
@@ -161,7 +161,7 @@ test('importBreaches: a part of agent that stands by itself takes only what its 
   t.is(breach('agent/run-lab.ts', `import './gateway/command.ts';`), 'none');
 });
 
-test('importBreaches: the simulator is for the commands that say so', (t) => {
+test('importBreaches: only the listed commands may import the simulator', (t) => {
   t.regex(breach('core/cli/server.ts', `import '../sim/index.ts';`), /core\/cli\/check/);
   t.regex(breach('agent/metrics.ts', `import 'bramble/sim';`), /agent\/experiments/);
   t.regex(breach('core/server/a.ts', `import type { A } from '../sim/a.ts';`), /server to sim/);

@@ -101,7 +101,7 @@ const agentEntries = [
   'bramble/wrapper',
 ];
 
-/** Parts of agent that stand by themselves, each with what it may take of the others. */
+/** The standalone parts of agent, each with what it may import from the rest. */
 const ownParts: Record<string, { entries: string[]; imports: string[]; why: string }> = {
   'agent/gateway': {
     entries: ['bramble', 'bramble/cli'],
@@ -114,7 +114,7 @@ const ownParts: Record<string, { entries: string[]; imports: string[]; why: stri
  * without their ending, so that a file may become a folder. */
 const simImporters = ['core/cli/check', 'core/cli/sim', 'agent/experiments'];
 
-/** Parts of agent that compute only, held to what the pure layers are held to. */
+/** Parts of agent that only compute. The rules for the pure layers apply to them too. */
 const pureParts = ['agent/faults/plan'];
 
 /** Whether a path is one of the given files or lies in one of the given folders, named without
@@ -170,7 +170,7 @@ function obstacle(source: Source, { specifier, typeOnly }: Import, packages: str
   return `is neither a dependency of ${manifest} nor one of ${agentEntries.join(', ')}`;
 }
 
-/** Why a part of agent that stands by itself may not import something of bramble, or null. */
+/** Why a standalone part of agent may not import something of bramble, or null. */
 function partObstacle(source: Source, specifier: string): string | null {
   for (const [part, { entries, imports }] of Object.entries(ownParts)) {
     if (!isWithin(source.path, [part])) continue;

@@ -36,7 +36,7 @@ test('package-lock.json: no package says from where it was fetched', (t) => {
   t.deepEqual(lockBreaches(readSource('package-lock.json').text), []);
 });
 
-test('package.json, core/package.json: the packages bring nothing along', (t) => {
+test('package.json, core/package.json: installing the packages installs no other package', (t) => {
   t.deepEqual(coreBreaches(manifest('core/package.json')), []);
   t.deepEqual(packageBreaches(manifest('package.json')), []);
 });
@@ -94,7 +94,7 @@ test('lockBreaches: a host is refused, a workspace is not', (t) => {
   t.is(lockBreaches(lock()).length, 0);
 });
 
-test('coreBreaches, packageBreaches: what would come along is refused', (t) => {
+test('coreBreaches, packageBreaches: dependencies and postinstall scripts are refused', (t) => {
   t.deepEqual(coreBreaches({ name: 'bramble' }), []);
   t.is(coreBreaches({ name: 'bramble', dependencies: { a: '1' } }).length, 1);
   t.is(coreBreaches({ name: 'bramble', peerDependencies: { a: '1' } }).length, 1);

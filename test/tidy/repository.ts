@@ -13,7 +13,7 @@ export type Manifest = {
   bundleDependencies?: string[];
 };
 
-// Put together, so that this file does not break its own rules.
+// Built from pieces, so that this file does not break its own rules.
 const folders = ['work', 'root', 'home'].join('|');
 const hosts = [
   ['registry', '\\.[a-z0-9-]+\\.[a-z]{2,}'],
@@ -70,7 +70,7 @@ export function dependenciesOf(manifest: Manifest): string[] {
   ].sort();
 }
 
-/** What keeps core from being a package that brings nothing along. */
+/** Finds what would make an install of core bring in other packages. */
 export function coreBreaches(manifest: Manifest): Breach[] {
   return dependenciesOf(manifest).map(
     (name) => `core/package.json: depends on ${name}, but core takes no package`,

@@ -34,7 +34,7 @@ test('openingBreaches: code, an empty comment or a single word is no opening', (
   for (const text of present) t.is(openingBreaches({ path: 'core/a.ts', text }).length, 0, text);
 });
 
-test('lengthBreaches: 400 lines of code are fine, 401 need a reason, 801 have none', (t) => {
+test('lengthBreaches: 400 lines of code are fine, 401 need a reason, and 801 are refused even with one', (t) => {
   const count = (path: string, lines: number, reasons: Record<string, string> = {}): number =>
     lengthBreaches({ path, text: '// A comment.\n\n'.repeat(99) + 'a();\n'.repeat(lines) }, reasons).length;
   t.is(count('core/a.ts', 400), 0);

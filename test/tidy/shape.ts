@@ -2,7 +2,9 @@
 
 import { type Breach, codeOnly, lineAt, type Source } from './source.ts';
 
-/** No file has more lines of code, whatever the reason. Comments and blank lines do not count: they must not be packed. */
+/**
+ * No file has more lines of code, whatever the reason. Comments and blank lines do not count: they must not be packed.
+ */
 const linesMax = 800;
 
 /** A file of core, agent or examples with more lines of code needs a reason in `longFiles`. */

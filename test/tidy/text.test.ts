@@ -1,4 +1,4 @@
-// Texts that are no TypeScript are finished and clean, and their links lead somewhere.
+// Text files other than TypeScript are finished and clean, and their links lead somewhere.
 
 import test from 'ava';
 import { isText } from './repository.ts';

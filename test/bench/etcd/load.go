@@ -43,7 +43,7 @@ func cpuSeconds() float64 {
 	return of(usage.Utime) + of(usage.Stime)
 }
 
-// sessions has one for each caller that has ever taken a lock.
+// sessions has one session for each caller that has ever taken a lock.
 var sessions []*concurrency.Session
 
 // steps gives each caller's next operation.
@@ -131,7 +131,7 @@ func measure(steps []func(), told order) {
 	fmt.Println(string(out))
 }
 
-// watch begins a write every 10 ms, whatever became of the others, and tells of each that was acknowledged.
+// watch begins a write every 10 ms without waiting for earlier ones, and prints each write that is acknowledged.
 func watch(ctx context.Context, client *clientv3.Client) {
 	milliseconds := func(at time.Time) float64 { return float64(at.UnixNano()) / 1e6 }
 	for range time.Tick(10 * time.Millisecond) {

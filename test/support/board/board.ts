@@ -1,6 +1,6 @@
-// An emulated Raspberry Pi 3, by QEMU, with a card in an image file. QEMU does not run the firmware, so this does the firmware's
-// part: it takes kernel, device tree and command line from the card's boot partition. The board reaches no other machine, and
-// is reached by ssh at a forwarded port of 127.0.0.1.
+// An emulated Raspberry Pi 3, by QEMU, with a card in an image file. QEMU does not run the firmware, so this does the
+// firmware's part: it takes kernel, device tree and command line from the card's boot partition. The board reaches no
+// other machine, and is reached by ssh at a forwarded port of 127.0.0.1.
 
 import { execFileSync, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, readSync } from 'node:fs';
@@ -25,12 +25,12 @@ const COMMAND_PATIENCE_MS = 15 * PATIENCE_MS;
 const MISSING_HARDWARE = [
   // QEMU restarts the board when the system arms the watchdog.
   'bcm2835_wdt',
-  // It would take the network's device away from its right driver.
+  // This module would claim the network device before the right driver does.
   'cdc_subset',
   ...['vc4', 'vchiq', 'leds_gpio', 'raspberrypi_cpufreq', 'raspberrypi_hwmon', 'snd_bcm2835', 'cfg80211'],
 ];
 
-/** What the system does in its first minutes, and a node does not need. */
+/** Kernel arguments that switch off work which the system does in its first minutes and a node does not need. */
 const LEFT_OUT = [
   ...['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer'],
   ...['e2scrub_reap.service', 'fstrim.timer', 'systemd-hwdb-update.service', 'ldconfig.service'],
@@ -38,7 +38,7 @@ const LEFT_OUT = [
 ];
 
 const KERNEL_ARGUMENTS = [
-  // Emulated processors wait for each other where the machine has fewer.
+  // Emulated processors wait for each other if the machine has fewer real ones.
   'maxcpus=1',
   ...['quiet', 'systemd.show_status=1', 'apparmor=0', 'audit=0', 'init_on_alloc=0', 'mitigations=off'],
   `modprobe.blacklist=${MISSING_HARDWARE.join(',')}`,
@@ -139,7 +139,7 @@ export class Board {
     ];
   }
 
-  /** As when the plug is pulled. */
+  /** Stops the board as if its plug were pulled. */
   async cutPower(): Promise<void> {
     this.#running?.kill('SIGKILL');
     await this.#running?.ended;

@@ -4,7 +4,7 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
 
-/** Programs, and Debian's packages with them. */
+/** The programs that are needed, and the Debian packages that have them. */
 const PROGRAMS = {
   ansible: 'ansible-core',
   fdtput: 'device-tree-compiler',
@@ -13,7 +13,7 @@ const PROGRAMS = {
   ssh: 'openssh-client',
 } as const;
 
-/** In words, each with its remedy; none: the rehearsal can begin. */
+/** Describes each missing requirement with its remedy. If the list is empty, the rehearsal can begin. */
 export function missingRequirements(): string[] {
   const missing = Object.entries(PROGRAMS).filter(([program]) => !isInstalled(program));
   if (missing.length === 0) return [];

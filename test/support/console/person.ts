@@ -1,5 +1,5 @@
-// A person at a page, in Chromium or in Firefox: finds things by their words, and uses the browser's own mouse and keyboard.
-// Playwright and Puppeteer find elements in different ways, so the page itself does that here.
+// A person at a page, in Chromium or in Firefox: finds things by their words, and uses the browser's own mouse and
+// keyboard. Playwright and Puppeteer find elements in different ways, so the page itself does that here.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PATIENCE_MS } from '../processes.ts';
@@ -22,7 +22,7 @@ type Key = 'Tab' | 'Enter' | 'Space' | 'Escape' | 'ArrowDown' | 'ArrowLeft' | 'A
 
 export interface Tab {
   readonly page: AnyPage;
-  /** What the page's scripts failed of. */
+  /** The errors that the page's scripts threw. */
   readonly errors: string[];
   resize(width: number, height: number): Promise<void>;
   wheel(pixels: number): Promise<void>;
@@ -50,7 +50,7 @@ function all([selector, words = '']: Target): string {
 
 const BOX = '(({ x, y, width, height }) => ({ x, y, width, height }))(one.getBoundingClientRect())';
 
-/** The size of the smallest letters that are seen, in pixels of the page; those of a picture are drawn larger than they say. */
+/** The size of the smallest visible text, in pixels of the page. Text in an SVG counts at its scaled size. */
 const SMALLEST = `Math.min(...[...(document.querySelector('dialog[open]') ?? document.body).querySelectorAll('*')]
   .filter((one) => [...one.childNodes].some((node) => node.nodeType === 3 && node.data.trim() !== '') || one.matches('select'))
   .filter((one) => one.checkVisibility() && one.getClientRects().length > 0 && !one.closest('.spoken, script, style, option'))
@@ -143,7 +143,7 @@ export class Person {
     return this.read(`(${WORDS})(document.activeElement)`);
   }
 
-  /** Whether an element is whole within the window. */
+  /** Whether an element lies completely within the window. */
   async isInSight(target: Target): Promise<boolean> {
     const { x, y, width, height } = await this.box(target);
     return this.read(

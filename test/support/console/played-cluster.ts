@@ -1,4 +1,4 @@
-// Five servers, their lock and their events, as a played agent tells them to the console.
+// Five servers, their lock and their events, as a fake agent reports them to the console.
 
 import type { ClusterView, FaultRequest, FaultView, Happening, LockView } from '../../../agent/api.ts';
 import { cutsOf } from '../../../agent/faults/plan/sides.ts';

@@ -1,5 +1,6 @@
 // The console as a teacher on a projector and students at home use it: each task at the sizes of a projector, a laptop,
-// a tablet and a phone. The agent is played, so that each state comes when it is needed. A file for each browser runs them.
+// a tablet and a phone. The agent is a fake, so each state comes when it is needed. Each browser has a test file that
+// runs the tasks.
 
 import type { ExecutionContext, TestFn } from 'ava';
 import { artifactPath } from '../browser.ts';
@@ -82,7 +83,7 @@ async function lecture(visit: Visit): Promise<void> {
   await person.click(button('Leave (L)'));
   await person.sees(['h2', 'Time line']);
   t.is(await person.read('location.hash'), '');
-  // The form is no part of the view until a person chooses something there.
+  // The lecture view hides the form until a person chooses something in it.
   await person.click(server('n3'));
   await person.press('l');
   await person.sees(button('Leave (L)'));
@@ -154,7 +155,7 @@ async function election(visit: Visit): Promise<void> {
   await person.click(button('One step on'));
   await person.sees(['#moments li', 'n1 has a majority of the votes, and leads term 3.']);
 
-  // The whole record, and back in it to the old leader.
+  // Show the whole record, and go back in it to the old leader.
   await person.press('ArrowDown', ['#part']);
   await person.sees(['#clock', '0.000 s before the freeze']);
   await person.sees(['#picture .server', 'n1: leads, term 3']);
@@ -165,7 +166,7 @@ async function election(visit: Visit): Promise<void> {
   t.is(await person.focused(), 'Freeze and replay');
 }
 
-/** The page draws at least every quarter of a second, and then knows of the newest change of leader. */
+/** True once the page has drawn the newest change of leader. It draws at least every quarter of a second. */
 const HAS_DRAWN = `[...document.querySelectorAll('.leaders li')].some((bar) => bar.title === 'n2')`;
 
 async function events({ t, person, open }: Visit): Promise<void> {
@@ -189,7 +190,7 @@ async function events({ t, person, open }: Visit): Promise<void> {
     await person.until(`${box}.scrollTop > ${top} || ${isAtEnd}`);
     t.true((await person.words(event())).length < 60);
   }
-  // What comes meanwhile does not move what a person reads.
+  // New events must not move the row that a person is reading.
   const before = await person.reach(first);
   stand.tell(happening({ node: 'n2', text: 'n2 leads, term 999' }));
   await person.until(HAS_DRAWN);

@@ -1,5 +1,5 @@
-// Loaded before a program (node --require), makes it see what it would on a Mac: the platform's name, no /proc, and of the
-// loopback addresses 127.0.0.1 and ::1 alone.
+// Loaded before a program (node --require), makes it see what it would on a Mac: the platform's name, no /proc, and of
+// the loopback addresses 127.0.0.1 and ::1 alone.
 'use strict';
 
 const dgram = require('node:dgram');
