@@ -1,4 +1,4 @@
-// Which seeds have what (core/sim/extras.ts, simulation.ts, afterwards.ts): the first, and how far it is to the next.
+// The seeds that run each scenario of core/sim: the first seed, and the distance to the next.
 
 export const ERRANDS = { first: 1, step: 8 };
 export const UNAPPLIED_ENTRIES = { first: 4, step: 8 };

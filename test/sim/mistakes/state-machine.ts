@@ -1,9 +1,9 @@
-// Planted mistakes (mistakes.ts) of the state machine, and of what servers say of it: sessions, requests and locks.
+// Planted mistakes in the state machine, and in what servers answer from it: sessions, requests, locks and keys.
 
-import type { Mistake } from './mistakes.ts';
+import type { Mistake } from './mistake.ts';
 import { CROWD, DENIAL, ERRANDS, LONG, TEN_MINUTES } from './which-seeds.ts';
 
-export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
+export const STATE_MACHINE: readonly Mistake[] = [
   {
     title: 'an expiry that ignores the token',
     file: 'core/state-machine/locks.ts',
@@ -72,7 +72,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     kinds: ['delay', 'backlog'],
   },
   {
-    title: 'a shared request past one that waits',
+    title: 'a shared request that overtakes a waiter',
     file: 'core/state-machine/locks.ts',
     from: '(lock.head === null && fits(lock, sharing))',
     to: 'fits(lock, sharing)',
@@ -100,7 +100,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     within: 100,
   },
   {
-    title: 'a lock that could be shared, and is not when the one before gives up',
+    title: 'a waiter that could share the lock, but stays queued when the waiter before it gives up',
     file: 'core/state-machine/locks.ts',
     from: "'wait-cancelled', exclusiveToken(record)), draft);\n    this.#passOn(record, silent, draft);",
     to: "'wait-cancelled', exclusiveToken(record)), draft);",
@@ -202,7 +202,7 @@ export const MISTAKES_OF_THE_MACHINE: readonly Mistake[] = [
     ...ERRANDS,
   },
   {
-    title: 'a sender forgotten, and what was recorded of it taken once more',
+    title: 'a server that forgets a sender and accepts its recorded datagrams again',
     file: 'core/transport/endpoint.ts',
     from: 'this.#channels.onForget = (ownBoot) => this.#renewBoot(ownBoot);',
     to: '',
