@@ -1,5 +1,5 @@
-// Single tasks of the playbooks: what they find on a node, what they refuse, and what they decide, by the
-// role’s own files. Nothing of this machine is touched: the nodes’ state is made up.
+// Single tasks of the playbooks: what they find on a node, what they refuse, and what they decide. The nodes' state is
+// made up, so the tasks change nothing on this machine.
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -15,8 +15,11 @@ import { judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
 import { startProgram, temporaryFolder } from '../support/processes.ts';
 
 const ROLES = fileURLToPath(new URL('../../ansible/roles', import.meta.url));
+const PYTHON = fileURLToPath(new URL('../support/nodes/python', import.meta.url));
 const KEY = 'a cluster key\n';
 const ADDRESS = '192.168.1.11';
+
+const compiled = temporaryFolder({ teardown: (undo) => test.after.always(undo) });
 
 interface Task {
   readonly name: string;
@@ -41,13 +44,13 @@ const FOUND = {
   outdated: { server: false, agent: false },
 };
 
-/** Runs tasks for nodes in the given states; what Ansible says of each, white space as one blank. */
+/** Runs tasks for nodes in the given states. Returns what Ansible says about each node, on one line. */
 async function play(
   t: ExecutionContext,
   options: {
     readonly nodes: Readonly<Record<string, object>>;
     readonly tasks: readonly object[];
-    /** With `keys` in it; without one, there is a cluster's key. */
+    /** A folder that contains `keys`. By default a new one, with a cluster's key. */
     readonly folder?: string;
     readonly limit?: string;
   },
@@ -69,11 +72,19 @@ async function play(
   writeFileSync(join(folder, 'vars.yml'), stringify(vars));
   const one = { hosts: 'bramble', connection: 'local', gather_subset: ['!all'], tasks };
   writeFileSync(join(folder, 'play.yml'), stringify([one]));
+  const environment = {
+    ANSIBLE_ROLES_PATH: ROLES,
+    ANSIBLE_NOCOLOR: '1',
+    ANSIBLE_FORKS: '2',
+    ANSIBLE_INTERNAL_POLL_INTERVAL: '0.01',
+    PYTHONPATH: PYTHON,
+    COMPILED_PYTHON: compiled,
+  };
   const { stdout, stderr } = await startProgram(
     t,
     'ansible-playbook',
     ['-i', 'inventory.yml', '-e', '@vars.yml', '--limit', limit, 'play.yml'],
-    { folder, environment: { ANSIBLE_ROLES_PATH: ROLES, ANSIBLE_NOCOLOR: '1', ANSIBLE_FORKS: '2' } },
+    { folder, environment },
   ).ended;
   const output = `${stdout}${stderr}`;
   return (node) => {

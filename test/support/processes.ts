@@ -17,7 +17,7 @@ export interface Teardown {
 
 export const ENTRY = fileURLToPath(new URL('../../agent/main.js', import.meta.url));
 
-/** How long a test waits for something before it fails: generous, since the machine may be busy; more where a test says so. */
+/** How long a test waits for a condition by default. It is generous, since the machine may be busy. */
 export const PATIENCE_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);
 
 /** A folder of its own for one test, gone when the test has ended. */
@@ -215,7 +215,7 @@ export interface TestServer {
 
 export interface ServerOptions {
   readonly dataDir?: string;
-  /** Of a server before, to start again where clients look. */
+  /** The address of an earlier server, so that its clients find the new one. */
   readonly listen?: string;
   /** Makes a key file; without it the server is insecure. */
   readonly secure?: boolean;
@@ -316,7 +316,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** A zombie that nobody has collected yet does not run. */
+/** A zombie does not count as running. */
 export function isRunning(pid: number): boolean {
   if (!isAlive(pid)) return false;
   const row = processRow(pid);

@@ -1,6 +1,6 @@
 /**
- * How large a heavy test is: `full` (rounds, seeds, operations) where the environment has BRAMBLE_TEST_SCALE=full, as
- * `npm run test:soak` sets it, else a tenth of that.
+ * Returns how many rounds, seeds or operations a heavy test makes: a tenth of `full`, or all with
+ * BRAMBLE_TEST_SCALE=full. `npm run test:soak` sets that.
  */
 export function scale(full: number): number {
   return process.env.BRAMBLE_TEST_SCALE === 'full' ? full : Math.max(1, Math.floor(full / 10));

@@ -16,7 +16,8 @@ if ! [ -d "$disk" ]; then
   printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$name" >"$root/etc/hosts"
   mkdir -p "$root/home/pi/.ssh"
   echo "$key" >"$root/home/pi/.ssh/authorized_keys"
-  # apt takes its lists for fresh, so that nobody tries to fetch others: there is no way out of here.
+  cp "${0%/*}/python/sitecustomize.py" "$root"/etc/python3.*/
+  # A node has no way out, so apt must take its lists for fresh.
   touch "$root/var/lib/apt/periodic/update-success-stamp" "$root/var/lib/apt/lists"
 fi
 

@@ -1,0 +1,38 @@
+"""Lets Python keep what it has compiled of Ansible's modules.
+
+For each task Ansible sends a node a new zip file of sources, and Python compiles nearly the same half megabyte again.
+That is most of a task's time. With this file the same code runs, but Python compiles each source only once.
+"""
+
+import marshal
+import os
+import sys
+import zipimport
+
+FOLDER = os.environ.get("COMPILED_PYTHON", f"/dev/shm/compiled-python-{os.getuid()}")
+compile_source = zipimport._compile_source
+
+
+def compile_once(pathname, source):
+    from hashlib import sha256
+
+    kept = os.path.join(FOLDER, f"{sha256(source).hexdigest()}.{sys.implementation.cache_tag}")
+    try:
+        with open(kept, "rb") as file:
+            return with_name(marshal.loads(file.read()), pathname)
+    except OSError:
+        pass
+    code = compile_source(pathname, source)
+    os.makedirs(FOLDER, mode=0o700, exist_ok=True)
+    with open(f"{kept}.{os.getpid()}", "wb") as file:
+        marshal.dump(code, file)
+    os.replace(f"{kept}.{os.getpid()}", kept)
+    return code
+
+
+def with_name(code, pathname):
+    """A module's __file__ comes from its code, and must name the present zip file."""
+    return code.replace(co_filename=pathname)
+
+
+zipimport._compile_source = compile_once
