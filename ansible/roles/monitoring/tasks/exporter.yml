@@ -13,4 +13,6 @@
   ansible.builtin.apt:
     name: prometheus-node-exporter
     install_recommends: false
+    update_cache: true
+    cache_valid_time: 86400
   when: monitoring_found.exporter != 'owner'
