@@ -1,5 +1,5 @@
-// One client's appends to three shipped servers on the simulated network, which loses datagrams: what each takes in simulated
-// time, and what it costs the network. Neither depends on the machine or its load.
+// One client appends to three servers over a simulated network that loses datagrams. This measures the simulated time
+// and the datagrams of each append. Neither depends on the machine or its load.
 
 import { FINE } from '#core/sim/world/network.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
@@ -7,18 +7,18 @@ import { Cluster, simulated, type Times } from './cluster.ts';
 export interface Appends extends Times {
   readonly seed: number;
   readonly count: number;
-  /** Of the datagrams of each direction. */
+  /** The share of datagrams that is lost in each direction. */
   readonly loss: number;
-  /** One follower is cut off meanwhile, so that everything hangs on the other. */
+  /** One follower is cut off meanwhile, so that each commit depends on the other one. */
   readonly isOneAway?: boolean;
 }
 
 export interface Took {
-  /** Each append, in milliseconds. */
+  /** How long each append took, in milliseconds. */
   readonly tookMs: readonly number[];
-  /** Sent by client and servers for one append, heartbeats included. */
+  /** How many datagrams client and servers sent for one append, heartbeats included. */
   readonly datagrams: number;
-  /** After the first. */
+  /** How many elections followed the first one. */
   readonly elections: number;
 }
 

@@ -15,7 +15,7 @@ import { createEndpoint } from '#core/transport/endpoint.ts';
 import { clientKeyRing, newClusterKey } from '#core/wire/keys.ts';
 
 export interface Times {
-  /** One way, and one fsync: between these, in milliseconds. */
+  /** The shortest and the longest time for a datagram's way and for an fsync, in milliseconds. */
   readonly latencyMs: readonly [number, number];
   readonly syncMs: readonly [number, number];
   /** 100,000 unless given. */

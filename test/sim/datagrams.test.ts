@@ -1,5 +1,5 @@
-// How many datagrams an operation takes on each way, in simulated time. Each datagram is sealed and opened, which is most of what
-// a client alone waits for.
+// How many datagrams an operation takes on each way, in simulated time. A client that works alone
+// waits until each of them is sealed and opened.
 
 import test from 'ava';
 import type { Client } from '#core/client/client.ts';

@@ -18,7 +18,7 @@ test('Events: run by time, then in the order in which they were made, and not be
   t.is(seen.at(-1), 'late@5');
 });
 
-test('Events: a paused process does what it missed when it goes on, but no timer that was cancelled since; a dead one nothing', (t) => {
+test('Events: a paused process later runs what it missed, except cancelled timers; a dead process runs nothing', (t) => {
   const events = new Events(() => {});
   const life = new Life('one');
   const seen: string[] = [];

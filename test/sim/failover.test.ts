@@ -7,11 +7,11 @@ import { Cluster, simulated } from './cluster.ts';
 interface Outage {
   readonly name: string;
   strike(cluster: Cluster): void;
-  /** Of the datagrams of each direction, from then on. */
+  /** The share of datagrams that is lost in each direction after the strike. */
   readonly loss?: number;
-  /** The client is told of the leader alone. */
+  /** The client knows only the leader's address. */
   readonly knowsOne?: boolean;
-  /** The longest time from when the cluster serves again to the first answer: of half the runs, and of all. */
+  /** The limits for the result of `outage`: in half of the runs, and in all. */
   readonly halfMsMax: number;
   readonly mostMsMax: number;
 }
@@ -58,7 +58,7 @@ const OUTAGES: readonly Outage[] = [
   { name: 'all are down for 7 s', strike: allDown(7_000), halfMsMax: 200, mostMsMax: 1_000 },
 ];
 
-/** From when the cluster serves again to the first answer. */
+/** Returns how long the client still waits for an answer once the cluster serves again. */
 function outage(seed: number, { strike, loss = 0, knowsOne }: Outage): number {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   const { events, network } = cluster;
@@ -96,7 +96,7 @@ for (const scene of OUTAGES) {
   });
 }
 
-/** Who holds a lock from the cluster's first moment on loses it if its renewals to a dead leader are repeated too slowly. */
+/** A client takes a lock while the cluster forms. It loses the lock if it repeats renewals to a dead leader too slowly. */
 function isLost(seed: number): boolean {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   let isHeld = false;

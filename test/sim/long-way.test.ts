@@ -3,7 +3,7 @@ import { Cluster, simulated } from './cluster.ts';
 
 const FAR = [110, 120] as const;
 
-/** Terms that went by after the first leader, and writes, in ten seconds of a round trip of 230 ms. */
+/** Counts the new terms and the writes in ten seconds with a round trip of 230 ms. */
 function farApart(isFarFromTheStart: boolean): { readonly terms: number; readonly writes: number } {
   const cluster = new Cluster(1, { latencyMs: isFarFromTheStart ? FAR : [0.1, 0.5], syncMs: [0.5, 5] });
   cluster.pass(() => cluster.leader !== null, 10_000);

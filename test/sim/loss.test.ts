@@ -42,7 +42,7 @@ test('append: of two servers that are left, the leader keeps its place though a 
   t.deepEqual(elections, [0, 0, 0]);
 });
 
-/** Terms that went by in half a minute in which each datagram takes up to 125 ms longer for a moment, now and then. */
+/** Counts the new terms in half a minute. Now and then all datagrams take up to 125 ms longer for a moment. */
 function electionsOnSlowLinks(seed: number): number {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   const { events, network, prng } = cluster;

@@ -4,7 +4,7 @@ import { Cluster, simulated } from './cluster.ts';
 test('PeerService: a removed server is let in again, though it never learned of its removal', async (t) => {
   const done = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
-    // By then nobody remembers who asked to be let in when the cluster formed.
+    // By then no server remembers the join requests from when the cluster formed.
     cluster.pass(() => false, 10_000);
     const { node, address } = cluster.followers[0] as (typeof cluster.followers)[number];
     const removal = cluster.client(({ members }) => members.remove(node));

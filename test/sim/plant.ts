@@ -10,7 +10,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { MISTAKES } from './mistakes.ts';
 
-/** What it prints; `found` null: not within so many seeds. */
+/** What this program prints. `found` is null if no seed has found the mistake. */
 export interface Planted {
   readonly title: string;
   readonly within: number;

@@ -1,11 +1,10 @@
-// The simulator itself: a few seeds of the shipped code without a violation, each with what makes a run worth something, and
-// the same trace each time.
+// The simulator itself: a few seeds run without a violation, and a seed gives the same trace each time.
 
 import test from 'ava';
 import { runSeed } from '#core/cli/sim/run-seed.ts';
 import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#core/sim/simulation.ts';
 
-test('simulate: a handful of seeds violates nothing, with leaders, entries and kinds of fault enough in each', async (t) => {
+test('simulate: a handful of seeds violates nothing, and each seed has enough leaders, entries and kinds of fault', async (t) => {
   for (const seed of [1, 2, 3]) {
     const run = await runSeed(seed);
     t.is(run.failure, null, `seed ${seed}`);

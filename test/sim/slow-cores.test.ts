@@ -7,7 +7,7 @@ import { Cluster, simulated } from './cluster.ts';
 const RUNS_MS = 20;
 const STANDS_STILL_MS = 380;
 
-/** Terms that went by, and locks that were lost, in half a minute without any fault. */
+/** Counts the new terms and the lost locks in half a minute without any fault. */
 function sharedCores(seed: number): { readonly terms: number; readonly lost: number } {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   const { events, prng, servers } = cluster;
@@ -24,7 +24,7 @@ function sharedCores(seed: number): { readonly terms: number; readonly lost: num
     };
     events.after(about(RUNS_MS), null, standStill);
   }
-  // Until the servers have learned how late they are.
+  // The servers first have to measure how late their timers ring.
   cluster.pass(() => false, 5_000);
   const { term } = cluster;
   let lost = 0;
