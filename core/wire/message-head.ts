@@ -4,8 +4,8 @@
  */
 
 import { decode } from '../base/bytes.ts';
-import { MESSAGE_FAMILIES } from './client-codec.ts';
 import type { ClientResponse } from './client-messages.ts';
+import { MESSAGE_FAMILIES } from './families.ts';
 
 type Head = Pick<ClientResponse, 'request' | 'attempt'>;
 

@@ -5,7 +5,7 @@ import { concatBytes, type Decoded, decode, type Reader, Writer } from '../base/
 import { ADDRESS_BYTES_MAX, LOGS_MAX, MESSAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { ServerId } from '../raft/types.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
-import { MESSAGE_FAMILIES } from './client-codec.ts';
+import { MESSAGE_FAMILIES } from './families.ts';
 import { decodeLog, encodeLog } from './operation-codec.ts';
 import type { PeerMessage } from './peer-messages.ts';
 

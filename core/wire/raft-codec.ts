@@ -13,7 +13,7 @@ import { type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
 import { MESSAGE_BYTES_MAX } from '../base/limits.ts';
 import type { RaftBody, RaftMessage } from '../raft/messages.ts';
 import type { EntryType, LogEntry } from '../raft/types.ts';
-import { MESSAGE_FAMILIES } from './client-codec.ts';
+import { MESSAGE_FAMILIES } from './families.ts';
 
 const TAGS = {
   'pre-vote': 1,

@@ -1,7 +1,7 @@
 /** Reads only the head of a request that needs the leader. A server that can serve no clients reads no more. */
 
 import { DecodeError, Reader } from '../base/bytes.ts';
-import { REQUEST_TAGS, SLOT_OPERATION_TAG } from './client-codec.ts';
+import { REQUEST_TAGS, SLOT_OPERATION_TAG } from './request-codec.ts';
 
 /** The most frequent requests. All of them need the leader. */
 const FOR_LEADERS = new Map<number, string>([
