@@ -43,8 +43,8 @@ export function ofEveryNode({ matchers }: Scope, expression: string): string {
   return `${expression} or on (cluster, node) 0 * ${nodes} / 0`;
 }
 
-/** All expressions within one scope. */
-export function expressions({ matchers, window, period, interval }: Scope) {
+/** The building blocks of expressions within one scope. */
+function promqlFor({ matchers, window, period, interval }: Scope) {
   const series = (name: SeriesName, more = ''): string =>
     `${name}{${[matchers, more].filter((part) => part !== '').join(',')}}`;
   const rate = (name: SeriesName, more = ''): string => `rate(${series(name, more)}[${window}])`;
@@ -61,6 +61,27 @@ export function expressions({ matchers, window, period, interval }: Scope) {
   const median = (inner: string): string => `quantile by (cluster) (0.5, ${inner})`;
   /** 0 for each cluster that Prometheus is told to scrape, so that silence does not look like health. */
   const zero = byCluster('max', `0 * ${series('up', 'job="bramble"')}`);
+  return { series, rate, byCluster, byNode, quantile, highest, median, zero, window, period, interval };
+}
+
+type Promql = ReturnType<typeof promqlFor>;
+
+/** The alerts that fire. */
+function ofAlerts(promql: Promql) {
+  const { series, byCluster, highest, zero } = promql;
+  const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
+  return {
+    alerts,
+    /** In a graph of a whole day, an alert that began a minute ago is thinner than a line. */
+    alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
+    /** Includes a row that is 0 while no alert fires. */
+    alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
+  };
+}
+
+/** How many voters there are, and how many of them answer. */
+function ofQuorum(promql: Promql) {
+  const { series, byCluster, byNode, zero } = promql;
   /**
    * The number of voters, as the servers that have a leader know it: a server that was removed and still runs does
    * not hear of changes. If no server has a leader, any server's number counts. If no server answers, it is the
@@ -76,26 +97,25 @@ export function expressions({ matchers, window, period, interval }: Scope) {
   ].join(' or ')})`;
   const majority = `(floor(${voters} / 2) + 1)`;
   const nodeUp = `(${byNode('max', series('bramble_server_up'))} or ${byNode('max', series('up', 'job="bramble"'))})`;
-  const lost = rate('bramble_peer_datagrams_lost_total');
-  const received = rate('bramble_peer_datagrams_received_total');
-
-  const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
   const tolerance = `clamp_min((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority}, -1)`;
+  return {
+    /** Voters that may still fail before the service stops; -1: it has stopped. */
+    tolerance,
+    /**
+     * How many more servers a majority needs. There is no result if a leader says that it has one: agents can be
+     * away while servers work.
+     */
+    majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${tolerance} >= 0)`,
+    voters,
+    nodeUp,
+    nodesDown: byCluster('sum', `1 - ${nodeUp}`),
+  };
+}
 
-  const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
-  const knowsLeader = `(${byCluster('max', series('bramble_has_leader'))} or ${zero})`;
-  const requestP99 = quantile(0.99, 'cluster', 'bramble_request_duration_seconds_bucket');
-  const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
-  const diskState = byCluster('max', series('bramble_disk_space_state'));
-  const roundTrip = `max by (cluster, node, peer) (${series('bramble_peer_round_trip_seconds')})`;
-
-  /**
-   * The share of the peer's datagrams to the node that were lost: one direction of the link. A server counts a gap
-   * when the next datagram comes, so a direction on which none comes would look free of loss. It therefore counts
-   * as lost.
-   */
-  const lossOfLinks = `1 - max by (cluster, node, peer) (${series('bramble_peer_reachable')}) == 1 or sum by (cluster, node, peer) (${lost}) / (sum by (cluster, node, peer) (${lost}) + sum by (cluster, node, peer) (${received}) > 0)`;
-
+/** Leaders, roles and terms. */
+function ofRoles(promql: Promql) {
+  const { series, byNode, median, zero, period, interval } = promql;
+  const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
   /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 no answer. */
   const role = byNode(
     'sum',
@@ -107,45 +127,9 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     ].join(' or '),
   );
   const upThroughout = byNode('min', `min_over_time(${series('bramble_server_up')}[${interval}])`);
-
-  const faultsWith = (peer: string): string =>
-    `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
-  const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
-    (inner, [direction, arrow]) =>
-      `label_replace(${inner}, "arrow", "${arrow}", "direction", "${direction}")`,
-    faultsWith('peer!="none"'),
-  );
-  const fault = `label_join(${arrows}, "link", " ", "node", "arrow", "peer") or label_join(${faultsWith('peer="none"')}, "link", "", "node")`;
-  const elections = (part: 'sum' | 'count', range: string): string =>
-    `increase(${series(`bramble_election_duration_seconds_${part}`)}[${range}])`;
-  /**
-   * The median of the nodes. A node that is cut off waits for as long as that lasts, while the others have a
-   * leader.
-   */
-  const meanElection = (range: string): string =>
-    `${median(elections('sum', range))} / (${median(elections('count', range))} > 0)`;
-
   return {
-    alerts,
-    /** In a graph of a whole day, an alert that began a minute ago is thinner than a line. */
-    alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
-    /** Includes a row that is 0 while no alert fires. */
-    alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
-
-    // --- the cluster -------------------------------------------------------------------------------------------------
     /** One series: the leader's, or 0 for a node called `none`. */
     leader: `${leader} or label_replace(${zero} unless on (cluster) (${leader}), "node", "none", "", "")`,
-    knowsLeader,
-    /** Voters that may still fail before the service stops; -1: it has stopped. */
-    tolerance,
-    /**
-     * How many more servers a majority needs. There is no result if a leader says that it has one: agents can be
-     * away while servers work.
-     */
-    majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${tolerance} >= 0)`,
-    voters,
-    nodeUp,
-    nodesDown: byCluster('sum', `1 - ${nodeUp}`),
     /** As `role` above, but also 0 if the server was away for a moment since the point before. */
     role: `${role} * on (cluster, node) ${upThroughout} or ${role}`,
     /** How many servers lead in the same term. The label `term` says in which. */
@@ -156,6 +140,16 @@ export function expressions({ matchers, window, period, interval }: Scope) {
      * anew.
      */
     leaderChanges: median(`increase(${series('bramble_leader_changes_total')}[${period}])`),
+  };
+}
+
+/** The log's progress, and the clients' requests and locks. */
+function ofRequests(promql: Promql) {
+  const { series, rate, byCluster, byNode, quantile, highest, median, zero } = promql;
+  const knowsLeader = `(${byCluster('max', series('bramble_has_leader'))} or ${zero})`;
+  const requestP99 = quantile(0.99, 'cluster', 'bramble_request_duration_seconds_bucket');
+  return {
+    knowsLeader,
     /** The median of the nodes. A node that starts anew and catches up would count all entries again. */
     commitRate: `${median(rate('bramble_commit_index'))} or ${zero}`,
     /**
@@ -176,8 +170,22 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     sessions: byCluster('max', series('bramble_sessions')),
     leaseExpiries: byCluster('max', rate('bramble_lease_expiries_total')),
     lateAppendsRefused: byCluster('max', rate('bramble_late_appends_refused_total')),
+  };
+}
 
-    // --- the network -------------------------------------------------------------------------------------------------
+/** The links between the nodes. */
+function ofNetwork(promql: Promql) {
+  const { series, rate, byNode, highest, zero } = promql;
+  const lost = rate('bramble_peer_datagrams_lost_total');
+  const received = rate('bramble_peer_datagrams_received_total');
+  const roundTrip = `max by (cluster, node, peer) (${series('bramble_peer_round_trip_seconds')})`;
+  /**
+   * The share of the peer's datagrams to the node that were lost: one direction of the link. A server counts a gap
+   * when the next datagram comes, so a direction on which none comes would look free of loss. It therefore counts
+   * as lost.
+   */
+  const lossOfLinks = `1 - max by (cluster, node, peer) (${series('bramble_peer_reachable')}) == 1 or sum by (cluster, node, peer) (${lost}) / (sum by (cluster, node, peer) (${lost}) + sum by (cluster, node, peer) (${received}) > 0)`;
+  return {
     /** Includes a cell that is -1 if no server reports a round trip. */
     roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "answers", "", "") - 1`,
     /** The round trip to the peer that is furthest away. */
@@ -192,8 +200,15 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     /** Drops of all programs on the node. */
     udpDrops: byNode('max', rate('node_netstat_Udp_RcvbufErrors')),
     datagramsRefused: byNode('sum', rate('bramble_datagrams_refused_total')),
+  };
+}
 
-    // --- the disk ----------------------------------------------------------------------------------------------------
+/** Syncs, room and wear. */
+function ofDisks(promql: Promql) {
+  const { series, rate, byCluster, byNode, quantile, window, period } = promql;
+  const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
+  const diskState = byCluster('max', series('bramble_disk_space_state'));
+  return {
     /** The worst of the cluster's disks: 2 full, 1 slow, 0 fine. */
     disks: `0 * (${diskState} > 0) + 2 or 0 * (${byCluster('max', fsyncP99)} > 0.5) + 1 or 0 * ${diskState}`,
     fsyncP99,
@@ -211,8 +226,13 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     writtenPerDay: `sum by (cluster, node, device) (${rate('node_disk_written_bytes_total', DISKS)}) * 86400`,
     /** Years until the busiest disk has written what its maker promises, at the pace of the whole period. */
     cardLifeYears: `$endurance * 1e12 / ${byNode('max', `rate(${series('node_disk_written_bytes_total', DISKS)}[${period}]) * 86400 * 365 > 0`)}`,
+  };
+}
 
-    // --- the machine -------------------------------------------------------------------------------------------------
+/** Boards, their power, processors, memory and clocks. */
+function ofMachines(promql: Promql) {
+  const { series, rate, byNode, highest, window, period } = promql;
+  return {
     /**
      * One series for each node, whose label `board` contains the whole text. Grafana shows nothing in place of a
      * missing name.
@@ -253,14 +273,40 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     loopLag: byNode('max', highest(series('bramble_server_loop_lag_seconds'))),
     clockError: byNode('max', series('node_timex_maxerror_seconds')),
     clockSynchronised: byNode('max', series('node_timex_sync_status')),
+  };
+}
 
-    // --- the gateway -------------------------------------------------------------------------------------------------
+/** The HTTP gateways. */
+function ofGateways(promql: Promql) {
+  const { series, rate, byNode } = promql;
+  return {
     gatewayUp: byNode('max', series('bramble_gateway_up')),
     gatewayRequests: `sum by (cluster, node, outcome) (${rate('bramble_gateway_requests_total')})`,
     gatewayConnections: byNode('max', series('bramble_gateway_connections')),
     gatewayStreams: byNode('max', series('bramble_gateway_streams')),
+  };
+}
 
-    // --- faults and scenarios ----------------------------------------------------------------------------------------
+/** Injected faults, and the scenarios that inject them. */
+function ofFaults(promql: Promql) {
+  const { series, rate, byCluster, byNode, highest, median, zero, window, period } = promql;
+  const faultsWith = (peer: string): string =>
+    `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
+  const arrows = Object.entries({ both: '↔', out: '→', in: '←' }).reduce(
+    (inner, [direction, arrow]) =>
+      `label_replace(${inner}, "arrow", "${arrow}", "direction", "${direction}")`,
+    faultsWith('peer!="none"'),
+  );
+  const fault = `label_join(${arrows}, "link", " ", "node", "arrow", "peer") or label_join(${faultsWith('peer="none"')}, "link", "", "node")`;
+  const elections = (part: 'sum' | 'count', range: string): string =>
+    `increase(${series(`bramble_election_duration_seconds_${part}`)}[${range}])`;
+  /**
+   * The median of the nodes. A node that is cut off waits for as long as that lasts, while the others have a
+   * leader.
+   */
+  const meanElection = (range: string): string =>
+    `${median(elections('sum', range))} / (${median(elections('count', range))} > 0)`;
+  return {
     /** The label `link` says where a fault acts: `n1 ↔ all`, `n1 ← n2`, or `n1` if it acts on no link. */
     fault,
     /** Includes a row that is 0 while there is no fault. */
@@ -276,5 +322,21 @@ export function expressions({ matchers, window, period, interval }: Scope) {
     leaderless: meanElection(window),
     leaderlessOfPeriod: meanElection(period),
     violations: byCluster('max', series('bramble_scenario_violations')),
+  };
+}
+
+/** All expressions within one scope. */
+export function expressions(scope: Scope) {
+  const promql = promqlFor(scope);
+  return {
+    ...ofAlerts(promql),
+    ...ofQuorum(promql),
+    ...ofRoles(promql),
+    ...ofRequests(promql),
+    ...ofNetwork(promql),
+    ...ofDisks(promql),
+    ...ofMachines(promql),
+    ...ofGateways(promql),
+    ...ofFaults(promql),
   };
 }
