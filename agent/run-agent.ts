@@ -20,30 +20,17 @@ import {
   writePidFile,
 } from 'bramble/cli';
 import { type AgentConfig, readAgentConfig } from './agent-config.ts';
-import { HolderPauses } from './cluster/holder-pauses.ts';
-import { Recordings } from './cluster/recordings.ts';
+import { agentRoutes } from './agent-routes.ts';
 import { Watch } from './cluster/watch.ts';
-import { gatewayNumbers } from './collectors/gateway.ts';
 import { OtherAgents } from './collectors/other-agents.ts';
 import { openOwnServer } from './collectors/own-server.ts';
-import { Pi } from './collectors/pi.ts';
 import { Recorder } from './collectors/recorder.ts';
-import { socketDrops } from './collectors/socket-drops.ts';
-import { consolePage } from './console/page.ts';
-import { labCommand } from './experiments/local/lab-command.ts';
 import { GuardedHand } from './faults/guarded-hand.ts';
 import { hostOf } from './faults/here.ts';
 import { kernelWay } from './faults/kernel-way.ts';
 import { NodeFaults } from './faults/node-faults.ts';
-import { Events } from './http/events.ts';
-import { Gate } from './http/gate.ts';
-import { ownNames } from './http/own-names.ts';
-import { routes } from './http/routes.ts';
 import { HttpServer } from './http/server.ts';
-import { MetricsExport } from './metrics/export.ts';
 import { FaultValues } from './metrics/fault-values.ts';
-import { type Labels, sampleOf } from './metrics/sample.ts';
-import { playgroundPage } from './playground/page.ts';
 
 const ANSWER_MS_MAX = 10_000;
 
@@ -91,59 +78,8 @@ export async function runAgent(context: Context): Promise<number> {
       return faults;
     },
   });
-  const pi = new Pi(config.sysRoot);
-  const metrics = new MetricsExport((): Labels => {
-    const { node } = config;
-    // If the cluster is unknown, the label that Prometheus gives the target counts. An empty label here would hide
-    // it.
-    return server.status === null ? { node } : { cluster: server.status.cluster, node };
-  });
-  const http = new HttpServer(
-    routes({
-      watch,
-      nodeFaults,
-      holderPauses: new HolderPauses({
-        clock: nodeClock,
-        secret,
-        own: () => watch.scenario,
-        others: () =>
-          others.heard.flatMap(({ report: { node, scenario } }) =>
-            node.agent === null ? [] : [{ node: node.id, url: node.agent, scenario }],
-          ),
-      }),
-      recordings: new Recordings({
-        clock: nodeClock,
-        own: () => recorder.read(),
-        others: () => others.heard,
-      }),
-      events: new Events(watch, nodeClock, labCommand()),
-      gate: new Gate(config.token, nodeClock),
-      isOwnName: ownNames({
-        node: config.node,
-        addresses: [config.listen, config.server, ...config.agents],
-        more: config.hostNames,
-      }),
-      metrics: async () => {
-        const { gateway } = config;
-        const numbers = gateway === null ? undefined : gatewayNumbers(gateway);
-        await pi.look();
-        const sample = sampleOf({
-          answers: server.answers,
-          status: server.status,
-          numbers: server.recent.latest,
-          socketDrops: await socketDrops(config.sysRoot, Number(config.server.split(':').at(-1))),
-          faults: faultValues.scrape(),
-          scenario: watch.scenario,
-          pi: pi.health,
-          ...(numbers === undefined ? {} : { gateway: await numbers }),
-        });
-        return { contentType: metrics.contentType, text: await metrics.text(sample) };
-      },
-      console: () => ({ status: 200, ...consolePage() }),
-      playground: playgroundPage,
-    }),
-    logger,
-  );
+  const parts = { config, server, others, secret, nodeFaults, faultValues, recorder, watch };
+  const http = new HttpServer(agentRoutes(parts), logger);
   address = await listen(http, config);
   await watch.start();
   await endFaults(nodeFaults, logger);

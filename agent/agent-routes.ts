@@ -1,0 +1,95 @@
+/** Connects the routes of an agent's HTTP server to the agent's parts. */
+
+import { nodeClock } from 'bramble/cli';
+import type { AgentConfig } from './agent-config.ts';
+import { HolderPauses } from './cluster/holder-pauses.ts';
+import { Recordings } from './cluster/recordings.ts';
+import type { Watch } from './cluster/watch.ts';
+import { gatewayNumbers } from './collectors/gateway.ts';
+import type { OtherAgents } from './collectors/other-agents.ts';
+import type { OwnServer } from './collectors/own-server.ts';
+import { Pi } from './collectors/pi.ts';
+import type { Recorder } from './collectors/recorder.ts';
+import { socketDrops } from './collectors/socket-drops.ts';
+import { consolePage } from './console/page.ts';
+import { labCommand } from './experiments/local/lab-command.ts';
+import type { NodeFaults } from './faults/node-faults.ts';
+import { Events } from './http/events.ts';
+import { Gate } from './http/gate.ts';
+import { ownNames } from './http/own-names.ts';
+import { routes } from './http/routes.ts';
+import { MetricsExport } from './metrics/export.ts';
+import type { FaultValues } from './metrics/fault-values.ts';
+import { type Labels, sampleOf } from './metrics/sample.ts';
+import { playgroundPage } from './playground/page.ts';
+
+export interface AgentParts {
+  readonly config: AgentConfig;
+  readonly server: OwnServer;
+  readonly others: OtherAgents;
+  /** The token with which this agent asks the others; null if it has none. */
+  readonly secret: { readonly token: string; readonly mayBeSent: boolean } | null;
+  readonly nodeFaults: NodeFaults;
+  readonly faultValues: FaultValues;
+  readonly recorder: Recorder;
+  readonly watch: Watch;
+}
+
+export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
+  const { config, others, secret, nodeFaults, recorder, watch } = parts;
+  return routes({
+    watch,
+    nodeFaults,
+    holderPauses: new HolderPauses({
+      clock: nodeClock,
+      secret,
+      own: () => watch.scenario,
+      others: () =>
+        others.heard.flatMap(({ report: { node, scenario } }) =>
+          node.agent === null ? [] : [{ node: node.id, url: node.agent, scenario }],
+        ),
+    }),
+    recordings: new Recordings({
+      clock: nodeClock,
+      own: () => recorder.read(),
+      others: () => others.heard,
+    }),
+    events: new Events(watch, nodeClock, labCommand()),
+    gate: new Gate(config.token, nodeClock),
+    isOwnName: ownNames({
+      node: config.node,
+      addresses: [config.listen, config.server, ...config.agents],
+      more: config.hostNames,
+    }),
+    metrics: scraper(parts),
+    console: () => ({ status: 200, ...consolePage() }),
+    playground: playgroundPage,
+  });
+}
+
+/** Returns the function that answers a scrape of Prometheus. */
+function scraper({ config, server, faultValues, watch }: AgentParts) {
+  const pi = new Pi(config.sysRoot);
+  const metrics = new MetricsExport((): Labels => {
+    const { node } = config;
+    // If the cluster is unknown, the label that Prometheus gives the target counts. An empty label here would hide
+    // it.
+    return server.status === null ? { node } : { cluster: server.status.cluster, node };
+  });
+  return async () => {
+    const { gateway } = config;
+    const numbers = gateway === null ? undefined : gatewayNumbers(gateway);
+    await pi.look();
+    const sample = sampleOf({
+      answers: server.answers,
+      status: server.status,
+      numbers: server.recent.latest,
+      socketDrops: await socketDrops(config.sysRoot, Number(config.server.split(':').at(-1))),
+      faults: faultValues.scrape(),
+      scenario: watch.scenario,
+      pi: pi.health,
+      ...(numbers === undefined ? {} : { gateway: await numbers }),
+    });
+    return { contentType: metrics.contentType, text: await metrics.text(sample) };
+  };
+}
