@@ -2,7 +2,7 @@
 
 import type { ClusterView } from '../../api.ts';
 import { faultWords } from '../../faults/words.ts';
-import { createComposer } from './composer.ts';
+import { Composer } from './composer.ts';
 import { healAll, healFault, listen, pauseHolder, tokenFromAddress } from './connection.ts';
 import { detailsOf } from './details.ts';
 import { byId, setText } from './dom.ts';
@@ -41,7 +41,7 @@ const lecture = createLecture(() => {
   sheet.close();
   draw();
 });
-const composer = createComposer({
+const composer = new Composer({
   token,
   onChoose: () => draw(),
   onToken: () => sheet.open(document.activeElement),

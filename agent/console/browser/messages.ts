@@ -27,11 +27,6 @@ interface Way {
   readonly travelMs: number;
 }
 
-export interface Messages {
-  /** `zoom`: the size of the picture's unit on the page, in pixels. */
-  show(ring: Ring, view: ClusterView, zoom: number): void;
-}
-
 /** Each direction of each link, with the dots that travel on it. */
 function waysOf(ring: Ring, view: ClusterView): Map<string, Way> {
   const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
@@ -51,78 +46,94 @@ function waysOf(ring: Ring, view: ClusterView): Map<string, Way> {
   return ways;
 }
 
-export function createMessages(canvas: HTMLCanvasElement, button: HTMLButtonElement): Messages {
-  const context = canvas.getContext('2d')!;
-  const calm = matchMedia('(prefers-reduced-motion: reduce)');
-  const phases = new Map<string, number>();
-  let ways = new Map<string, Way>();
-  let visible = true;
-  let stopped = calm.matches;
-  let drawnAtMs = 0;
-  let colour = '';
-  let scheduled = 0;
-  let zoom = 1;
+export class Messages {
+  readonly #canvas: HTMLCanvasElement;
+  readonly #context: CanvasRenderingContext2D;
+  readonly #button: HTMLButtonElement;
+  readonly #phases = new Map<string, number>();
+  #ways = new Map<string, Way>();
+  #isVisible = true;
+  #isStopped = false;
+  #isScheduled = false;
+  #drawnAtMs = 0;
+  #colour = '';
+  #zoom = 1;
 
-  const draw = (atMs: number): void => {
-    scheduled = 0;
-    if (stopped) return;
-    if (atMs - drawnAtMs >= FRAME_MS) {
-      const passedMs = Math.min(atMs - drawnAtMs, 100);
-      drawnAtMs = atMs;
-      const scale = devicePixelRatio * zoom;
-      context.setTransform(scale, 0, 0, scale, 0, 0);
-      context.clearRect(0, 0, canvas.width, canvas.height);
-      context.fillStyle = colour;
-      for (const [key, way] of ways) {
-        const phase = (phases.get(key) ?? 0) + passedMs / way.travelMs;
-        phases.set(key, phase);
-        for (const dot of dotsAt(phase, way.dots, way.loss)) drawDot(way.ends, dot);
-      }
+  constructor(canvas: HTMLCanvasElement, button: HTMLButtonElement) {
+    this.#canvas = canvas;
+    this.#context = canvas.getContext('2d')!;
+    this.#button = button;
+    // On a busy machine the browser reports several changes at once, the newest last.
+    new IntersectionObserver((changes) => {
+      this.#isVisible = changes.at(-1)?.isIntersecting ?? true;
+      this.#schedule();
+    }).observe(canvas);
+    const calm = matchMedia('(prefers-reduced-motion: reduce)');
+    calm.addEventListener('change', () => this.#setStopped(calm.matches));
+    button.addEventListener('click', () => this.#setStopped(!this.#isStopped));
+    this.#setStopped(calm.matches);
+  }
+
+  /** `zoom`: the size of the picture's unit on the page, in pixels. */
+  show(ring: Ring, view: ClusterView, zoom: number): void {
+    const canvas = this.#canvas;
+    this.#zoom = zoom;
+    const width = Math.round(ring.width * zoom * devicePixelRatio);
+    const height = Math.round(ring.height * zoom * devicePixelRatio);
+    if (canvas.width !== width || canvas.height !== height) {
+      canvas.width = width;
+      canvas.height = height;
+      canvas.style.width = `${ring.width * zoom}px`;
+      canvas.style.height = `${ring.height * zoom}px`;
     }
-    schedule();
-  };
-  const drawDot = (ends: [Point, Point], { share, opacity }: Dot): void => {
+    this.#ways = waysOf(ring, view);
+    this.#colour = getComputedStyle(canvas).color;
+    this.#schedule();
+  }
+
+  #setStopped(isStopped: boolean): void {
+    this.#isStopped = isStopped;
+    setText(this.#button, isStopped ? 'Show motion' : 'Stop motion');
+    if (isStopped) this.#clear();
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const isStale = document.body.classList.contains('stale');
+    if (this.#isScheduled || !this.#isVisible || this.#isStopped || isStale) return;
+    this.#isScheduled = true;
+    requestAnimationFrame((atMs) => {
+      this.#isScheduled = false;
+      if (!this.#isStopped && atMs - this.#drawnAtMs >= FRAME_MS) this.#draw(atMs);
+      this.#schedule();
+    });
+  }
+
+  #clear(): void {
+    this.#context.clearRect(0, 0, this.#canvas.width, this.#canvas.height);
+  }
+
+  #draw(atMs: number): void {
+    const passedMs = Math.min(atMs - this.#drawnAtMs, 100);
+    this.#drawnAtMs = atMs;
+    const scale = devicePixelRatio * this.#zoom;
+    this.#context.setTransform(scale, 0, 0, scale, 0, 0);
+    this.#clear();
+    this.#context.fillStyle = this.#colour;
+    for (const [key, way] of this.#ways) {
+      const phase = (this.#phases.get(key) ?? 0) + passedMs / way.travelMs;
+      this.#phases.set(key, phase);
+      for (const dot of dotsAt(phase, way.dots, way.loss)) this.#drawDot(way.ends, dot);
+    }
+  }
+
+  #drawDot(ends: [Point, Point], { share, opacity }: Dot): void {
     if (opacity === 0) return;
+    const context = this.#context;
     const { x, y } = pointOn(ends, share);
     context.globalAlpha = opacity;
     context.beginPath();
     context.arc(x, y, DOT_RADIUS, 0, 2 * Math.PI);
     context.fill();
-  };
-  const schedule = (): void => {
-    if (scheduled === 0 && visible && !stopped && !document.body.classList.contains('stale'))
-      scheduled = requestAnimationFrame(draw);
-  };
-  const stop = (now: boolean): void => {
-    stopped = now;
-    setText(button, now ? 'Show motion' : 'Stop motion');
-    if (now) context.clearRect(0, 0, canvas.width, canvas.height);
-    schedule();
-  };
-
-  // On a busy machine the browser reports several changes at once, the newest last.
-  new IntersectionObserver((changes) => {
-    visible = changes.at(-1)?.isIntersecting ?? true;
-    schedule();
-  }).observe(canvas);
-  calm.addEventListener('change', () => stop(calm.matches));
-  button.addEventListener('click', () => stop(!stopped));
-  stop(stopped);
-
-  return {
-    show(ring, view, shownZoom) {
-      zoom = shownZoom;
-      const width = Math.round(ring.width * zoom * devicePixelRatio);
-      const height = Math.round(ring.height * zoom * devicePixelRatio);
-      if (canvas.width !== width || canvas.height !== height) {
-        canvas.width = width;
-        canvas.height = height;
-        canvas.style.width = `${ring.width * zoom}px`;
-        canvas.style.height = `${ring.height * zoom}px`;
-      }
-      ways = waysOf(ring, view);
-      colour = getComputedStyle(canvas).color;
-      schedule();
-    },
-  };
+  }
 }

@@ -8,7 +8,7 @@ import { byId, html, keyedList, setAttributes, setText, svg } from './dom.ts';
 import { actsOn, effectOf, gravestFirst, isOfNetwork } from './fault-kinds.ts';
 import { countdown, percent, shortened, shortName, span } from './format.ts';
 import { type Frame, includes, type Place, pairsOf, placeKey } from './frame.ts';
-import { createMessages } from './messages.ts';
+import { Messages } from './messages.ts';
 import {
   barrierOn,
   boxOf,
@@ -326,7 +326,7 @@ function createLayers(): Layers {
 export function createPicture(onChoose: (place: Place) => void, stage: () => Stage): Picture {
   const layers = createLayers();
   const { host, drawing } = layers;
-  const messages = createMessages(layers.canvas, byId<HTMLButtonElement>('motion'));
+  const messages = new Messages(layers.canvas, byId<HTMLButtonElement>('motion'));
   let last: { frame: Frame; chosen: Place | null } | null = null;
   let scene: Scene = { ring: ringOf(320, 1), passedMs: 0, chosen: null };
   const cutLine = createCutLine(drawing, (together) => onChoose({ type: 'sides', together }));
