@@ -3,7 +3,7 @@ import test from 'ava';
 import { canonicalAddress, canonicalIPv6 } from '#core/base/addresses.ts';
 import { Prng } from '#core/base/prng.ts';
 
-test('canonicalIPv6: each spelling gives the form of RFC 5952, and what is none gives null', (t) => {
+test('canonicalIPv6: returns the RFC 5952 form for every spelling, and null for text that is no IPv6 address', (t) => {
   const forms = {
     'fd00:0::2': 'fd00::2',
     'FD00:0:0:0:0:0:0:02': 'fd00::2',
@@ -35,19 +35,19 @@ test('canonicalIPv6: each spelling gives the form of RFC 5952, and what is none 
     t.is(canonicalIPv6(wrong), null, wrong);
 });
 
-test('canonicalIPv6: gives what the system says of the same address', (t) => {
+test('canonicalIPv6: writes an address the same way as the system does', (t) => {
   const prng = new Prng(1);
   for (let round = 0; round < 2_000; round++) {
     const groups = Array.from({ length: 8 }, () => (prng.chance(0.5) ? 0 : prng.between(1, 65_536)));
     const text = groups.map((group) => group.toString(16).padStart(prng.between(1, 5), '0')).join(':');
     t.true(isIPv6(text));
-    // The system writes two of the old forms of IPv4 in IPv6 otherwise, which nobody uses any more.
+    // The system writes the obsolete IPv4-compatible addresses in another form.
     if (groups.slice(0, 6).every((group) => group === 0)) continue;
     t.is(canonicalIPv6(text), new SocketAddress({ address: text, family: 'ipv6' }).address);
   }
 });
 
-test('canonicalAddress: a host in brackets, and nothing else', (t) => {
+test('canonicalAddress: rewrites an IPv6 host in brackets, and leaves other addresses unchanged', (t) => {
   t.is(canonicalAddress('[fd00:0::2]:7700'), '[fd00::2]:7700');
   for (const other of ['10.0.0.1:7700', 'pi3.local:7700', '', '[x]:1']) t.is(canonicalAddress(other), other);
 });

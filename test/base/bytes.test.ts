@@ -1,17 +1,17 @@
-// The Writer: its sheets are used again, and nobody may notice.
+// Writers reuse their buffers ("sheets"). Callers must not be able to notice that.
 
 import test from 'ava';
 import { discard, Reader, utf8, Writer } from '#core/base/bytes.ts';
 import { same } from '../support/same.ts';
 
-test('Writer: what was finished stays as it is when others write', (t) => {
+test('Writer: finished bytes do not change when another writer writes', (t) => {
   const first = new Writer().text('first').u32(1).finish();
   const second = new Writer().text('other').u32(2).finish();
   t.is(new Reader(first).text(10), 'first');
   t.is(new Reader(second).text(10), 'other');
 });
 
-test('Writer: two at once, and one that outgrows its sheet, keep apart', (t) => {
+test('Writer: two writers that are open at once do not mix their bytes, even if one outgrows its sheet', (t) => {
   const outer = new Writer().u8(1);
   const large = new Uint8Array(100_000).fill(7);
   const inner = new Writer().bytes(large).u8(3).finish();
@@ -25,21 +25,21 @@ test('Writer: two at once, and one that outgrows its sheet, keep apart', (t) => 
   reader.end();
 });
 
-test('Writer.text: ASCII, anything else, and 127 and 128 characters are UTF-8 with their length', (t) => {
+test('Writer.text: writes the length and then UTF-8, for ASCII, other characters, and lengths of 127 and 128', (t) => {
   for (const text of ['', 'file_7', 'schön', '🦊', 'a'.repeat(127), 'a'.repeat(128), `${'a'.repeat(126)}ß`]) {
     const bytes = new Writer().u8(9).text(text).u8(8).finish();
     t.deepEqual(bytes, new Writer().u8(9).bytes(utf8(text)).u8(8).finish(), text);
   }
 });
 
-test('Writer: is over once it has finished', (t) => {
+test('Writer: throws if it is used after finish()', (t) => {
   const writer = new Writer().u8(1);
   writer.finish();
   t.throws(() => writer.u8(2));
   t.throws(() => writer.finish());
 });
 
-test('Writer.lend: what is lent out is void once it is back; meanwhile no write or other loan is possible', async (t) => {
+test('Writer.lend: the writer refuses writes and other loans during a loan, and overwrites the lent bytes afterwards', async (t) => {
   const writer = new Writer();
   const large = new Uint8Array(20_000).fill(7);
   for (const bytes of [utf8('first'), large, utf8('last')]) {
@@ -67,7 +67,7 @@ test('Writer.lend: what is lent out is void once it is back; meanwhile no write 
   t.deepEqual(writer.u8(2).finish(), Uint8Array.of(2));
 });
 
-test('discard: a late reader of a large buffer finds nothing; a small one stays', (t) => {
+test('discard: empties a large buffer and its views, and leaves a small buffer alone', (t) => {
   const [small, large] = [new Uint8Array(1_023).fill(1), new Uint8Array(5_000).fill(1)];
   const view = large.subarray(10, 20);
   discard(small);

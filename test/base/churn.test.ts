@@ -1,10 +1,10 @@
-// A Map's behaviour, over many renewals of what stands behind it.
+// A ChurnMap must behave like a Map, however often it replaces the Map inside it.
 
 import test from 'ava';
 import { ChurnMap, ChurnSet } from '#core/base/churn.ts';
 import { Prng } from '#core/base/prng.ts';
 
-test('ChurnMap: holds what a Map holds, in the same order, however much comes and goes', (t) => {
+test('ChurnMap: holds the same entries as a Map, in the same order, after many insertions and deletions', (t) => {
   const prng = new Prng(1);
   const passing = new ChurnMap<number, string>();
   const plain = new Map<number, string>();
@@ -20,7 +20,7 @@ test('ChurnMap: holds what a Map holds, in the same order, however much comes an
   t.is(passing.size, plain.size);
 });
 
-test('ChurnMap: what is visited may be deleted while one walks, each is visited once', (t) => {
+test('ChurnMap: a loop that deletes each item as it goes visits every item once', (t) => {
   const items = new ChurnSet<number>();
   for (let item = 0; item < 2_000; item++) items.add(item);
   const visited: number[] = [];

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { CLIENT_NAME_CHARACTERS_MAX, clientNameOf, isClientName } from '#core/base/client-name.ts';
 
-test('clientNameOf: any text becomes a name that servers take, or none', (t) => {
+test('clientNameOf: turns any text into a name that servers accept, or into null if nothing is left', (t) => {
   const right = '\u202e';
   const cases: [string, string | null][] = [
     ['backup.sh', 'backup.sh'],
@@ -20,7 +20,7 @@ test('clientNameOf: any text becomes a name that servers take, or none', (t) => 
   t.is([...(clientNameOf('🐢'.repeat(1_000_000)) ?? '')].length, CLIENT_NAME_CHARACTERS_MAX);
 });
 
-test('isClientName: refuses what a terminal or a page would obey, and what is too long', (t) => {
+test('isClientName: refuses control characters, the empty name and names that are too long', (t) => {
   const longest = 'x'.repeat(CLIENT_NAME_CHARACTERS_MAX);
   t.true(isClientName(longest));
   for (const text of ['', `${longest}x`, 'a\nb', 'a\x1b[2Jb', 'a\u2028b', 'a\u202eb'])

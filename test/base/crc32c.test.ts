@@ -5,7 +5,7 @@ import { crc32c } from '#core/base/crc32c.ts';
 import { BLOCK_BYTES, compileFold, FOLD_BYTES_MAX } from '#core/base/crc32c-fold.ts';
 import { Prng } from '#core/base/prng.ts';
 
-/** By the definition, bit by bit. */
+/** Computes the checksum bit by bit, as its definition does. */
 function slowly(bytes: Uint8Array, seed = 0): number {
   let crc = ~seed;
   for (const byte of bytes) {
@@ -15,14 +15,14 @@ function slowly(bytes: Uint8Array, seed = 0): number {
   return ~crc >>> 0;
 }
 
-test('crc32c: the examples of RFC 3720, appendix B.4', (t) => {
+test('crc32c: matches the examples of RFC 3720, appendix B.4', (t) => {
   t.is(crc32c(utf8('123456789')), 0xe3069283);
   t.is(crc32c(new Uint8Array(32)), 0x8a9136aa);
   t.is(crc32c(new Uint8Array(32).fill(0xff)), 0x62a8ab43);
   t.is(crc32c(Uint8Array.from({ length: 32 }, (_, index) => index)), 0x46dd794e);
 });
 
-test('crc32c: the same for every length, place and part as bit by bit, and it can be continued', (t) => {
+test('crc32c: matches the bitwise definition for many lengths and offsets, and can continue from an earlier checksum', (t) => {
   const bytes = new Prng(1).bytes(1_100);
   for (let low = 0; low < 9; low++) {
     for (const size of [0, 1, 7, 8, 255, 256, 257, 258, 259, 260, 263, 264, 511, 1_021]) {
@@ -35,7 +35,7 @@ test('crc32c: the same for every length, place and part as bit by bit, and it ca
   }
 });
 
-test('crc32c: long inputs, which are folded, bit by bit as well', (t) => {
+test('crc32c: matches the bitwise definition for long inputs, which it folds', (t) => {
   const bytes = new Prng(2).bytes(2 * FOLD_BYTES_MAX + 2_000);
   for (const size of [767, 768, 769, 895, 896, 1_023, 1_024, 65_535, 65_536, 66_303, 66_304, 132_000]) {
     for (const low of [0, 3]) {
@@ -44,7 +44,7 @@ test('crc32c: long inputs, which are folded, bit by bit as well', (t) => {
   }
 });
 
-test('compileFold: the last block has the checksum of all; without WebAssembly tables do it', (t) => {
+test('compileFold: the folded block has the checksum of the whole input; without WebAssembly crc32c uses tables', (t) => {
   const bytes = new Prng(3).bytes(5 * BLOCK_BYTES);
   const fold = compileFold();
   if (fold === null) return t.fail('this Node has no vector instructions, so that nothing here was tested');
@@ -53,7 +53,7 @@ test('compileFold: the last block has the checksum of all; without WebAssembly t
   t.is(crc32c(lastBytes, ~0), slowly(bytes, 77));
   t.is(BLOCK_BYTES, last.byteLength);
 
-  // In a process of its own, since what is compiled once stays.
+  // This needs a new process, because a process keeps the WebAssembly module once it has compiled it.
   const program = `import('#core/base/crc32c.ts').then(({ crc32c }) => {
     delete globalThis.WebAssembly;
     console.log(crc32c(new Uint8Array(4096)));

@@ -4,7 +4,7 @@ import test from 'ava';
 import { FAULT_KINDS } from '#core/base/fault-kinds.ts';
 import { isDiskFault, isNetworkFault, SERVER_FAULT_KINDS } from '#core/base/faults.ts';
 
-test('SERVER_FAULT_KINDS: keep the places by which released programs name them in datagrams', (t) => {
+test('SERVER_FAULT_KINDS: each kind keeps its index, because released programs send that index in datagrams', (t) => {
   const network = ['delay', 'loss', 'duplicate', 'reorder', 'corrupt', 'rate', 'partition'];
   const disk = ['slow-disk', 'full-disk'];
   t.deepEqual<readonly string[], string[]>(SERVER_FAULT_KINDS.slice(0, 9), [...network, ...disk]);
@@ -13,7 +13,7 @@ test('SERVER_FAULT_KINDS: keep the places by which released programs name them i
   t.false(['pause', 'toString'].some((kind) => isDiskFault(kind) || isNetworkFault(kind)));
 });
 
-test('FAULT_KINDS: the shaper can carry out each network kind, and tc each substitute', (t) => {
+test('FAULT_KINDS: the shaper supports every network fault, and tc supports every substitute', (t) => {
   const rows = new Map(Object.entries(FAULT_KINDS));
   for (const [kind, { place, shaper, tc, nft, substitute }] of rows) {
     t.is(shaper !== undefined, place === 'network', kind);

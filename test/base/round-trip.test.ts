@@ -23,7 +23,7 @@ test('RoundTripEstimate: later samples weigh 1/4 in the variation, then 1/8 in t
   t.is(estimate.timeoutMs, 110 + 4 * 57.5);
 });
 
-test('RoundTripEstimate: stays between floor and ceiling, and refuses a negative sample', (t) => {
+test('RoundTripEstimate: keeps the timeout between floor and ceiling, and refuses a negative sample', (t) => {
   const quick = new RoundTripEstimate();
   for (let count = 0; count < 50; count++) quick.sample(0.1);
   t.is(quick.timeoutMs, RESEND_FLOOR_MS);
@@ -33,7 +33,7 @@ test('RoundTripEstimate: stays between floor and ceiling, and refuses a negative
   t.throws(() => slow.sample(-1), { instanceOf: AssertionError });
 });
 
-test('RoundTripEstimate: a rough sample counts up to the initial timeout, and the next one replaces it', (t) => {
+test('RoundTripEstimate: a rough sample cannot raise the timeout above the initial one, and the next sample replaces it', (t) => {
   const estimate = new RoundTripEstimate();
   estimate.sample(500, true);
   t.deepEqual([estimate.smoothedMs, estimate.timeoutMs], [500, RESEND_INITIAL_MS]);

@@ -17,7 +17,7 @@ import {
 } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-/** A log that grows: pages of at most `page` records, parked reads answered by `grow`. */
+/** A growing log. It serves pages of at most `page` records. `grow` adds records and answers parked reads. */
 function log(clock: ManualClock, page: number): { handler: Handler; grow: (count: number) => void } {
   const records: string[] = [];
   const parked = new Map<number, () => boolean>();
@@ -49,7 +49,7 @@ function log(clock: ManualClock, page: number): { handler: Handler; grow: (count
 
 const offsets = (records: readonly LogRecord[]): number[] => records.map(({ offset }) => offset);
 
-test('read: goes on page by page up to the limit, and says where to go on', async (t) => {
+test('read: reads page by page up to the limit, and returns the next offset', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 3);
   grow(10);
@@ -70,7 +70,7 @@ test('read: goes on page by page up to the limit, and says where to go on', asyn
   t.is(servers.of('open-session').length, 0);
 });
 
-test('read: a trimmed log is code 8, one that is not there code 1', async (t) => {
+test('read: fails with code 8 for trimmed records, and with code 1 for a log that does not exist', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
       'read-log': ({ body }, reply) =>
@@ -90,7 +90,7 @@ test('read: a trimmed log is code 8, one that is not there code 1', async (t) =>
   }
 });
 
-test('tail: yields what is there and what comes, each record once, and survives lost answers', async (t) => {
+test('tail: yields existing and new records once each, even when transmissions are lost', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 4);
   let lose = 0;
@@ -129,7 +129,7 @@ test('tail: yields what is there and what comes, each record once, and survives 
   await t.throwsAsync(tailing, { message: 'enough' });
 });
 
-test('tail: goes on at the same offset with another server', async (t) => {
+test('tail: continues at the same offset on another server when the first one falls silent', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 100);
   grow(2);
@@ -151,7 +151,7 @@ test('tail: goes on at the same offset with another server', async (t) => {
   t.is(servers.sent.at(-1)?.to, B);
 });
 
-test('tail: outlasts outages of a quiet log, however long, if it is told whom to tell of them', async (t) => {
+test('tail: with onOutage, it survives long outages and reports each of them once', async (t) => {
   const clock = new ManualClock();
   const { handler, grow } = log(clock, 100);
   grow(2);
@@ -198,7 +198,7 @@ test('tail: stops at the end unless it is told to follow', async (t) => {
   await flush();
 });
 
-test('tail: does not wait for another log of the same name to become as long', async (t) => {
+test('tail: fails when a shorter log of the same name replaces the log that it follows', async (t) => {
   let count = 3;
   const { clock, client } = scene({
     [A]: willing({
@@ -215,7 +215,7 @@ test('tail: does not wait for another log of the same name to become as long', a
   for (const offset of [0, 1, 2]) t.is((await settled(clock, tail.next())).value?.offset, offset);
   count = 1;
   await t.throwsAsync(settled(clock, tail.next()), { instanceOf: RefusedError, message: /is no more/ });
-  // A reader that begins beyond the end waits for it.
+  // A reader that starts beyond the end waits until the log reaches that offset.
   const later = client.tail('log', { from: 2, follow: true });
   const next = later.next();
   await pass(clock, 3_000, 10);

@@ -1,4 +1,4 @@
-// Callers' own code, called by the client, and the signals that they share among many calls.
+// Callbacks that the client calls, and abort signals that callers share among many calls.
 
 import { getEventListeners } from 'node:events';
 import process from 'node:process';
@@ -8,7 +8,10 @@ import { A, flush, pass, scene, settled, willing } from '../support/fake-servers
 
 const ack: ResponseBody = { type: 'ack' };
 
-/** What callbacks throw comes out as unhandled rejections, in a turn of its own; handled here, so that only this test sees them. */
+/**
+ * The client rethrows a callback's error later, as an unhandled rejection. This list collects those errors, so that
+ * they do not fail the run.
+ */
 const thrown: unknown[] = [];
 process.on('unhandledRejection', (reason, promise) => {
   promise.catch(() => thrown.push(reason));
@@ -21,7 +24,7 @@ const isThrown = async (message: string): Promise<boolean> => {
   return thrown.some((error) => (error as Error).message === message);
 };
 
-test('onRenewed: what a listener throws ends no renewal, and is seen', async (t) => {
+test('onRenewed: when a listener throws, the client keeps renewing and the error surfaces', async (t) => {
   const { clock, client } = scene({ [A]: willing() });
   const lock = await settled(clock, client.lock('files'));
   let renewals = 0;
@@ -33,7 +36,7 @@ test('onRenewed: what a listener throws ends no renewal, and is seen', async (t)
   t.true(await isThrown('onRenewed'));
 });
 
-test('onQueued: what it throws does not keep an abort from reaching the server', async (t) => {
+test('onQueued: when the callback throws, an abort still reaches the server', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply(ack) }) });
   const stop = new AbortController();
   const waiting = client.lock('files', { signal: stop.signal, onQueued: thrower('onQueued') });
@@ -45,7 +48,7 @@ test('onQueued: what it throws does not keep an abort from reaching the server',
   t.true(await isThrown('onQueued'));
 });
 
-test('logger: a lock whose loss cannot be logged is lost all the same', async (t) => {
+test('logger: the client signals the loss of a lock even if the logger throws', async (t) => {
   const logger = { log: thrower('logger') };
   const { clock, client } = scene({ [A]: willing() }, { logger });
   const lock = await settled(clock, client.lock('files', { autoRenew: false }));
@@ -55,7 +58,7 @@ test('logger: a lock whose loss cannot be logged is lost all the same', async (t
   t.true(await isThrown('logger'));
 });
 
-test('lock: many calls that share a signal put one listener on it, and all end with it', async (t) => {
+test('lock: calls that share a signal add only one listener to it, and an abort ends them all', async (t) => {
   const { clock, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply(ack) }) });
   const stop = new AbortController();
   let listeners = 0;
@@ -73,7 +76,7 @@ test('lock: many calls that share a signal put one listener on it, and all end w
   t.is(listeners, 1);
 });
 
-test('lock: a signal has no listener left once the call is over, so that Node can let go of it', async (t) => {
+test('lock: the client removes its listener from the signal after the call, so that Node can free the signal', async (t) => {
   const { clock, client } = scene({ [A]: willing() });
   const { signal } = new AbortController();
   const lock = await settled(clock, client.lock('files', { signal }));

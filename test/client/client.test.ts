@@ -1,4 +1,4 @@
-// The client as a whole: what it asks for, what it opens and closes, and what its callers get.
+// The client as a whole: the requests that it sends, its sessions, and the results that callers get.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
@@ -30,7 +30,7 @@ test('Client: append opens a session once, and resolves to the offset', async (t
   );
 });
 
-test('Client: what the servers said is told when no session could be opened', async (t) => {
+test('Client: when it cannot open a session, the error gives the servers’ reason', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ 'open-session': (_request, reply) => reply(refused(5, 'no-leader')) }),
   });
@@ -55,7 +55,7 @@ test('Client: reads, ping and lists open no session', async (t) => {
   t.is(servers.of('open-session').length, 0);
 });
 
-test('Client.locks.list: says where each holder was heard from; a server that does not know is asked without', async (t) => {
+test('Client.locks.list: gives each holder’s address, and asks again without addresses if the server refuses them', async (t) => {
   const grant = { owner: 1, mode: 'shared', depth: 1, ttlMs: 2_000, remainingMs: 5 } as const;
   const grants = [
     { ...grant, session: 3, token: 8 },
@@ -75,7 +75,7 @@ test('Client.locks.list: says where each holder was heard from; a server that do
   t.deepEqual(plain?.grants, grants);
 });
 
-test('Client.faults: that a silent server took no fault is not said', async (t) => {
+test('Client.faults: when the server is silent, adding a fault has an unknown outcome', async (t) => {
   const { clock, client } = scene({});
   const fault = { kind: 'full-disk', peer: null, direction: 'both', delayMs: 0, jitterMs: 0 } as const;
   const none = { percent: 0, kilobitsPerSecond: 0 };
@@ -85,7 +85,7 @@ test('Client.faults: that a silent server took no fault is not said', async (t) 
   await t.throwsAsync(settled(clock, client.faults.list()), { instanceOf: UnreachableError });
 });
 
-test('Client: a lock is held, appended under and released, in that order on the wire', async (t) => {
+test('Client: sends acquire, append and release in the order of the calls', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const lock = await settled(clock, client.lock('files'));
   t.is(lock.token, 5);
@@ -110,7 +110,7 @@ test('Client: a lock is held, appended under and released, in that order on the 
   await t.throwsAsync(client.status(), { instanceOf: UsageError, message: /the client was closed/ });
 });
 
-test('Client: no server answers: UnreachableError, since nothing was begun', async (t) => {
+test('Client: throws UnreachableError when no server answers, because nothing was begun', async (t) => {
   const { clock, client } = scene({});
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
     instanceOf: UnreachableError,
@@ -120,7 +120,7 @@ test('Client: no server answers: UnreachableError, since nothing was begun', asy
   await settled(clock, client.close());
 });
 
-test('Client: a refusal carries code and reason, and says what was tried and what is so', async (t) => {
+test('Client: a refusal carries code and reason, and its message says what the caller tried and why it failed', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(noAnswer(2, 'token-not-current', 6)) }),
   });
@@ -136,7 +136,7 @@ test('Client: a refusal carries code and reason, and says what was tried and wha
   );
 });
 
-test('Client: a full disk is reported at once, as never begun', async (t) => {
+test('Client: reports a full disk at once as a refusal, and does not try again', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(refused(5, 'disk-full')) }),
   });
@@ -147,7 +147,7 @@ test('Client: a full disk is reported at once, as never begun', async (t) => {
   t.is(servers.of('append').length, 1);
 });
 
-test('Client: wrong arguments are refused with nothing sent', async (t) => {
+test('Client: refuses wrong arguments without sending anything', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const wrong: (() => Promise<unknown>)[] = [
     () => client.append('../x', 'x'),
@@ -166,7 +166,7 @@ test('Client: wrong arguments are refused with nothing sent', async (t) => {
     () => client.lock('x', { waitMs: -1 }),
     () => client.read('log', { from: -1 }),
     () => client.logs.trim('log', 0.5),
-    // What a program without types may say.
+    // Mistakes that a program without type checks can make.
     () => client.lock(undefined as unknown as string),
     () => client.lock(5 as unknown as string),
     () => client.lock('x', 10_000 as unknown as object),
@@ -184,12 +184,12 @@ test('Client: wrong arguments are refused with nothing sent', async (t) => {
   }
   await pass(clock, 10);
   t.is(servers.sent.length, 0);
-  // The boundaries themselves are right.
+  // Values exactly at the limits are valid.
   await settled(clock, client.append('a'.repeat(64), new Uint8Array(1_048_576)));
   await settled(clock, client.kv.put('k'.repeat(128), 'é'.repeat(32_768)));
 });
 
-test('Client: what callers hand in wrongly is named before anything is sent', async (t) => {
+test('Client: throws UsageError for malformed options and names before it sends anything', async (t) => {
   const { servers, client } = scene({ [A]: willing() });
   const wrong = null as never;
   const calls: Record<string, () => Promise<unknown>> = {
@@ -214,7 +214,7 @@ test('Client: what callers hand in wrongly is named before anything is sent', as
   t.is(servers.sent.length, 0);
 });
 
-test('Client: a number given as text is said to be text, and a token without its lock to lack it', async (t) => {
+test('Client: the error message points out a number given as text, and a token given without its lock', async (t) => {
   const { client } = scene({ [A]: willing() });
   const five = '5' as never;
   await t.throwsAsync(client.lock('a', { waitMs: five }), { message: /waitMs is "5", not a number/ });
@@ -223,7 +223,7 @@ test('Client: a number given as text is said to be text, and a token without its
   await t.throwsAsync(client.append('a', 'x', { token: 7 as never }), { message: /given with its lock/ });
 });
 
-test('Client: another cluster at the old addresses ends what was held and open in the one before', async (t) => {
+test('Client: when another cluster answers at the same address, the old cluster’s locks and requests end', async (t) => {
   let isUp = true;
   const append: Handler = (_request, reply) => (isUp ? reply(answer(7)) : undefined);
   const { clock, servers, client } = scene({ [A]: willing({ append }) });
@@ -231,7 +231,7 @@ test('Client: another cluster at the old addresses ends what was held and open i
   isUp = false;
   const appending = client.append('log', 'x');
   await pass(clock, 100);
-  // Its session 1 is somebody else's, and would answer with what that one has done.
+  // In the new cluster, session 1 belongs to another client. A resend would get that client's answer.
   servers.handlers.set(A, willing({ append: (_request, reply) => reply(answer(99)) }));
   servers.found(A, true, true);
   await t.throwsAsync(settled(clock, appending), { instanceOf: UnknownOutcomeError });
@@ -241,7 +241,7 @@ test('Client: another cluster at the old addresses ends what was held and open i
   t.is(servers.of('open-session').length, 2);
 });
 
-test('Client: an option that is undefined is not given, also to exactOptionalPropertyTypes', async (t) => {
+test('Client: treats an undefined option as absent, and the types allow that under exactOptionalPropertyTypes', async (t) => {
   const { clock, client } = scene({ [A]: willing() });
   const [none, never] = [undefined, undefined];
   const lock = await settled(

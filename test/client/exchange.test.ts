@@ -1,4 +1,4 @@
-// One request's life: when it is sent again, to whom, and what its end means.
+// The life of one request: when the client resends it, to which server, and what each outcome means.
 
 import test from 'ava';
 import { type BrambleError, RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
@@ -31,7 +31,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 const gaps = (sent: readonly { at: number }[]): number[] =>
   sent.slice(1).map(({ at }, index) => at - (sent[index] as { at: number }).at);
 
-test('Exchange: a silent request is sent again with the next attempt, twice after the same time, then at doubling intervals', async (t) => {
+test('Exchange: the client resends an unanswered request twice at the same interval, and then doubles the interval', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => {
@@ -74,7 +74,7 @@ test('Exchange: when the leader answers late after an outage, the next request g
   t.is(asked()[before]?.to, A);
 });
 
-test('Exchange: an ACK is answered with patience', async (t) => {
+test('Exchange: after an ACK the client waits longer before it resends', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => reply(request.attempt < 3 ? { type: 'ack' } : answer(1)),
@@ -84,7 +84,7 @@ test('Exchange: an ACK is answered with patience', async (t) => {
   for (const gap of gaps(servers.of('append'))) t.true(gap >= 80 && gap <= 92, `${gap} ms`);
 });
 
-test('Exchange: an answer to an earlier attempt is taken, of a number never sent or a wrong type is not', async (t) => {
+test('Exchange: the client accepts an answer to an earlier attempt, but ignores one with an unknown number or a wrong type', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   const appending = client.append('log', 'x');
   await pass(clock, 100);
@@ -101,7 +101,7 @@ test('Exchange: an answer to an earlier attempt is taken, of a number never sent
   t.deepEqual(await settled(clock, appending), { offset: 4 });
 });
 
-test('Exchange: two silences put the boot in doubt, a third leads to the next server, whose boot is in doubt, too', async (t) => {
+test('Exchange: after three unanswered attempts the client moves to the next server, and suspects that both have restarted', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ append: (request, reply) => (request.sequence === 1 ? reply(answer(1)) : undefined) }),
@@ -116,12 +116,12 @@ test('Exchange: two silences put the boot in doubt, a third leads to the next se
     [A, A, A, A, B],
   );
   t.deepEqual([...new Set(servers.suspected)], [A, B]);
-  // The server that answered is the one to ask from now on.
+  // From now on the client asks the server that answered.
   await settled(clock, client.append('log', 'z'));
   t.is(servers.of('append').at(-1)?.to, B);
 });
 
-test('Exchange: not-leader goes to the leader at once, with the same sequence', async (t) => {
+test('Exchange: after not-leader the client sends the request to the leader at once, with the same sequence number', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ append: (_request, reply) => reply(refused(5, 'not-leader', C)) }),
@@ -141,7 +141,7 @@ test('Exchange: not-leader goes to the leader at once, with the same sequence', 
   t.deepEqual(gaps(sent), [2]);
 });
 
-test('Exchange: a server that still names a silent leader is asked again, and names the next one in time', async (t) => {
+test('Exchange: the client keeps asking a server that names a silent leader, and soon learns of the new leader', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(), [C]: willing() }, { servers: [A, B, C] });
   await settled(clock, client.append('log', 'x'));
   const diedAt = clock.now();
@@ -162,7 +162,7 @@ test('Exchange: a server that still names a silent leader is asked again, and na
   t.true(clock.now() - diedAt < 400, `${clock.now() - diedAt} ms`);
 });
 
-test('Exchange: servers that name each other as leader are asked with pauses', async (t) => {
+test('Exchange: the client pauses between attempts when servers name each other as leader', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ append: (_request, reply) => reply(refused(5, 'not-leader', B)) }),
@@ -177,7 +177,7 @@ test('Exchange: servers that name each other as leader are asked with pauses', a
   t.true(servers.of('append').length < 100);
 });
 
-test('Exchange: no-leader is asked again until the time is over; refused each time, nothing was begun', async (t) => {
+test('Exchange: after no-leader the client retries until its timeout, and then reports that nothing was begun', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(refused(5, 'no-leader')) }),
   });
@@ -189,7 +189,7 @@ test('Exchange: no-leader is asked again until the time is over; refused each ti
   t.is(new Set(servers.of('append').map(({ request }) => request.sequence)).size, 1);
 });
 
-test('Exchange: a server whose disk does not keep up slows its callers down, and they hear of it only at the end', async (t) => {
+test('Exchange: the client retries slowly while a server’s disk stalls, and reports the stall only at the timeout', async (t) => {
   let behind = true;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -208,10 +208,11 @@ test('Exchange: a server whose disk does not keep up slows its callers down, and
   t.true((error as RefusedError).definite);
 });
 
-test('Exchange: a refusal does not speak for an attempt that was not answered', async (t) => {
+test('Exchange: the outcome is unknown if one attempt got no answer, even though the later ones were refused', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
-      // The first may lie in the log of a leader that is cut off; the server that answers now does not know of it.
+      // The first attempt may be in the log of a leader that is cut off. The server that answers now does not know of
+      // it.
       append: (request, reply) => (request.attempt === 1 ? undefined : reply(refused(5, 'disk-full'))),
     }),
   });
@@ -221,7 +222,7 @@ test('Exchange: a refusal does not speak for an attempt that was not answered', 
   t.false((error as BrambleError).definite);
 });
 
-test('Exchange: what is refused for long remembers its newest attempts alone, and doubts an older one that was not refused', async (t) => {
+test('Exchange: the outcome stays unknown when a refusal arrives for an attempt that the client has already forgotten', async (t) => {
   let refuseFirst = (): void => {};
   const { clock, servers, client } = scene(
     {
@@ -242,7 +243,7 @@ test('Exchange: what is refused for long remembers its newest attempts alone, an
   await t.throwsAsync(settled(clock, appending), { instanceOf: UnknownOutcomeError });
 });
 
-test('Exchange: when each of the newest attempts was sent is known, of older ones nothing', (t) => {
+test('Exchange: remembers the send times of its newest attempts only', (t) => {
   const clock = new ManualClock();
   const endpoint = new FakeServers(clock);
   const ports = { clock, endpoint, tracker: new LeaderTracker([A]), servedAt: 0 };
@@ -259,7 +260,7 @@ test('Exchange: when each of the newest attempts was sent is known, of older one
   );
 });
 
-test('Exchange: what was refused at each of very many attempts was certainly not begun', async (t) => {
+test('Exchange: if servers refuse every one of very many attempts, the client reports a definite refusal', async (t) => {
   const { clock, servers, client } = scene(
     { [A]: willing({ append: (_request, reply) => reply(refused(5, 'queue-full')) }) },
     { timeoutMs: 20_000 },
@@ -271,7 +272,7 @@ test('Exchange: what was refused at each of very many attempts was certainly not
   await t.throwsAsync(appending, { instanceOf: RefusedError });
 });
 
-test('Exchange: while an attempt is in doubt a refusal ends nothing, since the server that has it may yet answer', async (t) => {
+test('Exchange: a refusal does not end the request while an earlier attempt may still be answered', async (t) => {
   const answers = [undefined, refused(5, 'disk-full'), answer(1)];
   const { clock, client } = scene({
     [A]: willing({
@@ -284,7 +285,7 @@ test('Exchange: while an attempt is in doubt a refusal ends nothing, since the s
   t.deepEqual(await settled(clock, client.append('log', 'x')), { offset: 1 });
 });
 
-test('Exchange: nor does one for a low cluster version, which may have been raised between two attempts', async (t) => {
+test('Exchange: version-too-low is not definite after several attempts, because the version may have risen between them', async (t) => {
   let refuse = (): void => {};
   const { clock, client } = scene({
     [A]: willing({
@@ -298,7 +299,7 @@ test('Exchange: nor does one for a low cluster version, which may have been rais
   await t.throwsAsync(settled(clock, putting), { instanceOf: UnknownOutcomeError });
 });
 
-test('Exchange: no answer to a numbered request is an unknown outcome', async (t) => {
+test('Exchange: a numbered request that gets no answer has an unknown outcome', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 1_000 });
   const started = clock.now();
   const error = await t.throwsAsync(settled(clock, client.append('log', 'x')), {
@@ -309,7 +310,7 @@ test('Exchange: no answer to a numbered request is an unknown outcome', async (t
     /^Cannot append to "log": no answer within 1000 ms \(\d+ attempts, the last to /,
   );
   t.true(clock.now() - started <= 1_001);
-  // Given up: the server need not keep it, and drops it if it comes late.
+  // The client has given the request up. The server need not keep it, and drops it if it arrives late.
   await pass(clock, 1);
   client.append('log', 'y').catch(() => {});
   await pass(clock, 5);
@@ -317,7 +318,7 @@ test('Exchange: no answer to a numbered request is an unknown outcome', async (t
 });
 
 for (const reason of ['no-leader', 'disk-stalled'] as const) {
-  test(`Exchange: a request that one server has begun stays in doubt, however often it is refused after that: ${reason}`, async (t) => {
+  test(`Exchange: once a server has acknowledged a request, later refusals leave its outcome unknown: ${reason}`, async (t) => {
     const { clock, client } = scene(
       {
         [A]: willing({
@@ -330,12 +331,12 @@ for (const reason of ['no-leader', 'disk-stalled'] as const) {
   });
 }
 
-test('Exchange: an unanswered read is definite: nothing was begun', async (t) => {
+test('Exchange: an unanswered read fails with UnreachableError, because it changes nothing', async (t) => {
   const { clock, client } = scene({ [A]: willing({ 'kv-get': () => {} }) }, { timeoutMs: 500 });
   await t.throwsAsync(settled(clock, client.kv.get('k')), { instanceOf: UnreachableError });
 });
 
-test('Exchange: a message that is still being transferred is not sent again', async (t) => {
+test('Exchange: the client does not resend a message that is still being transferred', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   servers.slowFromBytes = 100_000;
   const appending = client.append('log', new Uint8Array(200_000));
@@ -343,14 +344,14 @@ test('Exchange: a message that is still being transferred is not sent again', as
   await pass(clock, 1_000);
   t.is(servers.of('append').length, 1);
   servers.slow.shift()?.();
-  // It took a second to deliver, so it is not sent again before two others are over.
+  // The transfer took one second, so the client waits two more seconds before it resends.
   await pass(clock, 1_900);
   t.is(servers.of('append').length, 1);
   await pass(clock, 200);
   t.is(servers.of('append').length, 2);
 });
 
-test('Exchange: a transfer that never ends is given up for lost', async (t) => {
+test('Exchange: the client resends a message whose transfer never ends', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ append: () => {} }) });
   servers.slowFromBytes = 100_000;
   client.append('log', new Uint8Array(200_000)).catch(() => {});
@@ -358,7 +359,7 @@ test('Exchange: a transfer that never ends is given up for lost', async (t) => {
   t.is(servers.of('append').length, 2);
 });
 
-test('Exchange: a large message that does not reach a server without clients goes to the next one, in time', async (t) => {
+test('Exchange: when a large message does not reach one server, the client sends it to the next before the timeout', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing(), [B]: willing() }, { servers: [A, B] });
   await settled(clock, client.append('log', 'x'));
   await pass(clock, 1);
@@ -372,7 +373,7 @@ test('Exchange: a large message that does not reach a server without clients goe
   t.true(servers.suspected.includes(A));
 });
 
-test('Exchange: code 7 as the first answer: never begun, so it is done in a new session, and the caller does not notice', async (t) => {
+test('Exchange: if the first attempt gets code 7, the client repeats the request in a new session and the call succeeds', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: ({ session }, reply) => reply(session === 1 ? refused(7, 'session-unknown') : answer(1)),
@@ -388,7 +389,7 @@ test('Exchange: code 7 as the first answer: never begun, so it is done in a new 
   );
 });
 
-test('Exchange: code 7 is each request’s own: one that had no answer stays unknown, and is not sent in another session', async (t) => {
+test('Exchange: when one request gets code 7, the client does not repeat another, unanswered request in the new session', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => (request.session === 1 ? undefined : reply(answer(1))),
@@ -403,7 +404,7 @@ test('Exchange: code 7 is each request’s own: one that had no answer stays unk
   t.true(servers.of('append').every(({ request }) => request.session === 1));
 });
 
-test('Exchange: code 7 after an earlier attempt may have been begun is an unknown outcome', async (t) => {
+test('Exchange: code 7 after an unanswered attempt means an unknown outcome', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
       append: (request, reply) => (request.attempt === 1 ? undefined : reply(noAnswer(7, 'session-unknown'))),
@@ -413,14 +414,14 @@ test('Exchange: code 7 after an earlier attempt may have been begun is an unknow
   await flush();
 });
 
-test('Exchange: a request without an answer leaves the server suspected, however short its time was', async (t) => {
+test('Exchange: the client suspects a server that does not answer, even if the timeout allowed only one attempt', async (t) => {
   const { clock, servers, client } = scene({ [A]: () => {} }, { servers: [A], timeoutMs: 50 });
   await t.throwsAsync(settled(clock, client.kv.get('key')), { instanceOf: UnreachableError });
   t.is(servers.of('kv-get').length, 1);
   t.deepEqual(servers.suspected, [A]);
 });
 
-test('Exchange: a server that has started anew is sent at once what its boot before has lost', async (t) => {
+test('Exchange: when a server has restarted, the client resends its open request at once', async (t) => {
   let isUp = true;
   const { clock, servers, client } = scene({
     [A]: willing({ append: (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined) }),
@@ -437,10 +438,10 @@ test('Exchange: a server that has started anew is sent at once what its boot bef
   t.deepEqual(await appending, { offset: 2 });
 });
 
-/** `type`'s first request is answered by what waits in the socket when its time is over. */
+/** Makes `body` wait in the socket as the answer to the first request of `type` when that request times out. */
 function answerLate({ clock, servers }: Scene, type: Operation['type'], body: ResponseBody): void {
   const soon = clock.soon.bind(clock);
-  // The turn of the loop in which the socket is read, between the timers and what they put off.
+  // The event loop reads the socket after the timers, and before the callbacks that the timers deferred.
   clock.soon = (callback) => {
     clock.soon = soon;
     soon(() => {
@@ -451,7 +452,7 @@ function answerLate({ clock, servers }: Scene, type: Operation['type'], body: Re
   };
 }
 
-test('Exchange: an answer that waits in the socket when the time is over counts, as after a standstill of the process', async (t) => {
+test('Exchange: the client accepts an answer that waits in the socket at the timeout, as it may after a pause of the process', async (t) => {
   const made = scene({ [A]: willing({ append: () => {} }) }, { timeoutMs: 2_000 });
   const { clock, client } = made;
   await settled(clock, client.kv.put('k', 'v'));
@@ -461,7 +462,7 @@ test('Exchange: an answer that waits in the socket when the time is over counts,
   t.deepEqual(await settled(clock, appending), { offset: 7 });
 });
 
-test('Exchange: so does an ACK, which gives a waiter all the time that it needs', async (t) => {
+test('Exchange: an ACK that waits in the socket at the timeout lets the client keep waiting for its lock', async (t) => {
   const made = scene({ [A]: willing({ acquire: () => {} }) }, { timeoutMs: 2_000 });
   const { clock, client, servers } = made;
   await settled(clock, client.kv.put('k', 'v'));
@@ -473,7 +474,7 @@ test('Exchange: so does an ACK, which gives a waiter all the time that it needs'
   t.is((await settled(clock, waiting)).token, 5);
 });
 
-test('Exchange: what never left this machine was not begun', async (t) => {
+test('Exchange: a request that the client could never send fails with UnreachableError', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
   await settled(clock, client.kv.put('k', 'v'));
   servers.send = () => false;

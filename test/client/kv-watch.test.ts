@@ -6,7 +6,7 @@ import type { Client } from '#core/client/client.ts';
 import { pass, settled } from '../support/fake-servers.ts';
 import { Store } from '../support/fake-store.ts';
 
-/** Has what a watch tells, and stops it now and then, to go on from the last revision that it was told. */
+/** Mirrors the keys through a watch. It stops the watch at random, and resumes from the last revision that it saw. */
 class View {
   readonly values = new Map<string, string>();
   readonly #client: Client;
@@ -39,7 +39,7 @@ class View {
   }
 }
 
-test('kv.watch: a watch that goes on from any change, however many it missed, has what is there', async (t) => {
+test('kv.watch: a watch that resumes from any revision ends up with the current keys, however many changes it missed', async (t) => {
   for (let seed = 1; seed <= 30; seed++) {
     const prng = new Prng(seed);
     const store = new Store();
@@ -62,7 +62,7 @@ test('kv.watch: a watch that goes on from any change, however many it missed, ha
   }
 });
 
-test('kv.watch: after a gap each deletion that servers still keep has its own revision', async (t) => {
+test('kv.watch: after a gap, each deletion that the servers still remember comes with its own revision', async (t) => {
   const store = new Store();
   for (const key of ['a', 'b', 'c', 'd']) store.put(key, 'old');
   const { clock, client } = store.scene();

@@ -1,4 +1,4 @@
-// Keys and values: answers, lists in pages, and watches that miss nothing that lasts.
+// Keys and values: results, paged lists, and watches that miss no lasting change.
 
 import test from 'ava';
 import { RefusedError } from '#core/base/errors.ts';
@@ -6,7 +6,7 @@ import type { Operation } from '#core/state-machine/commands.ts';
 import { A, noAnswer, pass, type Scene, scene, settled, willing } from '../support/fake-servers.ts';
 import { Store } from '../support/fake-store.ts';
 
-test('kv: absent is null for get, code 1 for delete, code 6 for a comparison that fails', async (t) => {
+test('kv: for a missing key get returns null and delete fails with code 1; a failed comparison is code 6', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
       'kv-get': (_request, reply) => reply({ type: 'kv-value', entry: null, revision: 0 }),
@@ -23,7 +23,7 @@ test('kv: absent is null for get, code 1 for delete, code 6 for a comparison tha
   t.deepEqual(await settled(clock, client.kv.put('k', 'v')), { revision: 1 });
 });
 
-test('kv: under a lock or a token each write carries the fence; what is refused for it loses the lock', async (t) => {
+test('kv: each write under a lock or a token carries the fence', async (t) => {
   const { clock, client, servers } = scene({ [A]: willing({}) });
   const lock = await settled(clock, client.lock('files'));
   const token = { lock: 'other', token: 7 };
@@ -67,7 +67,7 @@ test('kv.list: reads page by page, in the order of keys', async (t) => {
   t.deepEqual(await settled(clock, listing), ['a/1', 'a/2', 'a/3', 'a/4', 'a/5']);
 });
 
-test('kv.watch: yields changes from its beginning on, deletions too, and nothing of other prefixes', async (t) => {
+test('kv.watch: yields the changes and deletions after its start, and only those under its prefix', async (t) => {
   const store = new Store();
   store.put('a/1', 'old');
   const stage = store.scene();
@@ -82,7 +82,7 @@ test('kv.watch: yields changes from its beginning on, deletions too, and nothing
   stop();
 });
 
-test('kv.watch: initial yields what is there first', async (t) => {
+test('kv.watch: with initial, it yields the existing entries first', async (t) => {
   const store = new Store();
   for (const key of ['a/1', 'a/2', 'a/3']) store.put(key, 'x');
   const stage = store.scene();
@@ -94,7 +94,7 @@ test('kv.watch: initial yields what is there first', async (t) => {
   stop();
 });
 
-test('kv.watch: after an abort no more changes come, nor any of the first entries', async (t) => {
+test('kv.watch: yields nothing after an abort, not even the remaining initial entries', async (t) => {
   const store = new Store();
   for (const key of ['a/1', 'a/2', 'a/3']) store.put(key, '1');
   const { clock, client } = store.scene();
@@ -118,10 +118,10 @@ test('kv.watch: when the history it needs is trimmed, it lists again and yields 
   const stage = store.scene();
   const { got, stop } = await watch(stage, {});
   await pass(stage.clock, 20);
-  // Cut off from the server while more happens than it keeps.
+  // The client is cut off while more changes happen than the server keeps.
   const handler = stage.servers.handlers.get(A);
   stage.servers.handlers.delete(A);
-  // Still answers the read that it has parked.
+  // The server still answers the read that it has parked.
   store.put('a/changed', '2');
   await pass(stage.clock, 20);
   t.deepEqual(got.splice(0), ['a/changed=2']);
@@ -139,7 +139,7 @@ test('kv.watch: when the history it needs is trimmed, it lists again and yields 
   stop();
 });
 
-/** A watch that has to list the keys anew, and what it tells when `value` is put under the last of them meanwhile. */
+/** Forces a watch to list the keys again, and puts `value` under the last key during that listing. */
 async function changedWhileListing(value: string | null) {
   const store = new Store();
   for (const key of ['a/1', 'a/2', 'a/3', 'a/4']) store.put(key, '1');
@@ -157,7 +157,7 @@ async function changedWhileListing(value: string | null) {
   return { store, stage, got, stop };
 }
 
-test('kv.watch: what is deleted while it lists again is told once', async (t) => {
+test('kv.watch: yields a deletion once if it happens while the watch lists the keys again', async (t) => {
   const { store, stage, got, stop } = await changedWhileListing(null);
   t.deepEqual(got, ['a/1=2', 'a/1=3', 'a/4=-']);
   store.put('a/4', '2');
@@ -167,13 +167,13 @@ test('kv.watch: what is deleted while it lists again is told once', async (t) =>
   stop();
 });
 
-test('kv.watch: what changes while it lists again is told once', async (t) => {
+test('kv.watch: yields a change once if it happens while the watch lists the keys again', async (t) => {
   const { got, stop } = await changedWhileListing('2');
   t.deepEqual(got, ['a/1=2', 'a/1=3', 'a/4=2']);
   stop();
 });
 
-test('kv.watch: since begins after a revision, without a list', async (t) => {
+test('kv.watch: with since, it starts after that revision and does not list the keys', async (t) => {
   const store = new Store();
   for (const value of ['1', '2', '3']) store.put('a/1', value);
   const stage = store.scene();
@@ -184,7 +184,7 @@ test('kv.watch: since begins after a revision, without a list', async (t) => {
   stop();
 });
 
-test('kv.watch: outlasts an outage, however long, if it is told whom to tell of it', async (t) => {
+test('kv.watch: with onOutage, it survives a long outage and reports it once', async (t) => {
   const store = new Store();
   store.put('a/deleted', '1');
   const stage = store.scene();
@@ -204,13 +204,13 @@ test('kv.watch: outlasts an outage, however long, if it is told whom to tell of 
   stop();
 });
 
-test('kv.watch: does not wait for changes of a cluster that is no more when another answers', async (t) => {
+test('kv.watch: when another cluster answers, the watch stops waiting for the old one and yields the new one’s keys', async (t) => {
   const store = new Store();
   store.put('a/1', 'before');
   const stage = store.scene();
   const { got, stop } = await watch(stage, {});
   await pass(stage.clock, 100);
-  // As a new cluster has it, which counts from the beginning and knows nothing of what waits there.
+  // A new cluster counts revisions from zero, and knows nothing of the parked read.
   store.revision = 0;
   store.changes = [];
   store.put('a/1', 'after');
@@ -221,7 +221,7 @@ test('kv.watch: does not wait for changes of a cluster that is no more when anot
 });
 
 for (const begins of ['with what is there', 'with a list after a gap'] as const) {
-  test(`kv.watch: another cluster that answers while its caller is busy is seen, ${begins}`, async (t) => {
+  test(`kv.watch: notices a new cluster that answered while the caller was busy, when it began ${begins}`, async (t) => {
     const store = new Store();
     for (let number = 0; number < 9; number++) store.put('a/1', `${number}`);
     store.forget();
@@ -242,7 +242,7 @@ for (const begins of ['with what is there', 'with a list after a gap'] as const)
   });
 }
 
-test('kv.watch: since tells nothing older, also where the history was trimmed meanwhile', async (t) => {
+test('kv.watch: with since, it yields nothing older than that revision, even if the history was trimmed', async (t) => {
   const store = new Store();
   for (const key of ['a/old', 'a/new', 'a/new']) store.put(key, `${store.revision}`);
   store.forget();

@@ -5,7 +5,7 @@ import { LeaderSearch } from '#core/client/leader-search.ts';
 import { A, pass, refused, scene, willing } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('LeaderSearch: hundreds that wait for a leader ask as often as one, and all go on when there is one', async (t) => {
+test('LeaderSearch: hundreds of waiting requests ask no more often than one would, and all finish once a server leads', async (t) => {
   let leads = false;
   const value = { type: 'kv-value', entry: null, revision: 1 } as const;
   const { clock, servers, client } = scene(
@@ -25,7 +25,7 @@ test('LeaderSearch: hundreds that wait for a leader ask as often as one, and all
   t.is(answered, 300);
 });
 
-test('LeaderSearch: a server that says when to come back is not asked sooner', async (t) => {
+test('LeaderSearch: when a server says when to come back, the client does not ask it sooner', async (t) => {
   const away = { ...refused(5, 'no-leader'), comeBackMs: 1_500 } as const;
   const { clock, servers, client } = scene({ [A]: willing({ 'kv-get': (_request, reply) => reply(away) }) });
   for (let count = 0; count < 20; count++) client.kv.get('key').catch(() => {});
@@ -33,7 +33,7 @@ test('LeaderSearch: a server that says when to come back is not asked sooner', a
   t.is(servers.of('kv-get').length, 20 + 2);
 });
 
-/** Requests by name, and who of them has asked. */
+/** A search whose waiting requests have names. `asked` lists the names of those that have asked. */
 function search() {
   const clock = new ManualClock();
   const search = new LeaderSearch();
@@ -43,7 +43,7 @@ function search() {
   return { clock, search, asked, wait };
 }
 
-test('LeaderSearch: each asks in its turn, also if the one before gets no answer or has ended', (t) => {
+test('LeaderSearch: requests ask in turn, even if the one before got no answer or was cancelled', (t) => {
   const { clock, asked, wait } = search();
   wait('a');
   const b = wait('b');
@@ -56,7 +56,7 @@ test('LeaderSearch: each asks in its turn, also if the one before gets no answer
   t.is(clock.timers, 0);
 });
 
-test('LeaderSearch: a request whose time is over does not wait for its turn', (t) => {
+test('LeaderSearch: a request that times out does not wait for its turn', (t) => {
   const { clock, asked, wait } = search();
   wait('a');
   wait('b', 5);
@@ -64,7 +64,7 @@ test('LeaderSearch: a request whose time is over does not wait for its turn', (t
   t.deepEqual(asked, ['b']);
 });
 
-test('LeaderSearch: after a leader was found the pauses begin anew', (t) => {
+test('LeaderSearch: once a leader is found, the pauses start again from the shortest', (t) => {
   const { clock, search: leader, asked, wait } = search();
   for (const name of ['a', 'b', 'c']) wait(name);
   clock.advance(30);

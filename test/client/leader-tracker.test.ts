@@ -1,16 +1,16 @@
-// Which server is asked.
+// How the client chooses the server that it asks.
 
 import test from 'ava';
 import { AssertionError } from '#core/base/assert.ts';
 import { RESEND_FLOOR_MS, RESEND_INITIAL_MS } from '#core/base/limits.ts';
 import { LeaderTracker } from '#core/client/leader-tracker.ts';
 
-test('LeaderTracker: goes round the list whenever a request leaves the present server', (t) => {
+test('LeaderTracker: moves to the next server in the list whenever a request leaves the current one', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   t.is(tracker.current, 'a:1');
   tracker.leave('a:1');
   t.is(tracker.current, 'b:1');
-  // Another exchange that was silent on the same server does not skip one.
+  // When a second exchange leaves the same server, the tracker does not move on again.
   tracker.leave('a:1');
   t.is(tracker.current, 'b:1');
   tracker.leave('b:1');
@@ -48,7 +48,7 @@ test('LeaderTracker: after all servers were silent, the one that answers as the 
   t.is(tracker.current, 'a:1');
 });
 
-test('LeaderTracker: follows a leader inside and outside its list, and comes back from one that is silent', (t) => {
+test('LeaderTracker: follows a leader inside or outside its list, and returns to the list if that leader is silent', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.follow('c:1');
   t.is(tracker.current, 'c:1');
@@ -60,7 +60,7 @@ test('LeaderTracker: follows a leader inside and outside its list, and comes bac
   t.is(tracker.current, 'c:1');
 });
 
-test('LeaderTracker: a removed server that still names an old leader does not keep it from the others', (t) => {
+test('LeaderTracker: the client reaches the other servers even if a removed server keeps naming an old leader', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.estimate('a:1').sample(1);
   tracker.leave('a:1');
@@ -70,7 +70,7 @@ test('LeaderTracker: a removed server that still names an old leader does not ke
   t.is(tracker.current, 'c:1');
 });
 
-test('LeaderTracker: a leader that cannot be reached where the cluster knows it is found in the list', (t) => {
+test('LeaderTracker: if the leader is unreachable at the address that the cluster names, the client tries each given address', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   tracker.learn(['a:9', 'b:9', 'c:9']);
   for (const given of ['a:1', 'b:1', 'c:1']) {
@@ -81,14 +81,14 @@ test('LeaderTracker: a leader that cannot be reached where the cluster knows it 
   }
 });
 
-test('LeaderTracker: one server stays the one; none is wrong', (t) => {
+test('LeaderTracker: stays with its only server, and refuses an empty list', (t) => {
   const tracker = new LeaderTracker(['a:1']);
   tracker.leave('a:1');
   t.is(tracker.current, 'a:1');
   t.throws(() => new LeaderTracker([]), { instanceOf: AssertionError });
 });
 
-test('LeaderTracker: estimates are by address, and hints do not make them grow for ever', (t) => {
+test('LeaderTracker: keeps a round-trip estimate for each address, and drops old ones when hints name many addresses', (t) => {
   const tracker = new LeaderTracker(['a:1']);
   tracker.estimate('a:1').sample(5);
   t.is(tracker.estimate('a:1').smoothedMs, 5);
@@ -97,7 +97,7 @@ test('LeaderTracker: estimates are by address, and hints do not make them grow f
   t.is(tracker.estimate('hint:0').smoothedMs, null);
 });
 
-test('LeaderTracker: goes round the members too, as they were last named', (t) => {
+test('LeaderTracker: also tries the members from the latest list that it has learned', (t) => {
   const tracker = new LeaderTracker(['a:1']);
   const strangers: string[] = [];
   tracker.onStranger = (address) => void strangers.push(address);
@@ -117,10 +117,10 @@ test('LeaderTracker: goes round the members too, as they were last named', (t) =
   t.is(tracker.current, 'a:1');
 });
 
-test('LeaderTracker: a tour is over when all servers were silent; one that serves begins another', (t) => {
+test('LeaderTracker: counts a tour once all servers were silent, and resets the count when a server serves', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1']);
   tracker.silent('a:1', 0);
-  // Another exchange that was silent on the same server counts no second time.
+  // When a second exchange finds the same server silent, that does not count again.
   tracker.silent('a:1', 0);
   t.deepEqual([tracker.current, tracker.tours], ['b:1', 0]);
   tracker.silent('b:1', 0);
@@ -129,7 +129,7 @@ test('LeaderTracker: a tour is over when all servers were silent; one that serve
   t.is(tracker.tours, 0);
 });
 
-test('LeaderTracker: a server that was never heard is waited for as long as the slowest of the others', (t) => {
+test('LeaderTracker: a server that has never answered gets the timeout of the slowest other server', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);
   t.is(tracker.timeoutMs('c:1'), RESEND_INITIAL_MS);
   tracker.estimate('a:1').sample(1);
@@ -139,7 +139,7 @@ test('LeaderTracker: a server that was never heard is waited for as long as the 
   t.true(tracker.timeoutMs('c:1') < RESEND_INITIAL_MS);
 });
 
-test('LeaderTracker: what a name leads to by now is asked next, and members that were learned stay known', (t) => {
+test('LeaderTracker: when a name resolves to a new address, the client asks that address next and keeps the learned members', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1']);
   let asked = 0;
   tracker.onVain = () => {

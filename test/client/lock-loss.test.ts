@@ -43,7 +43,7 @@ for (const [way, work] of Object.entries(WAYS)) {
   });
 }
 
-test('LockLostError: work that took the signal ends with its fields, and the cause tells what the work threw', async (t) => {
+test('LockLostError: when both the work and a disposal throw after the loss, the error keeps its fields and its cause holds both', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ renew: (_request, reply) => reply(refused(2, 'lease-ended')) }),
   });
@@ -68,7 +68,7 @@ test('LockLostError: work that took the signal ends with its fields, and the cau
   t.true(error instanceof LockLostError, 'each time');
 });
 
-test('LockLostError: nothing else is one', (t) => {
+test('LockLostError: no other error is an instance of it', (t) => {
   for (const other of [
     null,
     undefined,

@@ -45,7 +45,7 @@ test('LockHandle: the deadline counts from the send time of the attempt that the
   t.true(lock.held);
 });
 
-test('LockHandle: a grant whose first attempt arrived counts from the first, however late the answer is', async (t) => {
+test('LockHandle: if the grant names the first attempt, the deadline counts from that attempt however late the answer is', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: (request, reply) => (request.attempt < 3 ? undefined : reply(answer(5, 2_000, 1))),
@@ -55,7 +55,7 @@ test('LockHandle: a grant whose first attempt arrived counts from the first, how
   t.is(lock.deadline, (servers.of('acquire')[0]?.at ?? 0) + 2_000 * SHARE);
 });
 
-test('LockHandle: a grant that names no attempt is renewed before the caller gets the lock', async (t) => {
+test('LockHandle: if the grant names no attempt, the client renews before it hands the lock to the caller', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(answer(5, 2_000, 0)) }),
   });
@@ -64,7 +64,7 @@ test('LockHandle: a grant that names no attempt is renewed before the caller get
   t.is(lock.deadline, (servers.of('renew')[0]?.at ?? 0) + 2_000 * SHARE);
 });
 
-test('LockHandle: a grant that arrives near or past its deadline is renewed first, and acquired again if refused', async (t) => {
+test('LockHandle: the client first renews a grant that arrives near its deadline, and acquires again if that is refused', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: (request, reply) => {
@@ -103,10 +103,10 @@ test('LockHandle: renews every quarter of its ttl, and each renewal moves the de
   t.true(lock.held);
 });
 
-test('LockHandle: a renewal is resent by the timer, and the attempt that is confirmed counts', async (t) => {
+test('LockHandle: the client resends a renewal, and counts the deadline from the attempt that the leader confirms', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
-      // Answers the third transmission, confirming that the second had arrived before the round.
+      // The server answers the third attempt, and confirms that the second arrived before its heartbeat round.
       renew: (request, reply) => (request.attempt === 3 ? reply(renewed(2)) : undefined),
     }),
   });
@@ -117,7 +117,7 @@ test('LockHandle: a renewal is resent by the timer, and the attempt that is conf
   t.is(lock.deadline, (sent[1]?.at ?? 0) + 2_000 * SHARE);
 });
 
-test('LockHandle: without a confirmed renewal it is lost at its deadline, told by signal, and given back', async (t) => {
+test('LockHandle: without a confirmed renewal, the client aborts the signal at the deadline and releases the lock', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ renew: () => {} }) });
   const lock = await hold(clock, client);
   const { deadline } = lock;
@@ -137,7 +137,7 @@ test('LockHandle: without a confirmed renewal it is lost at its deadline, told b
   t.is(servers.of('append').length, 0);
 });
 
-test('LockHandle: the last of many renewals says when it is lost, and the signal tells then', async (t) => {
+test('LockHandle: after many renewals, the signal aborts at the deadline that the last renewal set', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const lock = await hold(clock, client);
   const { signal } = lock;
@@ -150,13 +150,13 @@ test('LockHandle: the last of many renewals says when it is lost, and the signal
   t.true(signal.aborted);
 });
 
-test('LockHandle: a renewal that was answered while the process stood still counts, also past the old deadline', async (t) => {
+test('LockHandle: a renewal that was answered while the process was paused counts, even after the old deadline', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ renew: () => {} }) });
   const lock = await hold(clock, client);
   await pass(clock, 510);
   const [first] = servers.of('renew') as [Sent];
   const { request, attempt } = first.request;
-  // Timers run first when a process goes on; what lies in its socket's buffer is read before what they put off.
+  // When a process resumes, it runs its timers, then reads its socket, then runs what the timers deferred.
   clock.soon = (callback) => {
     servers.deliver(encodeResponse({ request, attempt, body: renewed(attempt) }), A);
     void flush().then(callback);
@@ -169,10 +169,10 @@ test('LockHandle: a renewal that was answered while the process stood still coun
   t.true(lock.held);
 });
 
-test('LockHandle: a deadline that passed while the process was stopped is noticed by the next use', async (t) => {
+test('LockHandle: if the deadline passed while the process was stopped, the next use of the lock notices the loss', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const lock = await hold(clock, client);
-  // A clock that jumps: no timer has run yet when the caller goes on.
+  // The clock jumps, so no timer has run yet when the caller continues.
   const { now } = clock;
   clock.now = () => now.call(clock) + 5_000;
   t.false(lock.held);
@@ -182,7 +182,7 @@ test('LockHandle: a deadline that passed while the process was stopped is notice
   t.is(servers.of('append').length, 0);
 });
 
-test('LockHandle: after a sleep of the machine the leader is asked at once, however long the lease', async (t) => {
+test('LockHandle: after the machine has slept, the client renews at once, however long the lease is', async (t) => {
   const ttlMs = 3_600_000;
   let isOver = false;
   const { clock, servers, client } = scene({
@@ -209,7 +209,7 @@ test('LockHandle: after a sleep of the machine the leader is asked at once, howe
 });
 
 for (const code of [2, 7] as const) {
-  test(`LockHandle: a renewal refused with code ${code} is the loss of the lock`, async (t) => {
+  test(`LockHandle: the lock is lost when a renewal is refused with code ${code}`, async (t) => {
     const reason = code === 2 ? 'token-not-current' : 'session-unknown';
     const { clock, servers, client } = scene({
       [A]: willing({ renew: (_request, reply) => reply(refused(code, reason)) }),
@@ -220,12 +220,12 @@ for (const code of [2, 7] as const) {
     t.false(lock.held);
     t.is(servers.of('release').length, 0);
     await t.throwsAsync(lock.release(), { instanceOf: LockLostError });
-    // Once told, disposal does not tell it again.
+    // release() has reported the loss, so disposal does not throw.
     await lock[Symbol.asyncDispose]();
   });
 }
 
-test('LockHandle: a release says that the lock was lost, though an append has said so before; disposal does not', async (t) => {
+test('LockHandle: after an append has reported the loss, release() reports it again but disposal does not', async (t) => {
   const { clock, client } = scene({ [A]: willing({ renew: () => {} }) });
   const lock = await hold(clock, client);
   await pass(clock, 2_000);
@@ -234,7 +234,7 @@ test('LockHandle: a release says that the lock was lost, though an append has sa
   await t.throwsAsync(lock.release(), { instanceOf: LockLostError });
 });
 
-test('LockHandle: a renewal refused with code 5 is tried again', async (t) => {
+test('LockHandle: the client retries a renewal that is refused with code 5', async (t) => {
   let busy = true;
   const { clock, client } = scene({
     [A]: willing({
@@ -249,7 +249,7 @@ test('LockHandle: a renewal refused with code 5 is tried again', async (t) => {
   t.true(lock.held);
 });
 
-test('LockHandle: autoRenew false: nothing is renewed, and it ends at its deadline', async (t) => {
+test('LockHandle: with autoRenew false, the client never renews and the lock ends at its deadline', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const lock = await hold(clock, client, { autoRenew: false });
   await pass(clock, 1_980);
@@ -259,7 +259,7 @@ test('LockHandle: autoRenew false: nothing is renewed, and it ends at its deadli
   t.is(servers.of('renew').length, 0);
 });
 
-test('LockHandle: an append refused for its token is the loss of the lock', async (t) => {
+test('LockHandle: the lock is lost when the server refuses the token of an append', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ append: (_request, reply) => reply(noAnswer(2, 'token-not-current', 6)) }),
   });
@@ -272,7 +272,7 @@ test('LockHandle: an append refused for its token is the loss of the lock', asyn
   await t.throwsAsync(client.append('log', 'y', { lock }), { instanceOf: LockLostError });
 });
 
-test('LockHandle: release waits for the appends under it, renewing meanwhile', async (t) => {
+test('LockHandle: release() waits for the appends under the lock, and the client keeps renewing meanwhile', async (t) => {
   let reply: ((body: ResponseBody) => void) | null = null;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -316,7 +316,7 @@ for (const end of ['release', 'close'] as const) {
   });
 }
 
-test('LockHandle: a lock that is lost while its release waits for an append has nothing left to release', async (t) => {
+test('LockHandle: if the lock is lost while release() waits for an append, the client sends no release', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       append: (request, reply) => {
@@ -334,7 +334,7 @@ test('LockHandle: a lock that is lost while its release waits for an append has 
   t.is(servers.of('release').length, 0);
 });
 
-test('LockHandle: an append that waits for its place is not sent once the lock is lost', async (t) => {
+test('LockHandle: once the lock is lost, the client does not send the appends that still wait for a place', async (t) => {
   const held: (() => void)[] = [];
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -359,7 +359,7 @@ test('LockHandle: an append that waits for its place is not sent once the lock i
   t.is(servers.of('open-session').length, 1);
 });
 
-test('LockHandle: a release that the server refuses is a loss', async (t) => {
+test('LockHandle: release() throws LockLostError when the server refuses the release', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ release: (_request, reply) => reply(noAnswer(2, 'token-not-current', 9)) }),
   });
@@ -369,14 +369,14 @@ test('LockHandle: a release that the server refuses is a loss', async (t) => {
   await lock.release();
 });
 
-test('LockHandle: a release without an answer is an unknown outcome, and the lock is not held', async (t) => {
+test('LockHandle: an unanswered release has an unknown outcome, and the lock no longer counts as held', async (t) => {
   const { clock, client } = scene({ [A]: willing({ release: () => {} }) }, { timeoutMs: 500 });
   const lock = await hold(clock, client);
   await t.throwsAsync(settled(clock, lock.release()), { instanceOf: UnknownOutcomeError });
   t.false(lock.held);
 });
 
-test('LockHandle: entered again with the same owner; each entry needs its release', async (t) => {
+test('LockHandle: reenter() acquires with the same owner, and each entry needs its own release', async (t) => {
   let depth = 0;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -410,7 +410,7 @@ test('LockHandle: entered again with the same owner; each entry needs its releas
   await t.throwsAsync(lock.reenter(), { instanceOf: UsageError });
 });
 
-test('LockHandle: a shared holder that asks for exclusive is told no, and not given a shared entry', async (t) => {
+test('LockHandle: a shared holder that re-enters as exclusive is refused, and gets no shared entry instead', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: ({ attempt, body }, reply) => {
@@ -431,7 +431,7 @@ test('LockHandle: a shared holder that asks for exclusive is told no, and not gi
   t.is(servers.of('open-session').length, 1, 'none of them keeps room');
 });
 
-test('LockHandle: released during a re-entry, the lock is left by both, and that is no loss', async (t) => {
+test('LockHandle: a release during a re-entry releases both entries, and reports no loss', async (t) => {
   let depth = 0;
   const { clock, client } = scene({
     [A]: willing({
@@ -448,7 +448,7 @@ test('LockHandle: released during a re-entry, the lock is left by both, and that
   t.is(depth, 0);
 });
 
-test('LockHandle: two leave at once and the first release is late on its way: neither is told of a loss', async (t) => {
+test('LockHandle: when two releases overlap and the first is delayed, neither reports a loss', async (t) => {
   let depth = 0;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -485,7 +485,7 @@ test('LockHandle: a re-entry that is granted another token means that the lock w
   t.deepEqual(released, [6]);
 });
 
-test('LockHandle: an entry that reaches a server when the lock was left long ago is left, too', async (t) => {
+test('LockHandle: the client releases a re-entry that the server grants long after the lock was released', async (t) => {
   let isOut = true;
   const acquire: Handler = ({ attempt, body }, reply) => {
     if (!JSON.stringify(body).includes('"wait":false')) reply(answer(5, 2_000, attempt));
@@ -503,7 +503,7 @@ test('LockHandle: an entry that reaches a server when the lock was left long ago
 });
 
 for (const end of ['left', 'lost'] as const) {
-  test(`LockHandle: the room to leave such entries is kept, though the lock was ${end} meanwhile and the window is full`, async (t) => {
+  test(`LockHandle: a full window keeps room to release late re-entries, even after the lock was ${end}`, async (t) => {
     let isOut = true;
     const acquire: Handler = ({ attempt, body }, reply) => {
       if (JSON.stringify(body).includes('"busy"')) reply({ type: 'ack' });
@@ -537,7 +537,7 @@ test('LockHandle: closing the client ends it without a loss', async (t) => {
   t.is(clock.timers, 0);
 });
 
-test('LockHandle: a release that waits for its appends is done when its client is closed meanwhile', async (t) => {
+test('LockHandle: a release that waits for its appends succeeds even if the client is closed meanwhile', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ append: (_request, reply) => void clock.after(100, () => reply(answer(3))) }),
   });
@@ -549,9 +549,9 @@ test('LockHandle: a release that waits for its appends is done when its client i
   t.is(servers.of('close-session').length, 1);
 });
 
-test('LockHandle: a re-entry that comes late is left, though its client is closed', async (t) => {
+test('LockHandle: a release succeeds while the client closes, even if the server still counts a late re-entry', async (t) => {
   const { clock, client } = scene({
-    // The entry whose answer is not there counts already.
+    // The server already counts a re-entry whose answer has not arrived.
     [A]: willing({ release: (_request, reply) => reply(answer(1)) }),
   });
   const lock = await hold(clock, client);
@@ -559,10 +559,10 @@ test('LockHandle: a re-entry that comes late is left, though its client is close
   await t.notThrowsAsync(settled(clock, Promise.all([releasing, client.close()])));
 });
 
-test('LockHandle: a release that an outage swallowed is asked for until it is answered', async (t) => {
+test('LockHandle: the client repeats a release that was lost in an outage until a server answers', async (t) => {
   let isOut = true;
   let answered = 0;
-  // Each more would take another's place while the window stands still.
+  // The release must keep its sequence number. Each new number would use up a place while the window is stuck.
   const numbers = new Set<number>();
   const { clock, servers, client } = scene({
     [A]: willing({

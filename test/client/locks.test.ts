@@ -1,4 +1,4 @@
-// Getting a lock: the wait, its end by time or signal, and the two ways in which a cancel can race a grant.
+// Getting a lock: the wait, how a timeout or a signal ends it, and the two ways in which a cancel can race a grant.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
@@ -24,12 +24,12 @@ const fail = (): never => {
 };
 const queue: Handler = (_request, reply) => reply(ack);
 
-test('lock: a waiting acquire is resent every quarter of its ttl, and told once that it is queued', async (t) => {
+test('lock: the client resends a waiting acquire every quarter of its ttl, and calls onQueued once', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
   let queued = 0;
   const waiting = client.lock('files', { onQueued: () => queued++ });
   waiting.catch(() => {});
-  // Longer than the timeout, which bounds an answer and not the wait.
+  // This is longer than the timeout, which limits the time for an answer and not the wait for the lock.
   await pass(clock, 30_000, 5);
   const sent = servers.of('acquire');
   const gaps = sent.slice(2).map(({ at }, index) => at - (sent[index + 1]?.at ?? 0));
@@ -39,7 +39,7 @@ test('lock: a waiting acquire is resent every quarter of its ttl, and told once 
   t.is(queued, 1);
 });
 
-test('lock: a waiter with a long lease is not given up, and finds a new leader as soon as others', async (t) => {
+test('lock: a waiter with a long lease keeps waiting, and still resends every few seconds to find a new leader', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
   let ended = false;
   const waiting = client.lock('files', { ttlMs: 3_600_000 });
@@ -53,7 +53,7 @@ test('lock: a waiter with a long lease is not given up, and finds a new leader a
   t.true(servers.of('acquire').length >= 20, String(servers.of('acquire').length));
 });
 
-test('lock: the deadline of a lock waited for counts from one of the newest attempts', async (t) => {
+test('lock: after a long wait, the deadline counts from the recent attempt that the grant names', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: (request, reply) => reply(request.attempt < 100 ? ack : answer(5, 2_000, request.attempt - 1)),
@@ -61,11 +61,11 @@ test('lock: the deadline of a lock waited for counts from one of the newest atte
   });
   const lock = await settled(clock, client.lock('files'));
   t.is(lock.deadline, (servers.of('acquire')[98]?.at ?? 0) + 2_000 * 0.995);
-  // So old an attempt that its send time is forgotten: renewed first.
+  // The client still knows when it sent that attempt, so it need not renew first.
   t.is(servers.of('renew').length, 0);
 });
 
-test('lock: try asks not to wait, and is refused with code 2', async (t) => {
+test('lock: with try, the client asks not to wait and gets code 2 if the lock is held', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
   });
@@ -77,7 +77,7 @@ test('lock: try asks not to wait, and is refused with code 2', async (t) => {
   t.like(body, { operation: { wait: false } });
 });
 
-test('lock: a refused acquire gives back the room for its release: many refusals need no second session', async (t) => {
+test('lock: a refused acquire frees the room reserved for its release, so many refusals need no second session', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(noAnswer(2, 'lock-is-held')) }),
   });
@@ -86,7 +86,7 @@ test('lock: a refused acquire gives back the room for its release: many refusals
   t.is(servers.of('open-session').length, 1);
 });
 
-test('lock: when waitMs is over it is cancelled in the log, whose word ends it', async (t) => {
+test('lock: when waitMs is over, the client sends a cancel and the server’s answer ends the wait', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -109,7 +109,7 @@ test('lock: when waitMs is over it is cancelled in the log, whose word ends it',
   t.is(servers.of('release').length, 0);
 });
 
-test('lock: a grant that beats the cancel is released at once', async (t) => {
+test('lock: when the grant beats the cancel, the client releases the lock at once', async (t) => {
   let cancelled = false;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -129,7 +129,7 @@ test('lock: a grant that beats the cancel is released at once', async (t) => {
   t.is(servers.of('renew').length, 0);
 });
 
-test('lock: a cancel is not sent before a server is known to have the acquire', async (t) => {
+test('lock: the client sends no cancel until a server has acknowledged the acquire', async (t) => {
   let heard = false;
   const { clock, servers, client } = scene({
     [A]: willing({ acquire: (_request, reply) => (heard ? reply(ack) : undefined) }),
@@ -161,7 +161,7 @@ test('lock: an aborted signal ends the wait with its reason', async (t) => {
   await t.throwsAsync(client.lock('files', { signal: controller.signal }), { message: 'enough' });
 });
 
-test('lock: aborted before any server answered, it ends at once with nothing sent', async (t) => {
+test('lock: an abort before any server has answered ends the call at once, and the client sends no acquire', async (t) => {
   const { clock, servers, client } = scene({});
   const controller = new AbortController();
   const waiting = client.lock('files', { signal: controller.signal });
@@ -173,7 +173,7 @@ test('lock: aborted before any server answered, it ends at once with nothing sen
   t.is(servers.of('acquire').length, 0);
 });
 
-test('lock: a waiter that was not heard acquires again, with a new number', async (t) => {
+test('lock: after waiter-not-heard the client acquires again, with a new sequence number', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       acquire: (request, reply) =>
@@ -188,7 +188,7 @@ test('lock: a waiter that was not heard acquires again, with a new number', asyn
   );
 });
 
-test('lock: a place in the queue outlasts an outage, however long', async (t) => {
+test('lock: a waiter keeps waiting through a long outage, and then gets the lock', async (t) => {
   let silent = false;
   const { clock, servers, client } = scene(
     { [A]: willing({ acquire: (_request, reply) => void (silent || reply(ack)) }) },
@@ -202,7 +202,7 @@ test('lock: a place in the queue outlasts an outage, however long', async (t) =>
   t.is((await settled(clock, waiting)).token, 5);
 });
 
-test('lock: a wait whose session ended in an outage queues again in a new one', async (t) => {
+test('lock: if its session ended during an outage, a waiter queues again in a new session', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing({ acquire: queue }) });
   const waiting = client.lock('files');
   await pass(clock, 1_000);
@@ -217,7 +217,7 @@ test('lock: a wait whose session ended in an outage queues again in a new one', 
   t.is((await settled(clock, waiting)).token, 9);
 });
 
-test('lock: a wait that is over while no server answers is taken back when one returns, and its number is not given up before', async (t) => {
+test('lock: if a wait ends during an outage, the client keeps its sequence number open and cancels when a server returns', async (t) => {
   let silent = false;
   let cancelled = false;
   const { clock, servers, client } = scene(
@@ -244,14 +244,14 @@ test('lock: a wait that is over while no server answers is taken back when one r
   t.is(servers.of('append').at(-1)?.request.answeredBelow, acquire.sequence, 'the server has it still');
   silent = false;
   await pass(clock, 3_500);
-  // It had been granted before the cancel came, so it is released.
+  // The server granted the lock before the cancel arrived, so the client releases it.
   t.is(servers.of('release').length, 1);
   await settled(clock, client.append('log', 'x'));
   const last = servers.of('append').at(-1)?.request;
   t.is(last?.answeredBelow, last?.sequence);
 });
 
-test('lock: no server at all: UnreachableError when the time to wait is over, but not within a failover', async (t) => {
+test('lock: without any server, it throws UnreachableError after waitMs, but allows enough time for a failover', async (t) => {
   const lasting = async (timeoutMs: number, options: LockOptions): Promise<number> => {
     const { clock, client } = scene({}, { timeoutMs });
     const since = clock.now();
@@ -265,7 +265,7 @@ test('lock: no server at all: UnreachableError when the time to wait is over, bu
   t.is(await lasting(10_000, { try: true }), 10_000);
 });
 
-test('lock: no server any more: the time to wait ends it as soon where there is a session', async (t) => {
+test('lock: when the servers fall silent in an open session, the call ends just as soon, with an unknown outcome', async (t) => {
   const lasting = async (options: LockOptions): Promise<number> => {
     const { clock, client, servers } = scene({ [A]: willing() });
     await settled(clock, client.lock('first', { autoRenew: false }));
@@ -280,7 +280,7 @@ test('lock: no server any more: the time to wait ends it as soon where there is 
   t.is(await lasting({ try: true }), 10_000);
 });
 
-test('lock: a wait that is over is not prolonged by a server that says a last time that it has it', async (t) => {
+test('lock: an ACK that arrives after waitMs does not prolong the wait', async (t) => {
   const { clock, client } = scene(
     {
       [A]: willing({
@@ -295,7 +295,7 @@ test('lock: a wait that is over is not prolonged by a server that says a last ti
   await t.throwsAsync(settled(clock, waiting, 4_000), { instanceOf: UnknownOutcomeError });
 });
 
-test('lock: a cancel whose room was taken by other releases is put off, and a grant is given back', async (t) => {
+test('lock: if releases have used up the room for a cancel, the client defers the cancel and releases a late grant', async (t) => {
   let isFree = false;
   let entered = 3;
   const acquire: Handler = ({ body, attempt }, reply) =>
@@ -316,7 +316,7 @@ test('lock: a cancel whose room was taken by other releases is put off, and a gr
   t.is(servers.of('release').length, 4);
 });
 
-test('lock: a grant without a confirmation keeps no caller waiting for much longer than asked', async (t) => {
+test('lock: if the client cannot confirm a grant, the caller waits not much longer than waitMs', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ acquire: (_request, reply) => reply(answer(5, 2_000, 0)), renew: () => {} }),
   });
@@ -328,7 +328,7 @@ test('lock: a grant without a confirmation keeps no caller waiting for much long
   t.true(clock.now() - since < 2 * FAILOVER_BOUND_MS + 100);
 });
 
-test('lock: a grant whose caller has gone may be lost with its session', async (t) => {
+test('lock: if the session ends while the client confirms a grant after waitMs, the caller gets wait-cancelled', async (t) => {
   const { clock, client, servers } = scene({
     [A]: willing({
       acquire: (_request, reply) => void clock.after(900, () => reply(answer(5, 2_000, 0))),
@@ -344,7 +344,7 @@ test('lock: a grant whose caller has gone may be lost with its session', async (
   t.is((await settled(clock, refusal))?.reason, 'wait-cancelled');
 });
 
-test('lock: a grant that is lost with its session before it is confirmed is asked for again in another', async (t) => {
+test('lock: if the session ends before a grant is confirmed, the client acquires again in a new session', async (t) => {
   const { clock, client, servers } = scene({
     [A]: willing({
       acquire: ({ session, attempt }, reply) =>
@@ -360,7 +360,7 @@ test('lock: a grant that is lost with its session before it is confirmed is aske
   t.is((await settled(clock, waiting)).token, 6);
 });
 
-test('locks: every lock() is an owner of its own', async (t) => {
+test('locks: every lock() call uses its own owner', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   await settled(clock, Promise.all([client.lock('a'), client.lock('b')]));
   const owners = servers
@@ -370,7 +370,7 @@ test('locks: every lock() is an owner of its own', async (t) => {
   await flush();
 });
 
-test('lock: aborted while the servers are silent, it rejects at once, and a grant that comes later is given back', async (t) => {
+test('lock: an abort while the servers are silent rejects at once, and the client releases a later grant', async (t) => {
   let isUp = false;
   let token = 4;
   const acquire: Handler = (_request, reply) => (isUp ? reply(answer(++token, 60_000)) : undefined);
@@ -387,7 +387,7 @@ test('lock: aborted while the servers are silent, it rejects at once, and a gran
   t.is(servers.of('release').length, 1);
 });
 
-test('lock: aborted in the very moment of the grant, it is either held by the caller or given back', async (t) => {
+test('lock: when an abort races the grant, either the caller gets the lock or the client releases it', async (t) => {
   const outcomes = new Set<boolean>();
   for (let turns = 0; turns < 16; turns++) {
     const { clock, client, servers } = scene({ [A]: willing() });
@@ -411,13 +411,13 @@ test('lock: aborted in the very moment of the grant, it is either held by the ca
   t.is(outcomes.size, 2);
 });
 
-test('lock: a grant that comes while the client closes ends with its session, and the next client gets the lock', async (t) => {
+test('lock: if the grant arrives while the client closes, the call fails and the client closes the session', async (t) => {
   for (const grantAttempt of [1, 0]) {
     const replies: (() => void)[] = [];
     const { clock, servers, client } = scene({
       [A]: willing({
         acquire: (_request, reply) => replies.push(() => reply(answer(5, 2_000, grantAttempt))),
-        // What is under way is waited for before the session is closed.
+        // close() waits for requests under way before it closes the session.
         append: (_request, reply) => replies.push(() => reply(answer(0))),
       }),
     });
@@ -437,7 +437,7 @@ test('lock: a grant that comes while the client closes ends with its session, an
   }
 });
 
-test('lock: a grant whose caller has gone is given back through an outage', async (t) => {
+test('lock: the client releases a grant that arrives after the caller gave up, and keeps trying through an outage', async (t) => {
   let isGranting = false;
   let isReleasing = false;
   let released = 0;
@@ -462,13 +462,13 @@ test('lock: a grant whose caller has gone is given back through an outage', asyn
   t.is(clock.timers, 0);
 });
 
-test('Client.close: a session whose window is full behind a release without an answer ends without a farewell', async (t) => {
+test('Client.close: sends no close-session if an unanswered release keeps the session’s window full', async (t) => {
   let isGranted = false;
   const { clock, servers, client } = scene(
     {
       [A]: willing({
         acquire: (_request, reply) => reply(isGranted ? answer(5, 2_000, 0) : ack),
-        // The grant was faster, so it is to be released.
+        // The grant beat the cancel, so the client has to release it.
         cancel: (_request, reply) => {
           isGranted = true;
           reply(noAnswer(1, 'no-such-lock', 5));

@@ -1,4 +1,4 @@
-// Where readers of a log begin, and which log they are in.
+// Where readers of a log start, and how they tell it from another log of the same name.
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
@@ -9,7 +9,7 @@ import type { ReadOptions } from '#core/client/append-log.ts';
 import { justBefore } from '#core/client/log-pages.ts';
 import { A, type Handler, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
-/** A log whose records are its name and their offsets; an older server does not understand `identity`. */
+/** Serves a log whose records hold their own offsets. An older server does not understand `identity`. */
 function logs(state: { id: number; start: number; count: number }, isOlder: boolean): Handler {
   return willing({
     'read-log': ({ body }, reply) => {
@@ -37,7 +37,7 @@ function logs(state: { id: number; start: number; count: number }, isOlder: bool
 for (const isOlder of [false, true]) {
   const servers = isOlder ? 'an older server' : 'a server';
 
-  test(`read, tail: without from, a trimmed log begins at the first record that is kept; ${servers}`, async (t) => {
+  test(`read, tail: without from, reading a trimmed log starts at the first record that is kept; ${servers}`, async (t) => {
     const { clock, client } = scene({ [A]: logs({ id: 1, start: 2, count: 4 }, isOlder) });
     const { records, next } = await settled(clock, client.read('log'));
     t.deepEqual([records.map(({ text }) => text), next], [['2', '3'], 4]);
@@ -46,7 +46,7 @@ for (const isOlder of [false, true]) {
     await t.throwsAsync(settled(clock, client.read('log', { from: 0 })), { instanceOf: RefusedError });
   });
 
-  test(`read, tail: last begins so many records before the end, or at the first that is kept; ${servers}`, async (t) => {
+  test(`read, tail: with last, reading starts that many records before the end, or at the first that is kept; ${servers}`, async (t) => {
     const state = { id: 1, start: 2, count: 6 };
     const { clock, client } = scene({ [A]: logs(state, isOlder) });
     const read = async (options: ReadOptions) =>
@@ -64,7 +64,7 @@ for (const isOlder of [false, true]) {
     await t.throwsAsync(client.tail('log', { last: -1 }).next(), { instanceOf: UsageError });
   });
 
-  test(`tail: what was trimmed away while it was read is not passed over; ${servers}`, async (t) => {
+  test(`tail: fails rather than skip records that were trimmed before it read them; ${servers}`, async (t) => {
     const state = { id: 1, start: 0, count: 2 };
     const { clock, client } = scene({ [A]: logs(state, isOlder) });
     const tail = client.tail('log', { follow: true });
@@ -74,7 +74,7 @@ for (const isOlder of [false, true]) {
   });
 }
 
-test('LogRecord.cursor: goes on behind the record, and not in another log of the same name', async (t) => {
+test('LogRecord.cursor: reading continues after the record, and fails on another log of the same name', async (t) => {
   const state = { id: 1, start: 0, count: 3 };
   const { clock, client } = scene({ [A]: logs(state, false) });
   const { records, cursor } = await settled(clock, client.read('log', { limit: 2 }));
@@ -91,7 +91,7 @@ test('LogRecord.cursor: goes on behind the record, and not in another log of the
   await t.throwsAsync(client.read('log', { from: '2' }), { instanceOf: UsageError, message: /from is "2"/ });
 });
 
-test('justBefore: no name lies between it and the name', (t) => {
+test('justBefore: no name sorts between the result and the given name', (t) => {
   const prng = new Prng(1);
   const letters = [...'-.059AZ_az'];
   const some = (): string =>

@@ -1,4 +1,4 @@
-// Handing the leadership over, where answers get lost.
+// Transfers of leadership and changes of membership when answers get lost.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
@@ -15,8 +15,8 @@ const MEMBER = {
 } as const;
 
 /**
- * Two servers of which one leads until somebody asks it to hand over; `onTransfer`: what it says to each attempt. `hangs`: the
- * leader says nothing more once it was asked, and the other one leads after three questions for the status.
+ * Two servers. n1 leads until a client asks it to hand over. `onTransfer` gives the leader's answer to each attempt.
+ * With `hangs`, the leader falls silent once it is asked, and n2 leads after three status requests.
  */
 function pair(
   onTransfer: (attempt: number) => Parameters<Parameters<Handler>[1]>[0] | null,
@@ -31,7 +31,7 @@ function pair(
         if (hasHung && node === 'n1') return;
         if (hasHung && ++asked === 3) leader = 'n2';
         const members = [
-          // The cluster knows it by another address than the client does.
+          // With `hangs`, the cluster knows n1 by another address than the client does.
           { ...MEMBER, id: 'n1', address: hangs ? '10.9.9.9:7700' : A },
           { ...MEMBER, id: 'n2', address: B },
         ];
@@ -66,7 +66,7 @@ test('transferLeader: without a name, a lost answer does not make the next leade
   t.deepEqual([...new Set(servers.of('transfer-leader').map(({ to }) => to))], [A]);
 });
 
-test('transferLeader: without a name, what a leader refuses is told', async (t) => {
+test('transferLeader: without a name, the caller gets the leader’s refusal', async (t) => {
   const { clock, client, leader } = pair(() => refused(5, 'no-successor'));
   const error = await t.throwsAsync(settled(clock, client.members.transferLeader()), {
     instanceOf: RefusedError,
@@ -75,14 +75,14 @@ test('transferLeader: without a name, what a leader refuses is told', async (t) 
   t.is(leader(), 'n1');
 });
 
-test('transferLeader: without a name, a leader that hangs is waited for until another one leads', async (t) => {
+test('transferLeader: without a name, if the leader hangs, the client waits until another server leads', async (t) => {
   const { clock, client, servers, leader } = pair(() => null, { hangs: true });
   await settled(clock, client.members.transferLeader());
   t.is(leader(), 'n2');
   t.false(servers.of('transfer-leader').some(({ to }) => to === B));
 });
 
-test('remove: a change that an earlier leader may have begun is not called refused when the time is over', async (t) => {
+test('remove: the outcome is unknown, not a refusal, if an earlier leader may have begun the change', async (t) => {
   const { clock, client } = scene({
     [A]: willing({
       'open-session': (_request, reply) => reply({ type: 'opened', session: 1, hasTable: true }),

@@ -1,9 +1,9 @@
-// Servers that are known by name and get other addresses.
+// Servers that the client knows by host name, and whose addresses change.
 
 import test from 'ava';
 import { A, B, pass, scene, settled, willing } from '../support/fake-servers.ts';
 
-test('Client: a server that has moved is found by its name', async (t) => {
+test('Client: looks the name up again to find a server that has moved', async (t) => {
   let now = A;
   let lookedUp = 0;
   const lookUp = async (): Promise<readonly string[]> => {

@@ -2,7 +2,7 @@ import test from 'ava';
 import { QueuedTogether } from '#core/client/queued-together.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('QueuedTogether: those with one interval ask in the same moment, none later than its own', (t) => {
+test('QueuedTogether: waiters with the same interval ask together, and none waits longer than its interval', (t) => {
   const clock = new ManualClock();
   const queued = new QueuedTogether();
   const asked: string[] = [];
@@ -19,7 +19,7 @@ test('QueuedTogether: those with one interval ask in the same moment, none later
   t.deepEqual(asked.slice(2), [`slow at ${since + 2_300}`]);
 });
 
-test('QueuedTogether: one that is cancelled asks no more, and the last one takes the timer along', (t) => {
+test('QueuedTogether: a cancelled waiter does not ask, and cancelling the last waiter stops the timer', (t) => {
   const clock = new ManualClock();
   const queued = new QueuedTogether();
   let asked = 0;

@@ -1,4 +1,4 @@
-// The coursework's calls, in both profiles: their codes, and the coursework's times to the millisecond.
+// The coursework's calls in both profiles: their return codes, and the coursework's timing to the millisecond.
 
 import test from 'ava';
 import { UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
@@ -72,7 +72,7 @@ const statusOf = (given: {
   },
 });
 
-/** The server's side of the lock: token 5, one holder, as the state machine has it. */
+/** A fake server with one holder and token 5. It answers as the state machine would. */
 function lockServer(overrides: Parameters<typeof willing>[0] = {}): Handler {
   let depth = 0;
   const holds = (token: number): boolean => depth > 0 && token === 5;
@@ -98,7 +98,7 @@ function lockServer(overrides: Parameters<typeof willing>[0] = {}): Handler {
 }
 
 for (const profile of ['coursework', 'default'] as const) {
-  test(`rpc, ${profile}: init, acquire, append, release, close, each with its code`, async (t) => {
+  test(`rpc, ${profile}: init, acquire, append, release and close each return the right code`, async (t) => {
     const { clock, servers, rpc, opened } = connection(lockServer(), profile);
     t.is(await settled(clock, rpc.init(0, 7_700, 'host')), 0);
     t.is(rpc.message, 'Connected!');
@@ -138,8 +138,8 @@ for (const profile of ['coursework', 'default'] as const) {
     t.deepEqual(operations, ['acquire', 'append', 'release', 'close-session']);
   });
 
-  test(`rpc, ${profile}: outlives the server that it was opened to, which it asks at the caller’s address alone`, async (t) => {
-    // As the cluster knows them; n1 is known to the caller by another address, as behind a relay.
+  test(`rpc, ${profile}: fails over when its first server dies, and contacts that server only at the address that the caller gave`, async (t) => {
+    // The addresses that the cluster knows. The caller knows n1 by another address, as if through a relay.
     const members = { n1: '10.9.9.9:7700', n2: B };
     for (const ids of [['n1', 'n2'], ['n1']] as const) {
       const status = { members: ids.map((id) => ({ id, address: members[id] })), node: 'n1' };
@@ -148,7 +148,7 @@ for (const profile of ['coursework', 'default'] as const) {
       servers.handlers.set(B, server);
       t.is(await settled(clock, rpc.init(0, 7_700, 'host')), 0);
       t.is(await settled(clock, rpc.acquire()), 0);
-      // It asks for the others when there is time.
+      // The client asks for the other members in the background.
       await pass(clock, 1_500);
       servers.handlers.delete(A);
       const appended = settled(clock, rpc.append('file_1', 'x'));
@@ -159,7 +159,7 @@ for (const profile of ['coursework', 'default'] as const) {
   });
 }
 
-test('rpc, coursework: no answer: five transmissions two seconds apart, then an error that says so', async (t) => {
+test('rpc, coursework: without an answer, the client sends five times, two seconds apart, and then throws', async (t) => {
   const { clock, servers, rpc } = connection(lockServer({ append: () => {} }));
   await settled(clock, rpc.init(0, 7_700, 'host'));
   await settled(clock, rpc.acquire());
@@ -176,7 +176,7 @@ test('rpc, coursework: no answer: five transmissions two seconds apart, then an 
   t.is(clock.now() - started, COURSEWORK_TRIES * COURSEWORK_RESEND_MS);
 });
 
-test('rpc, coursework: its server dies, and another member answers within the five tries', async (t) => {
+test('rpc, coursework: when its server dies, the client reaches another member within the five tries', async (t) => {
   const members = [A, B].map((address, at) => ({ id: `n${at + 1}`, address }));
   const status = statusOf({ node: 'n1', members });
   const server = lockServer({ status: (_request, reply) => reply(status) });
@@ -193,7 +193,7 @@ test('rpc, coursework: its server dies, and another member answers within the fi
   );
 });
 
-test('rpc, coursework: a server that has started anew is found with the first resend, and sent at once what it lost', async (t) => {
+test('rpc, coursework: the client suspects a restart at the first resend, and resends at once when it finds the restarted server', async (t) => {
   let isUp = true;
   const append: Handler = (request, reply) => (isUp ? reply(answer(request.sequence)) : undefined);
   const status: Handler = (_request, reply) => reply(statusOf({ node: 'n1', members: [] }));
@@ -214,7 +214,7 @@ test('rpc, coursework: a server that has started anew is found with the first re
 });
 
 for (const profile of ['coursework', 'default'] as const) {
-  test(`rpc, ${profile}: of several servers any one will do`, async (t) => {
+  test(`rpc, ${profile}: works if only one of several given servers answers`, async (t) => {
     const { clock, servers, rpc } = connection(null, profile, [A, B]);
     servers.handlers.set(B, lockServer());
     t.is(await settled(clock, rpc.init(0, 7_700, ['one', 'other'])), 0);
@@ -224,7 +224,7 @@ for (const profile of ['coursework', 'default'] as const) {
   });
 }
 
-test('rpc, coursework: init without a server is an error after five tries, and may be tried again', async (t) => {
+test('rpc, coursework: without a server, init throws after five tries, and the caller may call it again', async (t) => {
   const { clock, servers, rpc } = connection(null);
   const error = await t.throwsAsync(settled(clock, rpc.init(0, 7_700, 'host')), {
     instanceOf: UnreachableError,
@@ -237,7 +237,7 @@ test('rpc, coursework: init without a server is an error after five tries, and m
   t.is(await settled(clock, rpc.init(0, 7_700, 'host')), 0);
 });
 
-test('rpc, coursework: an ACK pauses one second, and the count of tries starts again', async (t) => {
+test('rpc, coursework: after an ACK the client pauses for one second, and counts its tries from the start', async (t) => {
   let acks = 0;
   const { clock, servers, rpc } = connection(
     lockServer({
@@ -260,7 +260,7 @@ test('rpc, coursework: an ACK pauses one second, and the count of tries starts a
   t.deepEqual(gaps, [2_000, 2_000, 2_000, pause, 2_000, 2_000, 2_000, 2_000, pause]);
 });
 
-test('rpc, coursework: an acquire whose answers were all lost is left with the next, and delays no other client', async (t) => {
+test('rpc, coursework: if all answers to an acquire were lost, the client releases that extra entry after the next acquire', async (t) => {
   let depth = 0;
   const entered = new Set<number>();
   const acquire: Handler = (request, reply) => {
@@ -280,8 +280,8 @@ test('rpc, coursework: an acquire whose answers were all lost is left with the n
   t.is(depth, 0);
 });
 
-test('rpc, coursework: what follows a wait that was given up is not refused for the waiter that the servers still have', async (t) => {
-  // As the state machine has it: nothing else goes into the slot of an acquire that waits.
+test('rpc, coursework: after the client gives up a wait, its next request avoids the slot that the waiter still occupies', async (t) => {
+  // Like the state machine, this server refuses any other request in the slot of a waiting acquire.
   let waitsIn: number | undefined;
   const acquire: Handler = ({ attempt, body }, reply) => {
     if (body.type === 'operation') waitsIn = body.slot;
@@ -298,7 +298,7 @@ test('rpc, coursework: what follows a wait that was given up is not refused for 
   t.is(await settled(clock, rpc.close()), 0);
 });
 
-test('rpc, coursework: after a wait that was given up it can wait again, though the servers still have the first one', async (t) => {
+test('rpc, coursework: after giving up a wait, the client can acquire again although the servers still have the first waiter', async (t) => {
   let waits = false;
   const acquire: Handler = ({ sequence, attempt }, reply) => {
     if (sequence > 1) return reply(waits ? noAnswer(4, 'already-waiting') : answer(5, 2_000, attempt));
@@ -315,7 +315,7 @@ test('rpc, coursework: after a wait that was given up it can wait again, though 
   t.is(await settled(clock, rpc.acquire()), 0);
 });
 
-test('rpc, coursework: the lease is 2 s, not renewed, and without a deadline of its own', async (t) => {
+test('rpc, coursework: the lease is 2 s, and the client neither renews it nor enforces a deadline itself', async (t) => {
   const { clock, servers, rpc } = connection(lockServer());
   await settled(clock, rpc.init(0, 7_700, 'host'));
   await settled(clock, rpc.acquire());
@@ -325,12 +325,12 @@ test('rpc, coursework: the lease is 2 s, not renewed, and without a deadline of 
   });
   await pass(clock, 8_000, 10);
   t.is(servers.of('renew').length, 0);
-  // Nobody else waited: the server still accepts.
+  // No other client waited, so the server still accepts the token.
   t.is(await settled(clock, rpc.append('file_1', 'x')), 0);
   t.is(await settled(clock, rpc.release()), 0);
 });
 
-test('rpc, coursework: told that the lock is gone, it can acquire again', async (t) => {
+test('rpc, coursework: after learning that it has lost the lock, the client can acquire it again', async (t) => {
   let lost = true;
   const { clock, rpc } = connection(
     lockServer({
@@ -348,7 +348,7 @@ test('rpc, coursework: told that the lock is gone, it can acquire again', async 
   t.is(await settled(clock, rpc.append('file_1', 'x')), 0);
 });
 
-test('rpc, coursework: an idle connection keeps its session alive; one that ended is code 7, then a new one', async (t) => {
+test('rpc, coursework: an idle connection keeps its session alive; if the session ends, a call returns 7 and the client opens another', async (t) => {
   let ended = false;
   const { clock, servers, rpc } = connection(
     lockServer({
@@ -369,7 +369,7 @@ test('rpc, coursework: an idle connection keeps its session alive; one that ende
   t.is(servers.of('open-session').length, 2);
 });
 
-test('rpc, coursework: code 5 is reported at once, a passed-over waiter queues again by itself', async (t) => {
+test('rpc, coursework: the client returns code 5 at once, but queues again by itself when it was passed over', async (t) => {
   const { clock, servers, rpc } = connection(
     lockServer({
       acquire: (request, reply) =>
@@ -384,7 +384,7 @@ test('rpc, coursework: code 5 is reported at once, a passed-over waiter queues a
   t.is(servers.of('append').length, 1);
 });
 
-test('rpc, coursework: close closes the socket also without an answer, and says so', async (t) => {
+test('rpc, coursework: without an answer, close still closes the socket, and throws', async (t) => {
   const { clock, servers, rpc } = connection(lockServer({ 'close-session': () => {} }));
   await settled(clock, rpc.init(0, 7_700, 'host'));
   await t.throwsAsync(settled(clock, rpc.close()), { message: /^Cannot disconnect: no answer \(5 attempts/ });
@@ -393,7 +393,7 @@ test('rpc, coursework: close closes the socket also without an answer, and says 
   t.is(clock.timers, 0);
 });
 
-test('rpc, default: renews, and a lock lost is code 2 until it is acquired again', async (t) => {
+test('rpc, default: the client renews the lock; after a loss, calls return code 2 until it acquires again', async (t) => {
   let deaf = false;
   let token = 4;
   const { clock, servers, rpc } = connection(

@@ -1,4 +1,4 @@
-// Sessions: opened when needed, kept alive, windows of 32, and what waiting acquires do to them.
+// Sessions: how the client opens them and keeps them alive, their windows of 32, and the effect of waiting acquires.
 
 import test from 'ava';
 import { BrambleError, RefusedError, UnreachableError } from '#core/base/errors.ts';
@@ -29,7 +29,7 @@ const sequences = (sent: readonly Sent[]): number[] => [
   ...new Set(sent.map(({ request }) => request.sequence)),
 ];
 
-/** Appends are acknowledged, and answered one by one as the test wants it. */
+/** The server acknowledges appends, and holds their answers until the test releases them. */
 function holdingAppends() {
   const held: (() => void)[] = [];
   const append: Handler = (request, reply) => {
@@ -49,7 +49,7 @@ test('Sessions: at most 32 requests are under way; the others wait for their pla
   const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));
   await pass(clock, 10);
   t.is(sequences(servers.of('append')).length, SESSION_WINDOW);
-  // The second is answered: the window does not move, for it counts from the oldest.
+  // Answering the second request does not move the window, because the window starts at the oldest open request.
   held[1]?.();
   await pass(clock, 5);
   t.is(sequences(servers.of('append')).length, SESSION_WINDOW);
@@ -63,7 +63,7 @@ test('Sessions: at most 32 requests are under way; the others wait for their pla
   t.is(servers.of('open-session').length, 1);
 });
 
-test('Sessions: many callers at once get more windows, up to a bound, and no request is sent twice', async (t) => {
+test('Sessions: the client opens more sessions for many callers, up to a limit, and gives each request only one number', async (t) => {
   const { clock, servers, client, held, answerAll } = holdingAppends();
   const all = Promise.all(Array.from({ length: 400 }, () => client.append('log', 'x')));
   await pass(clock, 20);
@@ -77,14 +77,14 @@ test('Sessions: many callers at once get more windows, up to a bound, and no req
   t.is(requests.size, 400);
 });
 
-test('Sessions: large records get no more windows than one, however many callers there are', async (t) => {
+test('Sessions: the client opens no extra session for large records, however many callers there are', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   const record = new Uint8Array(BUSY_RECORD_BYTES_MAX + 1);
   await settled(clock, Promise.all(Array.from({ length: 200 }, () => client.append('log', record))));
   t.is(servers.of('open-session').length, 1);
 });
 
-test('Sessions: large values share that room, however they are written', async (t) => {
+test('Sessions: the client opens no extra session for large values, whichever call writes them', async (t) => {
   const value = 'x'.repeat(VALUE_BYTES_MAX);
   const token = { lock: 'files', token: 7 };
   const puts: ((client: Client) => Promise<unknown>)[] = [
@@ -101,7 +101,7 @@ test('Sessions: large values share that room, however they are written', async (
   }
 });
 
-test('Sessions: where there are many sessions already, large records still fill one window, and small ones pass', async (t) => {
+test('Sessions: even with many open sessions, large records fill only one window, and small records overtake them', async (t) => {
   const { clock, client, held, answerAll } = holdingAppends();
   const small = Promise.all(Array.from({ length: 400 }, () => client.append('log', 'x')));
   for (let turn = 0; turn < 20; turn++) await answerAll();
@@ -117,7 +117,7 @@ test('Sessions: where there are many sessions already, large records still fill 
   await settled(clock, Promise.all([large, passing]));
 });
 
-test('Sessions: of the largest records only so many are sent at once as wait for a server with room to spare', async (t) => {
+test('Sessions: the largest records fill at most half of the send queue for a server', async (t) => {
   const { clock, client, held, answerAll } = holdingAppends();
   const record = new Uint8Array(RECORD_BYTES_MAX);
   const all = Promise.all(Array.from({ length: 12 }, () => client.append('log', record)));
@@ -127,7 +127,7 @@ test('Sessions: of the largest records only so many are sent at once as wait for
   await settled(clock, all);
 });
 
-test('Sessions: a request that waits for a place gets it in the end, as long as those before it are answered', async (t) => {
+test('Sessions: a request waits for a place beyond its timeout, as long as the requests before it get answers', async (t) => {
   const { clock, client, held } = holdingAppends();
   const many = 2 * BUSY_SESSIONS_MAX * SESSION_WINDOW;
   const all = Promise.all(Array.from({ length: many }, () => client.append('log', 'x')));
@@ -140,7 +140,7 @@ test('Sessions: a request that waits for a place gets it in the end, as long as 
   t.true(clock.now() - startedAt > 1.5 * ANSWER_TIMEOUT_MS);
 });
 
-test('Sessions: once no answers come, a request that waits for a place fails as soon as one that has it', async (t) => {
+test('Sessions: when answers stop, requests that wait for a place fail as soon as those that have one', async (t) => {
   const { clock, client, held } = holdingAppends();
   const appends = Array.from({ length: 300 }, () => client.append('log', 'x'));
   const outcomes = Promise.allSettled(appends);
@@ -152,7 +152,7 @@ test('Sessions: once no answers come, a request that waits for a place fails as 
   t.is(failed.length, appends.length - answered.length);
 });
 
-test('Sessions: an acquire that waits pins its window, so that another session is opened for what follows', async (t) => {
+test('Sessions: a waiting acquire blocks its window, so the client opens another session for later requests', async (t) => {
   const queue: Handler = (request, reply) => {
     const { body } = request;
     const waits =
@@ -169,13 +169,14 @@ test('Sessions: an acquire that waits pins its window, so that another session i
     bySession.set(request.session, (bySession.get(request.session) ?? 0) + 1);
   }
   t.is(servers.of('open-session').length, 2);
-  // Kept in the first: the release of "mine", the cancel and the release of "busy"; used: two acquires, of which one is open.
+  // In the first session, the waiting acquire takes one place. Three more are reserved: for the release of "mine", and
+  // for the cancel and the release of "busy".
   t.is(bySession.get(1), SESSION_WINDOW - 1 - 3);
   await settled(clock, held.release());
   t.is(servers.of('release')[0]?.request.session, 1);
 });
 
-test('Sessions: an extra session that is of no use any more is closed, and not while it is', async (t) => {
+test('Sessions: the client closes an extra session once it is idle, but not while it holds a lock', async (t) => {
   let busy = true;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -217,7 +218,7 @@ test('Sessions: closing a client that had extra sessions leaves no timer, which 
   t.is(clock.timers, 0);
 });
 
-test('Sessions: a keep-alive goes out after 10 s of silence, and not before', async (t) => {
+test('Sessions: the client sends a keep-alive after 10 s of silence, and not before', async (t) => {
   const { clock, servers, client } = scene({ [A]: willing() });
   await settled(clock, client.append('log', 'x'));
   await pass(clock, KEEP_ALIVE_MS - 100, 10);
@@ -231,7 +232,7 @@ test('Sessions: a keep-alive goes out after 10 s of silence, and not before', as
   t.is(servers.of('keep-alive').length, 3);
 });
 
-test('Sessions: a keep-alive learns that an idle session has ended, and the next request opens another', async (t) => {
+test('Sessions: when a keep-alive shows that an idle session has ended, the next request opens another', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({ 'keep-alive': (_request, reply) => reply(refused(7, 'session-unknown')) }),
   });
@@ -246,7 +247,7 @@ test('Sessions: a keep-alive learns that an idle session has ended, and the next
   t.is(servers.of('append').at(-1)?.request.session, 2);
 });
 
-test('Sessions: an open whose answer is lost is repeated with the same nonce', async (t) => {
+test('Sessions: the client repeats an unanswered open-session with the same nonce', async (t) => {
   const { clock, servers, client } = scene({
     [A]: willing({
       'open-session': (request, reply) =>
@@ -262,7 +263,7 @@ test('Sessions: an open whose answer is lost is repeated with the same nonce', a
   t.regex(nonces[0] ?? '', /^[0-9a-f]{32}$/);
 });
 
-test('Sessions: one whose opening was given up may be there, so the next attempt asks for the same', async (t) => {
+test('Sessions: after giving up on an open-session, the client reuses its nonce, because the session may exist', async (t) => {
   const { clock, servers, client } = scene(
     { [A]: willing({ 'open-session': () => {} }) },
     { timeoutMs: 1_000 },
@@ -276,7 +277,7 @@ test('Sessions: one whose opening was given up may be there, so the next attempt
   t.is(new Set(nonces.map(([, nonce]) => nonce)).size, 1);
 });
 
-test('Sessions: refused for too many sessions, every waiting request is told', async (t) => {
+test('Sessions: when the server refuses with too-many-sessions, every waiting request gets that error', async (t) => {
   const { clock, client } = scene({
     [A]: willing({ 'open-session': (_request, reply) => reply(refused(4, 'too-many-sessions')) }),
   });
@@ -287,7 +288,7 @@ test('Sessions: refused for too many sessions, every waiting request is told', a
   }
 });
 
-test('Sessions: refused one more merely because there is much to do, the requests go on in those that are there', async (t) => {
+test('Sessions: when the server refuses an extra session, the requests continue in the existing one', async (t) => {
   let opened = 0;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -302,7 +303,7 @@ test('Sessions: refused one more merely because there is much to do, the request
   t.is(servers.of('open-session').length, 2);
 });
 
-test('Sessions: what finds no place within the timeout was certainly not begun', async (t) => {
+test('Sessions: a request that finds no place before its timeout fails as certainly not begun', async (t) => {
   const { clock, client } = scene(
     { [A]: willing({ append: (_request, reply) => reply({ type: 'ack' }) }) },
     { timeoutMs: 1_000 },
@@ -316,7 +317,7 @@ test('Sessions: what finds no place within the timeout was certainly not begun',
   for (const other of await settled(clock, Promise.all(first))) t.false((other as BrambleError).definite);
 });
 
-test('Sessions: close waits for what is under way, and does not wait for ever', async (t) => {
+test('Sessions: close waits for requests under way, but not for ever for its own answer', async (t) => {
   let late: (() => void) | null = null;
   const { clock, servers, client } = scene({
     [A]: willing({
@@ -359,7 +360,7 @@ test('Sessions: close does not wait out the timeout of requests to servers that 
   }
 });
 
-test('Sessions: closing a client ends its waits', async (t) => {
+test('Sessions: closing a client ends its waits for locks', async (t) => {
   const { clock, client } = scene({ [A]: willing({ acquire: (_request, reply) => reply({ type: 'ack' }) }) });
   const waiting = client.lock('files');
   const told = t.throwsAsync(waiting, { instanceOf: BrambleError });
@@ -368,7 +369,7 @@ test('Sessions: closing a client ends its waits', async (t) => {
   await told;
 });
 
-test('Sessions: a client that holds all the locks that it can is told so, and not that no server answers', async (t) => {
+test('Sessions: a client that holds as many locks as it can gets an error that says so', async (t) => {
   const { clock, client } = scene({ [A]: willing() }, { timeoutMs: 2_000 });
   const asked = Array.from({ length: 2_000 }, (_, at) => client.lock(`l${at}`, { ttlMs: 60_000 }));
   const results = await settled(clock, Promise.allSettled(asked));
@@ -377,7 +378,7 @@ test('Sessions: a client that holds all the locks that it can is told so, and no
   t.true(refused.every((error) => /as many locks as it can; release some/.test(error.message)));
 });
 
-test('Sessions: the room that a lock keeps for its release goes to no other request', async (t) => {
+test('Sessions: other requests cannot take the room that a lock reserves for its release', async (t) => {
   const { clock, servers, client, answerAll } = holdingAppends();
   const lock = await settled(clock, client.lock('a'));
   const all = Promise.all(Array.from({ length: 40 }, () => client.append('log', 'x')));

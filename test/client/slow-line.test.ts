@@ -1,4 +1,4 @@
-// A log that is read over a slow and poor line, in simulated time: what has arrived is not sent again.
+// Reading a log over a slow, lossy line in simulated time. The server must not resend data that has arrived.
 
 import test from 'ava';
 import { PAGE_BYTES_MAX } from '#core/base/limits.ts';
@@ -43,7 +43,7 @@ const PATHS = [
 
 for (const path of PATHS) {
   const { delayMs, queueMs } = path;
-  test(`Client.read: 1 MiB at 1 Mbit/s with 5 % lost, ${delayMs.join(' to ')} ms away and ${queueMs} ms of queue, takes at most twice the line's time`, async (t) => {
+  test(`Client.read: reading 1 MiB at 1 Mbit/s takes at most twice the ideal time, with 5 % loss, ${delayMs.join(' to ')} ms of delay and a ${queueMs} ms queue`, async (t) => {
     const { clock, program, server } = reading({ seed: 1, loss: 0.05, ...path });
     const lineMs = (RECORDS * RECORD_BYTES) / BYTES_PER_MS;
     let read = 0;
@@ -52,7 +52,7 @@ for (const path of PATHS) {
     });
     while (read === 0 && clock.now() < 2 * lineMs) {
       clock.advance(20);
-      // The client's promises are real ones.
+      // The clock is simulated, but the client's promises need a real turn of the event loop.
       await new Promise((resolve) => setImmediate(resolve));
     }
     t.is(read, RECORDS);

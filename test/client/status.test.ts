@@ -1,4 +1,4 @@
-// Ping and status: every server is asked, and the answers are put together.
+// Ping and status: the client asks every server, and merges the answers.
 
 import test from 'ava';
 import { UnreachableError } from '#core/base/errors.ts';
@@ -34,7 +34,7 @@ const view = (node: string, more: Partial<ServerStatus> = {}): ServerStatus => (
   ...more,
 });
 
-test('ping: each server in the order given, those that are silent with a problem', async (t) => {
+test('ping: lists the servers in the given order, and reports a problem for each silent one', async (t) => {
   const { clock, client } = scene(
     { [A]: willing(), [C]: willing() },
     { servers: [A, B, C], timeoutMs: 10_000 },
@@ -50,7 +50,7 @@ test('ping: each server in the order given, those that are silent with a problem
     ],
   );
   t.is(typeof pinged[1]?.problem, 'string');
-  // The client waits for a silent server not much longer than for those that answer.
+  // The client does not wait much longer for a silent server than for those that answer.
   t.true(clock.now() - started < 2_000);
   const { clock: other, client: alone } = scene({}, { servers: [A, B], timeoutMs: 500 });
   await t.throwsAsync(settled(other, alone.ping()), {
@@ -59,7 +59,7 @@ test('ping: each server in the order given, those that are silent with a problem
   });
 });
 
-test('ping: a server with several addresses is one, and those at which it does not listen cost no time', async (t) => {
+test('ping: lists a server with several addresses once, and does not wait for its silent addresses', async (t) => {
   const { clock, client } = scene({ [B]: willing() }, { servers: [[A, B]], timeoutMs: 10_000 });
   const started = clock.now();
   const pinged = await settled(clock, client.ping());
@@ -71,7 +71,7 @@ test('ping: a server with several addresses is one, and those at which it does n
   t.is((await settled(clock, client.kv.put('k', 'v'))).revision, 1);
 });
 
-test('status: the newest term with its leader wins, and members are reachable as they answered', async (t) => {
+test('status: reports the newest term and its leader, and marks the members that answered as reachable', async (t) => {
   const { clock, servers, client } = scene(
     {
       [A]: willing({ status: (_request, reply) => reply({ type: 'status', status: view('n1') }) }),
@@ -96,7 +96,7 @@ test('status: the newest term with its leader wins, and members are reachable as
   t.is(servers.of('open-session').length, 0);
 });
 
-test('status: one server’s address tells of every member, if asked to', async (t) => {
+test('status: with everyMember, the client asks all members although it was given only one address', async (t) => {
   const says = (node: string, members: readonly MemberStatus[]) =>
     willing({ status: (_request, reply) => reply({ type: 'status', status: view(node, { members }) }) });
   // What a follower knows of the others.
@@ -118,7 +118,7 @@ test('status: one server’s address tells of every member, if asked to', async 
   t.true(clock.now() - started < 2_000, 'a silent leader is not waited for');
 });
 
-test('status: a slow server that falls silent is suspected, though there was time for one transmission only', async (t) => {
+test('status: the client suspects a slow server that falls silent, even if it had time for only one transmission', async (t) => {
   const clock = new ManualClock();
   const slowly = willing({ ping: (_request, reply) => void clock.after(600, () => reply(pong)) });
   const pong = { type: 'pong', node: 'n2' } as const;
@@ -130,7 +130,7 @@ test('status: a slow server that falls silent is suspected, though there was tim
   t.true(servers.suspected.includes(B), 'it may have started anew, under another boot');
 });
 
-test('mergeStatus: a leader knows itself best, and where the others are; without a known leader it is null', (t) => {
+test('mergeStatus: takes a member’s state from the member and its address from the others; an unknown leader is null', (t) => {
   const follower = view('n2', { members: [member('n1', { commitIndex: 3 })] });
   const leader = view('n1', { members: [member('n1', { role: 'leader', commitIndex: 9 })] });
   for (const order of [
@@ -158,8 +158,8 @@ test('mergeStatus: a leader knows itself best, and where the others are; without
   t.is(lost.term, 7);
 });
 
-test('mergeStatus: of servers of two clusters those of the first are taken, and the others named', (t) => {
-  // Both call their servers n1 and so on.
+test('mergeStatus: when servers of two clusters answer, it uses the first cluster and reports the others as problems', (t) => {
+  // Both clusters call their servers n1, n2 and so on.
   const stranger = view('n1', { clusterId: '11', cluster: 'other', term: 9, leader: 'n2' });
   const views = [view('n2', { clusterId: '' }), view('n1'), stranger].map((status, index) => ({
     address: [C, A, B][index] as string,

@@ -1,4 +1,5 @@
-// Sessions with a table of open requests: one is enough, a wait holds up nothing, and what nobody wants any more is taken back.
+// Sessions with a table of open requests. One such session is enough, because a waiting acquire blocks no other
+// request. The client takes back requests that their callers have given up.
 
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError } from '#core/base/errors.ts';
@@ -19,7 +20,7 @@ import {
   willing,
 } from '../support/fake-servers.ts';
 
-/** Gives sessions with a table, one after the other. */
+/** A server that opens sessions with a table, numbered from 1. */
 function withTable(overrides: Partial<Record<string, Handler>> = {}): Handler {
   let sessions = 0;
   const open: Handler = (_request, reply) => reply({ type: 'opened', session: ++sessions, hasTable: true });
@@ -54,7 +55,7 @@ test('Sessions: one client holds many locks, and waits for others, in one sessio
   t.true(Math.max(...slots) < 300 + REQUESTS_UNDER_WAY_MAX);
 });
 
-test('lock: when waitMs is over the acquire is taken back at once, by its slot and number, though no server has it yet', async (t) => {
+test('lock: when waitMs is over, the client takes the acquire back by slot and number, even if no server acknowledged it', async (t) => {
   let isTakenBack = false;
   const { clock, servers, client } = scene({
     [A]: withTable({
@@ -73,7 +74,7 @@ test('lock: when waitMs is over the acquire is taken back at once, by its slot a
   t.deepEqual(takeBack, { type: 'take-back', lock: 'files', owner: 1, ...placeOf(acquire) } as Operation);
 });
 
-test('lock: a wait that no server answers is taken back when one returns; its slot stays taken until then, and a grant is released', async (t) => {
+test('lock: the client keeps the slot of an unanswered acquire until it can take it back, and then releases any grant', async (t) => {
   let isSilent = true;
   const whenHeard =
     (handler: Handler): Handler =>
@@ -103,7 +104,7 @@ test('lock: a wait that no server answers is taken back when one returns; its sl
 });
 
 for (const how of ['stopped', 'asleep'] as const) {
-  test(`Sessions: after the process was ${how} for long, what is asked for is done in a new session, and nobody notices`, async (t) => {
+  test(`Sessions: after the process was ${how} for long, requests succeed in a new session`, async (t) => {
     let hasEnded = false;
     const inEnded = (session: number): boolean => hasEnded && session === 1;
     const { clock, servers, client } = scene({
@@ -121,7 +122,7 @@ for (const how of ['stopped', 'asleep'] as const) {
     hasEnded = true;
     if (how === 'asleep') {
       sleptMs += 2 * SESSION_TIMEOUT_MS;
-      // A sleep is noticed within a second.
+      // The client notices a sleep within a second.
       await pass(clock, 1_000, 100);
     } else clock.skip(2 * SESSION_TIMEOUT_MS);
     const sent = servers.of('append').length;
@@ -139,7 +140,7 @@ for (const how of ['stopped', 'asleep'] as const) {
   });
 }
 
-test('Sessions: a standstill that the session has outlived costs one question, and no other session', async (t) => {
+test('Sessions: if the session survived a pause of the process, the client sends one keep-alive and opens no new session', async (t) => {
   const { clock, servers, client } = scene({ [A]: withTable({ acquire: ack }) });
   await settled(clock, client.append('log', 'x'));
   clock.skip(2 * SESSION_TIMEOUT_MS);
@@ -148,7 +149,7 @@ test('Sessions: a standstill that the session has outlived costs one question, a
   t.is(servers.of('open-session').length, 1);
 });
 
-test('lock: one that is refused while an earlier attempt is in doubt is taken back, since that one may still come', async (t) => {
+test('lock: the client takes back a refused acquire if an earlier, unanswered attempt may still arrive', async (t) => {
   const { clock, servers, client } = scene({
     [A]: withTable({
       acquire: ({ attempt }, reply) => void (attempt > 1 && reply(refused(4, 'too-many-grants'))),

@@ -1,9 +1,9 @@
-// What a leader keeps of its log behind a snapshot, and how often it makes one for a member.
+// Which entries a leader keeps after a snapshot, and how often it takes a snapshot for a member.
 
 import test from 'ava';
 import { Stage, T } from './stage.ts';
 
-/** `a` leads and has committed entries with `b`. What it sends to `c` is on its way. */
+/** `a` leads and has committed entries with `b`. Its messages to `c` are not delivered yet. */
 function scene(): Stage {
   const stage = new Stage(['a', 'b', 'c']);
   stage.elect('a', 'a,b');
@@ -16,7 +16,7 @@ function commit(stage: Stage): void {
   stage.settle('a,b');
 }
 
-/** As the server says when a snapshot of all that is applied is durable. Returns where it ends. */
+/** Tells the leader that a snapshot of all applied entries is durable. Returns the snapshot's index. */
 function save(stage: Stage): number {
   const { commitIndex } = stage.raft('a');
   stage.raft('a').compact(commitIndex, stage.now);
@@ -24,7 +24,7 @@ function save(stage: Stage): number {
   return commitIndex;
 }
 
-/** Every other server falls silent. */
+/** Runs four heartbeat rounds among these servers. The other servers stay silent. */
 function beat(stage: Stage, among: string): void {
   for (let round = 0; round < 4; round++) {
     stage.now += T / 2;
@@ -33,7 +33,7 @@ function beat(stage: Stage, among: string): void {
   }
 }
 
-test('Raft: a member that is there gets the last entries although a snapshot stands for them by now', (t) => {
+test('Raft: a live member gets the last entries even though a snapshot already covers them', (t) => {
   const stage = scene();
   const index = save(stage);
   t.is(stage.raft('a').snapshotIndex, index);
@@ -44,7 +44,7 @@ test('Raft: a member that is there gets the last entries although a snapshot sta
   t.is(stage.raft('a').log.snapshotIndex, index, 'nobody needs them any more');
 });
 
-test('Raft: entries are kept for a member that is there, however many snapshots are taken meanwhile', (t) => {
+test('Raft: the leader keeps the entries that a live member needs, however many snapshots it takes meanwhile', (t) => {
   const stage = scene();
   save(stage);
   commit(stage);
@@ -56,7 +56,7 @@ test('Raft: entries are kept for a member that is there, however many snapshots 
   t.is(stage.raft('a').log.snapshotIndex, second);
 });
 
-test('Raft: for a member that fetches a snapshot, what comes after it is kept until it has that or is gone', (t) => {
+test('Raft: while a member fetches a snapshot, the leader keeps the entries that follow it', (t) => {
   const stage = scene();
   beat(stage, 'a,b');
   const first = save(stage);
@@ -76,7 +76,7 @@ test('Raft: for a member that fetches a snapshot, what comes after it is kept un
   t.is(stage.raft('a').log.snapshotIndex, last, 'it has gone away');
 });
 
-test('Raft: an old acknowledgement of a member that needs a snapshot begins no other one', (t) => {
+test('Raft: a stale acknowledgement from a member that needs a snapshot does not start another snapshot', (t) => {
   const stage = scene();
   beat(stage, 'a,b');
   const index = save(stage);

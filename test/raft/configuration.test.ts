@@ -9,13 +9,13 @@ const members = ['-', '0', 'n1'].map((node) => ({
   voter: true,
 }));
 
-test('decodeConfiguration: one without a version, as the first programs wrote it, is of version 1', (t) => {
+test('decodeConfiguration: a configuration without a version, as the first releases wrote it, has version 1', (t) => {
   for (const count of [1, 2, 3]) {
     const configuration = { clusterId: 'b'.repeat(32), clusterName, members: members.slice(0, count) };
     for (const version of [1, 2, 3]) {
       const bytes = encodeConfiguration({ ...configuration, version });
       t.deepEqual(decodeConfiguration(bytes), { ok: true, value: { ...configuration, version } });
-      // Behind the format and two texts, each with its length.
+      // The version follows the format byte and two texts, each with its length.
       const at = 1 + 1 + 32 + 1 + clusterName.length;
       const first = Uint8Array.from([...bytes.subarray(0, at), ...bytes.subarray(at + 1)]);
       t.deepEqual(decodeConfiguration(first), { ok: true, value: { ...configuration, version: 1 } });

@@ -21,7 +21,7 @@ function recovered(terms: readonly number[], writtenCommitIndex: number): LocalL
   );
 }
 
-/** An append of entries of these terms, after an entry. */
+/** An append message with entries of these terms, which follow `previous`. */
 function append(previous: { readonly index: number; readonly term: number }, terms: readonly number[]) {
   const entries = terms.map((term, at) => entry(previous.index + 1 + at, term));
   const { index: previousIndex, term: previousTerm } = previous;
@@ -37,7 +37,7 @@ test('LocalLog: a committed entry is never replaced, whatever a leader sends', (
   t.deepEqual(local.take('leader'), { entries: [entry(3, 2)], committed: [entry(1, 1), entry(2, 1)] });
 });
 
-test('LocalLog: of what the leader has committed only that counts which is known to agree', (t) => {
+test('LocalLog: a follower commits only entries that it knows to match the leader’s log', (t) => {
   const local = recovered([1, 1, 1], 0);
   local.commitReceived(3);
   t.is(local.commitIndex, 0);
@@ -48,7 +48,7 @@ test('LocalLog: of what the leader has committed only that counts which is known
   t.is(local.commitIndex, 2);
 });
 
-test('LocalLog: an entry is handed out once for the disk, and the one that replaces it, too', (t) => {
+test('LocalLog: hands each entry out for writing once, including an entry that replaces another', (t) => {
   const local = recovered([1], 1);
   local.receive(append({ index: 1, term: 1 }, [1, 1]));
   t.deepEqual(local.take('leader').entries, [entry(2, 1), entry(3, 1)]);
@@ -61,7 +61,7 @@ test('LocalLog: an entry is handed out once for the disk, and the one that repla
   t.deepEqual(local.take('leader').entries, [entry(3, 2)]);
 });
 
-test('LocalLog: a follower lets what is committed wait for the write under way, but not for the one after it', (t) => {
+test('LocalLog: a follower delays applying committed entries for the current write, but not for the next one', (t) => {
   const local = recovered([1], 1);
   t.deepEqual(local.take('follower').committed, [entry(1, 1)]);
   local.receive(append({ index: 1, term: 1 }, [1]));
@@ -76,7 +76,7 @@ test('LocalLog: a follower lets what is committed wait for the write under way, 
   t.deepEqual(local.take('leader').committed, [entry(3, 1)]);
 });
 
-test('LocalLog: nothing is applied while a snapshot takes the place of all; what was committed behind it is, after it', (t) => {
+test('LocalLog: applies nothing while it installs a snapshot, and then applies the committed entries that follow it', (t) => {
   const local = recovered([1, 1, 1], 1);
   t.deepEqual(local.take('follower').committed, [entry(1, 1)]);
   local.receive(append({ index: 3, term: 1 }, []));
@@ -92,7 +92,7 @@ test('LocalLog: nothing is applied while a snapshot takes the place of all; what
   });
 });
 
-test('LocalLog: a snapshot that it does not agree with leaves nothing behind it, and what comes then is written', (t) => {
+test('LocalLog: a snapshot that conflicts with the log discards the later entries, and new entries are written', (t) => {
   const local = recovered([1, 1, 1, 1], 0);
   local.install({ index: 2, term: 2, configuration });
   t.deepEqual([local.receivedIndex, local.durableIndex], [2, 2]);
@@ -101,7 +101,7 @@ test('LocalLog: a snapshot that it does not agree with leaves nothing behind it,
   t.deepEqual(local.take('follower').entries, [entry(3, 2)]);
 });
 
-test('LocalLog: only what is durable and applied here can be compacted', (t) => {
+test('LocalLog: compacts only entries that this server has made durable and applied', (t) => {
   const local = recovered([1, 1], 1);
   t.throws(() => local.compact(1), { message: /cannot compact to 1: applied is 0/ });
   local.take('leader');
@@ -109,7 +109,7 @@ test('LocalLog: only what is durable and applied here can be compacted', (t) => 
   t.throws(() => local.compact(3), { message: /cannot compact to 3: durable is 2/ });
 });
 
-test('LocalLog: a durable snapshot stands for its entries, also where the news of their write names one that was replaced', (t) => {
+test('LocalLog: a saved snapshot makes its entries durable, even if the report of their write names a replaced entry', (t) => {
   const local = recovered([1], 1);
   local.receive({ ...append({ index: 1, term: 1 }, [1, 1, 1]), commitIndex: 3 });
   local.take('follower');

@@ -4,7 +4,7 @@ import { RaftLog } from '#core/raft/log.ts';
 
 const named = (clusterName: string) => ({ clusterId: '', clusterName, version: 1, members: [] });
 
-test('RaftLog: compacting keeps the members in force, and those that are to come into force', (t) => {
+test('RaftLog: compacting keeps the configuration at the snapshot, and any later one', (t) => {
   const entries = ['first', 'second'].map((name, at) => ({
     ...({ index: at + 1, term: 1, type: 'configuration' } as const),
     data: encodeConfiguration(named(name)),
@@ -16,7 +16,7 @@ test('RaftLog: compacting keeps the members in force, and those that are to come
   t.deepEqual(log.configuration, named('second'));
 });
 
-test('RaftLog: the entries that fit some memory are the last ones', (t) => {
+test('RaftLog: fittingFrom finds the newest entries that fit into a given amount of memory', (t) => {
   const entries = [1, 2, 3, 4].map((index) => ({
     ...({ index, term: 1, type: 'no-op' } as const),
     data: new Uint8Array(),

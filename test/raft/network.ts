@@ -1,5 +1,5 @@
-// A handful of Rafts on a seeded network with disks that lag behind: what tests of core/raft drive. Crashes lose what was
-// not durable; messages are lost, doubled, delayed and reordered; links are cut one way.
+// A few Raft instances on a seeded network with slow disks, for the tests of core/raft. A crash loses whatever was not
+// durable. The network loses, duplicates, delays and reorders messages, and can cut a link in one direction.
 
 import { strict as assert } from 'node:assert';
 import { Prng } from '#core/base/prng.ts';
@@ -120,7 +120,7 @@ export class Network {
     this.node(name).raft = null;
   }
 
-  /** One millisecond. */
+  /** Advances the simulation by one millisecond. */
   step(): void {
     this.now += 1;
     for (const node of this.nodes.values()) {

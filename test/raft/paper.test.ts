@@ -1,5 +1,5 @@
-// The rules of the Raft paper ("In Search of an Understandable Consensus Algorithm", §5 to §8) and of Ongaro's dissertation
-// (written "diss."), section by section.
+// The rules of the Raft paper ("In Search of an Understandable Consensus Algorithm", §5 to §8) and of Ongaro's
+// dissertation (written "diss."), section by section.
 
 import test from 'ava';
 import type { Member } from '#core/raft/configuration.ts';
@@ -7,7 +7,7 @@ import { Stage, T } from './stage.ts';
 
 const ABC = ['a', 'b', 'c'];
 
-test('§5.1: a server adopts a newer term, and a leader that meets one follows', (t) => {
+test('§5.1: a leader that sees a newer term adopts it and becomes a follower', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.say('c', 'a', 9, { type: 'newer-term' });
@@ -16,7 +16,7 @@ test('§5.1: a server adopts a newer term, and a leader that meets one follows',
   t.is(stage.actor('a').hardState.term, 9, 'on its disk too');
 });
 
-test('§5.1: a message of an older term changes nothing and is answered with the newer one', (t) => {
+test('§5.1: a server ignores a message from an older term, and answers with its own term', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const entries = [{ index: 3, term: 1, type: 'no-op', data: new Uint8Array() }] as const;
@@ -29,7 +29,7 @@ test('§5.1: a message of an older term changes nothing and is answered with the
   );
 });
 
-test('§5.2: a follower that hears no leader for T becomes a candidate; one that does stays', (t) => {
+test('§5.2: a follower stays one while it hears a leader, and campaigns after T of silence', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   for (let round = 0; round < 10; round++) {
@@ -44,7 +44,7 @@ test('§5.2: a follower that hears no leader for T becomes a candidate; one that
   t.is(stage.raft('b').role, 'pre-candidate');
 });
 
-test('§5.2: one vote a term, first come first served, also after a restart', (t) => {
+test('§5.2: a server votes once a term, for the first candidate that asks, and remembers that after a restart', (t) => {
   const stage = new Stage(ABC);
   const vote = { type: 'vote', lastIndex: 1, lastTerm: 1, transfer: 0 } as const;
   const granted = () => stage.take('c>*').map(({ to, body }) => [to, 'granted' in body && body.granted]);
@@ -57,7 +57,7 @@ test('§5.2: one vote a term, first come first served, also after a restart', (t
   t.deepEqual(granted(), [['a', true]], 'the same one may ask again');
 });
 
-test('§5.2: a split vote ends with another term', (t) => {
+test('§5.2: an election in the next term resolves a split vote', (t) => {
   const stage = new Stage(['a', 'b', 'c', 'd']);
   stage.now += 2 * T + 1;
   for (const name of ['a', 'b']) stage.tick(name);
@@ -89,7 +89,7 @@ test('§5.3: an entry is committed once a majority has it on disk, and applied b
   for (const name of ABC) t.deepEqual(stage.actor(name).applied, ['x', 'y'], name);
 });
 
-test('§5.3: acknowledgements that were lost are asked for again, without another entry', (t) => {
+test('§5.3: the leader asks again for lost acknowledgements, even without a new entry', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.propose('a', 'x');
@@ -103,7 +103,7 @@ test('§5.3: acknowledgements that were lost are asked for again, without anothe
   t.deepEqual(stage.actor('a').applied, ['x']);
 });
 
-test('§5.3: what travels in fragments and was overtaken is not sent again, unless it never comes', (t) => {
+test('§5.3: the leader resends a fragmented append that was overtaken only if it never arrives', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.settle();
@@ -163,7 +163,7 @@ test('§5.4.1: no server that lacks a committed entry is elected', (t) => {
   t.deepEqual(stage.actor('b').applied, ['x']);
 });
 
-test('§5.4.2: a new leader commits what older terms left with an entry of its own', (t) => {
+test('§5.4.2: a new leader commits the entries of older terms by committing an entry of its own', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.propose('a', 'x');
@@ -174,7 +174,7 @@ test('§5.4.2: a new leader commits what older terms left with an entry of its o
   t.deepEqual(stage.actor('b').applied, ['x']);
 });
 
-test('§5.4.3: a new leader takes from others what older terms have committed, if its log has that very entry', (t) => {
+test('§5.4.3: a new leader accepts another server’s commit index only if its own log has that exact entry', (t) => {
   const stage = new Stage(['a', 'b', 'c']);
   stage.elect('a');
   const { term } = stage.raft('a');
@@ -195,7 +195,7 @@ test('§5.4.3: a new leader takes from others what older terms have committed, i
   t.is(b.commitIndex, commitIndex);
 });
 
-test('diss. 3.10: a leader hands over to one that has the whole log, which wins although it is alive', (t) => {
+test('diss. 3.10: a leader hands over once the successor has the whole log, and the successor wins although the leader is alive', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.propose('a', 'x');
@@ -207,13 +207,13 @@ test('diss. 3.10: a leader hands over to one that has the whole log, which wins 
   t.deepEqual(stage.actor('b').applied, ['x']);
 });
 
-test('diss. 3.10: a server that stood still does not follow a request that is over when it goes on', (t) => {
+test('diss. 3.10: a server that resumes after a pause ignores a transfer that the leader has given up', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.raft('a').transferTo('b', stage.now, { atOnce: true });
   stage.pump('a');
   const missed = stage.take('a>b');
-  // Nobody campaigns within T, so that the leader gives it up and goes on.
+  // No server campaigns within T, so the leader gives up the transfer and keeps leading.
   for (let round = 0; round < 5; round++) {
     stage.now += T / 3;
     stage.tick('a');
@@ -227,7 +227,7 @@ test('diss. 3.10: a server that stood still does not follow a request that is ov
   t.deepEqual([stage.raft('b').role, stage.raft('a').role], ['follower', 'leader']);
 });
 
-test('diss. 3.10: a server whose disk stalls or is being replaced does not stand for election, nor if it is asked to', (t) => {
+test('diss. 3.10: a server whose disk stalls or is being replaced does not campaign, even if the leader asks it to', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const disk = { roomy: true, stalledMs: 2_000, syncP99Ms: 0 };
@@ -243,7 +243,7 @@ test('diss. 3.10: a server whose disk stalls or is being replaced does not stand
   t.is(stage.raft('b').role, 'pre-candidate');
 });
 
-test('diss. 4.1: a change of more than one server is refused, and a second one before the first is committed', (t) => {
+test('diss. 4.1: the leader refuses to change more than one server at once, or to start a change before the last is committed', (t) => {
   const stage = new Stage(['a', 'b', 'c', 'd', 'e']);
   stage.elect('a');
   const raft = stage.raft('a');
@@ -262,7 +262,7 @@ test('diss. 4.1: a change of more than one server is refused, and a second one b
   t.is(typeof raft.proposeConfiguration(without('d', 'e')), 'number');
 });
 
-test('diss. 4.1: the last voter stays one', (t) => {
+test('diss. 4.1: the last voter cannot become a learner', (t) => {
   const stage = new Stage(['a']);
   stage.elect('a');
   const { configuration } = stage.raft('a');
@@ -270,7 +270,7 @@ test('diss. 4.1: the last voter stays one', (t) => {
   t.is(stage.raft('a').proposeConfiguration({ ...configuration, members }), 'not-one-change');
 });
 
-test('diss. 4.2.1: a learner gets the log, counts for no majority, and becomes a voter by itself', (t) => {
+test('diss. 4.2.1: a learner gets the log but does not count for a majority, and the leader then promotes it', (t) => {
   const stage = new Stage(['a', 'b', 'c?']);
   stage.elect('a', 'a,b');
   stage.take();
@@ -286,7 +286,7 @@ test('diss. 4.2.1: a learner gets the log, counts for no majority, and becomes a
   t.deepEqual(stage.actor('c').applied, ['x']);
 });
 
-test('diss. 4.2.1: a member that comes with another disk has acknowledged nothing', (t) => {
+test('diss. 4.2.1: when a member gets a new disk, the leader forgets what it had acknowledged', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const replace = (change: { readonly voter?: false; readonly storageId?: string }) => {
@@ -302,7 +302,7 @@ test('diss. 4.2.1: a member that comes with another disk has acknowledged nothin
   t.is(stage.raft('a').progress('c')?.matchIndex, 0);
 });
 
-test('diss. 4.2.3: a removed server deposes no leader', (t) => {
+test('diss. 4.2.3: a removed server cannot depose the leader', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const { configuration } = stage.raft('a');
@@ -311,14 +311,14 @@ test('diss. 4.2.3: a removed server deposes no leader', (t) => {
   stage.pump('a');
   stage.settle('a,b');
   stage.take();
-  // It knows of nothing; what it says in a higher term moves nobody who hears a leader.
+  // c does not know that it was removed. Servers that hear a leader ignore its higher term.
   stage.say('c', 'b', 7, { type: 'vote', lastIndex: 2, lastTerm: 2, transfer: 0 });
   t.is(stage.raft('b').term, 2);
   stage.say('c', 'a', 7, { type: 'vote', lastIndex: 2, lastTerm: 2, transfer: 0 });
   t.is(stage.raft('a').role, 'leader');
 });
 
-test('diss. 6.2: a leader that hears no majority for T steps down; one that stood still asks first', (t) => {
+test('diss. 6.2: a leader steps down when it hears no majority for T, but after a pause of its own it asks first', (t) => {
   const stage = new Stage(ABC);
   const silence = () => {
     for (let part = 0; part < 4; part++) {
@@ -331,7 +331,7 @@ test('diss. 6.2: a leader that hears no majority for T steps down; one that stoo
   silence();
   t.is(stage.raft('a').role, 'follower');
   stage.elect('a');
-  // A busy machine: the others were there all the while.
+  // The leader's machine was busy. The other servers were up all the time.
   stage.now += 5 * T;
   stage.tick('a');
   t.is(stage.raft('a').role, 'leader');
@@ -347,7 +347,7 @@ test('diss. 6.2: a leader that hears no majority for T steps down; one that stoo
   t.is(stage.raft('a').role, 'follower');
 });
 
-test('diss. 6.2: a leader whose T becomes shorter judges its last rounds by the longer one', (t) => {
+test('diss. 6.2: when T shrinks, the leader judges its last rounds by the old, longer T', (t) => {
   const stage = new Stage(ABC);
   const setT = (electionTimeoutMs: number) =>
     stage.raft('a').setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0 });
@@ -359,7 +359,7 @@ test('diss. 6.2: a leader whose T becomes shorter judges its last rounds by the 
   setT(4 * T);
   round();
   stage.settle();
-  // The next round is due after more than T: nobody could be heard in the meantime.
+  // The next round is due after more than the new T, so the leader cannot have heard any server within T.
   setT(T);
   round();
   t.is(stage.raft('a').role, 'leader');
@@ -370,7 +370,7 @@ test('diss. 6.2: a leader whose T becomes shorter judges its last rounds by the 
   t.not(stage.raft('a').role, 'leader', 'silence is not');
 });
 
-test('diss. 6.2: a leader whose T becomes a little shorter a few times, and then much, stays', (t) => {
+test('diss. 6.2: a leader keeps leading when T shrinks a little several times, and then a lot', (t) => {
   for (let few = 1; few <= 9; few++) {
     const stage = new Stage(ABC);
     stage.elect('a');
@@ -385,7 +385,7 @@ test('diss. 6.2: a leader whose T becomes a little shorter a few times, and then
   }
 });
 
-test('diss. 6.2: a follower has the patience that its leader’s last heartbeat asks for', (t) => {
+test('diss. 6.2: a follower uses the election timeout from its leader’s last heartbeat', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.raft('a').setTiming({ electionTimeoutMs: 4 * T, heartbeatMs: (4 * T) / 3, voteWriteMs: 0 });
@@ -398,10 +398,10 @@ test('diss. 6.2: a follower has the patience that its leader’s last heartbeat 
   t.is(stage.raft('b').role, 'follower');
 });
 
-test('diss. 6.2: constant reads do not keep a leader that hears no other server', (t) => {
+test('diss. 6.2: a leader that hears no other server steps down, even under constant reads', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
-  // Each read asks for a round of heartbeats, so that the next one by itself is never due.
+  // Each read starts a round of heartbeats, so the regular round never comes due.
   for (let read = 1; read <= 3 * T && stage.raft('a').role === 'leader'; read++) {
     stage.now += 1;
     stage.raft('a').confirm(read);
@@ -413,7 +413,7 @@ test('diss. 6.2: constant reads do not keep a leader that hears no other server'
   t.true(stage.actor('a').abandoned.length > 0);
 });
 
-test('diss. 6.4: a read waits for a round that began after it, and for an entry of the own term', (t) => {
+test('diss. 6.4: a read waits for a round that began after it, and for a committed entry of the leader’s term', (t) => {
   const stage = new Stage(ABC);
   stage.timeout('a');
   for (const kind of ['pre-vote', 'pre-vote-reply', 'vote', 'vote-reply']) stage.settle(`* ${kind}`);
@@ -431,7 +431,7 @@ test('diss. 6.4: a read waits for a round that began after it, and for an entry 
   t.deepEqual(stage.actor('a').confirmed, [2]);
 });
 
-test('diss. 9.6: a pre-vote raises no term and is refused while a leader is heard', (t) => {
+test('diss. 9.6: a pre-vote does not raise the term, and a server that hears a leader refuses it', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.say('c', 'b', 3, { type: 'pre-vote', lastIndex: 2, lastTerm: 2 });
@@ -445,7 +445,7 @@ test('diss. 9.6: a pre-vote raises no term and is refused while a leader is hear
   t.is(stage.raft('b').term, 2);
 });
 
-test('diss. 10.2.1: entries are sent ahead of their acknowledgements, and come in any order', (t) => {
+test('diss. 10.2.1: the leader sends entries without waiting for acknowledgements, and a follower accepts them in any order', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   for (const text of ['1', '2', '3']) stage.propose('a', text);

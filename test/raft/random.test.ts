@@ -1,4 +1,4 @@
-// Random runs of a small cluster: whatever the network and the disks do, what is committed stays, in one order.
+// Random runs of a small cluster. Whatever the network and the disks do, committed entries stay and keep their order.
 
 import test from 'ava';
 import { scale } from '../support/scale.ts';
@@ -34,7 +34,7 @@ function randomRun(seed: number): { committed: number; leaders: number } {
   network.cut.clear();
   network.faults = { loss: 0, duplicate: 0, delayMs: 2 };
   for (const name of down) network.start(name);
-  // A leader that was cut off may still think that it leads and take the first proposal; then another is made.
+  // A leader that was cut off may still think that it leads, and take the first proposal. So the test proposes again.
   let index = Number.POSITIVE_INFINITY;
   let proposedAt = Number.NEGATIVE_INFINITY;
   network.until(() => {
@@ -47,7 +47,7 @@ function randomRun(seed: number): { committed: number; leaders: number } {
   return { committed: network.committed.size, leaders: network.leaders.size };
 }
 
-test('Raft: random crashes, cuts, losses and slow disks never change what was committed, and it goes on after', (t) => {
+test('Raft: random crashes, cuts, losses and slow disks never change committed entries, and the cluster recovers', (t) => {
   let committed = 0;
   let leaders = 0;
   for (let seed = 1; seed <= scale(1_000); seed++) {

@@ -1,4 +1,4 @@
-// What a leader sends again because nothing answers it, when, and how often.
+// What a leader resends when it gets no answer, when it does so, and how often.
 
 import test from 'ava';
 import { REPEAT_FLOOR_MS } from '#core/base/limits.ts';
@@ -25,7 +25,7 @@ function wait(stage: Stage): number {
   return stage.now - before;
 }
 
-test('Raft: an entry that both followers missed is sent again once its acknowledgement is late, and is committed', (t) => {
+test('Raft: the leader resends an entry that both followers missed once the acknowledgements are late, and commits it', (t) => {
   const stage = scene();
   t.is(stage.raft('a').repeatAt, Number.POSITIVE_INFINITY, 'all is answered');
   const index = stage.propose('a', 'y') as number;
@@ -36,7 +36,7 @@ test('Raft: an entry that both followers missed is sent again once its acknowled
   t.is(stage.raft('a').repeatAt, Number.POSITIVE_INFINITY);
 });
 
-test('Raft: a lost acknowledgement is asked for in the same way', (t) => {
+test('Raft: the leader also resends when the acknowledgements were lost', (t) => {
   const stage = scene();
   const index = stage.propose('a', 'y') as number;
   stage.deliver('a>*');
@@ -46,7 +46,7 @@ test('Raft: a lost acknowledgement is asked for in the same way', (t) => {
   t.is(stage.raft('a').commitIndex, index);
 });
 
-test('Raft: a member that stays silent gets four repetitions, ever later, and then only heartbeats', (t) => {
+test('Raft: the leader resends four times to a silent member, at growing intervals, and then stops', (t) => {
   const stage = scene();
   stage.propose('a', 'y');
   stage.deliver('a,b');
@@ -61,7 +61,7 @@ test('Raft: a member that stays silent gets four repetitions, ever later, and th
   t.is(stage.take('a>b append').length, 0);
 });
 
-test('Raft: where more is missing than fits a datagram, an append without entries asks what is there', (t) => {
+test('Raft: if the missing entries do not fit into a datagram, the leader probes with an empty append', (t) => {
   const stage = scene();
   stage.propose('a', 'y'.repeat(900));
   const index = stage.propose('a', 'z'.repeat(900)) as number;
@@ -72,7 +72,7 @@ test('Raft: where more is missing than fits a datagram, an append without entrie
   t.is(stage.raft('a').commitIndex, index);
 });
 
-test('Raft: two gaps are filled as they show, the same gap once in the time that an acknowledgement takes', (t) => {
+test('Raft: the leader fills each new gap at once, but does not refill a gap before the acknowledgement is due', (t) => {
   const stage = scene();
   const { lastIndex } = stage.raft('a').log;
   const gap = (from: number, to: number): number => {
@@ -90,7 +90,7 @@ for (const [sizeBytes, count, bytesMax] of [
   [1, 500, 500],
   [400_000, 30, 5 * 1_048_576],
 ] as const) {
-  test(`Raft: of ${count} entries with ${sizeBytes} bytes each a part is under way to a member, and the rest follows its answers`, (t) => {
+  test(`Raft: the leader sends only part of ${count} entries of ${sizeBytes} bytes at once, and the rest as the member answers`, (t) => {
     const stage = scene();
     for (let left = count; left > 0; left--) stage.propose('a', 'x'.repeat(sizeBytes));
     const appends = stage.mail.filter(({ to }) => to === 'b');
@@ -101,7 +101,7 @@ for (const [sizeBytes, count, bytesMax] of [
   });
 }
 
-test('Raft: no snapshot is taken for a member that is silent, and one is as soon as it is heard', (t) => {
+test('Raft: the leader takes no snapshot for a silent member, and takes one as soon as it hears that member', (t) => {
   const stage = new Stage(['a', 'b', 'c']);
   stage.elect('a', 'a,b');
   stage.take('a>c');
@@ -121,12 +121,12 @@ test('Raft: no snapshot is taken for a member that is silent, and one is as soon
   stage.settle();
   beat();
   t.is(stage.raft('a').progress('c')?.state, 'snapshot');
-  // It came to nothing, since that member was busy: it still needs one.
+  // The transfer failed because the member was busy, so the member still needs a snapshot.
   stage.raft('a').snapshotFinished('c', null);
   t.deepEqual(stage.raft('a').ready(stage.now).snapshots, ['c']);
 });
 
-/** Nobody proposes anything; the leader's heartbeats go round. */
+/** Runs heartbeat rounds without any new proposal. */
 function idle(stage: Stage, rounds: number): void {
   for (; rounds > 0; rounds--) {
     stage.now += T / 2;
@@ -135,7 +135,7 @@ function idle(stage: Stage, rounds: number): void {
   }
 }
 
-test('Raft: a follower that starts again learns on an idle cluster that all it has is committed', (t) => {
+test('Raft: a restarted follower learns that all its entries are committed, even on an idle cluster', (t) => {
   const stage = scene();
   const { commitIndex } = stage.raft('a');
   stage.restart('c');
@@ -146,9 +146,10 @@ test('Raft: a follower that starts again learns on an idle cluster that all it h
   t.is(stage.take('a>c append').length, 0);
 });
 
-// Only what is known to be committed is known to agree: the follower asks for a gap, or looks for where the logs meet.
+// The follower can trust only its committed entries to match the leader's. It either asks for the gap, or searches for
+// the point where the logs agree.
 for (const written of [10, 5]) {
-  test(`Raft: a disk onto which an older copy was put, committed up to ${written} of 10, gets what it lacks`, (t) => {
+  test(`Raft: a follower whose disk was restored from an older copy catches up, with ${written} of its 10 entries committed`, (t) => {
     const stage = scene();
     const { commitIndex } = stage.raft('a');
     const c = stage.actor('c');

@@ -1,10 +1,11 @@
-// The golden scripts in test/raft/scripts: each tells a short story among a few servers, names the mistake that it pins, and
-// holds what `show` must print. BRAMBLE_WRITE_SCRIPTS=1 writes what is printed now into them: read the difference.
+// Runs the golden scripts in test/raft/scripts. Each script plays a short scenario among a few servers, names the
+// mistake that it guards against, and holds what `show` must print. BRAMBLE_WRITE_SCRIPTS=1 writes the current output
+// into the scripts: review the diff afterwards.
 //
 //   servers a b c?     a `?` marks a learner        slow a · persist a [N]    writes wait · become durable
-//   elect a [WAY]      by whom it reaches           propose a TEXT · read a ID
-//   timeout a · wait MS · tick a                    deliver|lose|settle [WAY [KIND]]     WAY is a>b, * for anybody, or a,b,c
-//   keep · again       holds messages back · delivers them, late        restart a · wipe a · transfer a>b · members a b c
+//   elect a [WAY]      by the servers it reaches    propose a TEXT · read a ID
+//   timeout a · wait MS · tick a                    deliver|lose|settle [WAY [KIND]]     WAY is a>b, * (all), or a,b,c
+//   keep · again       holds messages back · delivers them late      restart a · wipe a · transfer a>b · members a b c
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import test from 'ava';

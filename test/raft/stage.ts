@@ -1,5 +1,5 @@
-// A few Rafts whose every message, write and tick happens when the test says so. Chance is fixed: an election timeout is
-// exactly T. For what a random run finds only now and then, and for the paper's sections one by one.
+// A few Raft instances whose messages, writes and ticks happen only when the test says so. Nothing is random: an
+// election timeout is exactly T. Use it for cases that random runs rarely hit, and for the sections of the paper.
 
 import { strict as assert } from 'node:assert';
 import { utf8Text } from '#core/base/bytes.ts';
@@ -31,7 +31,10 @@ interface Actor {
   readonly abandoned: number[];
 }
 
-/** `a>b`, with `*` for anybody, or `a,b,c` for all among these; perhaps a kind of message behind a space. */
+/**
+ * A pattern is `a>b`, where `*` means any server, or `a,b,c` for all messages among these servers. A space and a
+ * message type may follow.
+ */
 function matches(pattern: string, { from, to, body }: RaftMessage): boolean {
   const [way = '*', type] = pattern.split(' ');
   const among = way.split(',');
@@ -48,7 +51,7 @@ export class Stage {
   mail: RaftMessage[] = [];
   readonly #configuration: Configuration;
 
-  /** Voters, and learners with a `?` behind their names. */
+  /** A name that ends in `?` is a learner. The others are voters. */
   constructor(names: readonly string[]) {
     const members = names.map((name): Member => {
       const node = name.replace('?', '');
@@ -58,7 +61,7 @@ export class Stage {
     for (const { node } of members) this.add(node);
   }
 
-  /** A server with the cluster's first entry on its disk; or one with an empty disk. */
+  /** Adds a server with the cluster's first entry on its disk, or with an empty disk. */
   add(node: string, options: { readonly empty?: boolean } = {}): void {
     const data = encodeConfiguration(this.#configuration);
     const first: LogEntry = { index: 1, term: 1, type: 'configuration', data };
@@ -121,7 +124,7 @@ export class Stage {
     actor.abandoned.push(...ready.abandoned.map(({ id }) => id));
   }
 
-  /** The oldest writes become durable, all of them or so many. */
+  /** Makes the oldest `count` writes durable, by default all of them. */
   persist(name: string, count = Number.POSITIVE_INFINITY): void {
     const actor = this.actor(name);
     for (let left = count; left > 0 && actor.writes.length > 0; left--) {
@@ -143,7 +146,7 @@ export class Stage {
     actor.raft = this.#raft(actor.id, actor);
   }
 
-  /** Hands over what is on its way now and fits; what that gives rise to stays in the mail. Returns how many there were. */
+  /** Delivers the matching messages that are in the mail now, and returns their number. Replies stay in the mail. */
   deliver(pattern = '*'): number {
     const fitting = this.take(pattern);
     for (const message of fitting) this.hand(message);
@@ -155,20 +158,20 @@ export class Stage {
     this.pump(message.to);
   }
 
-  /** Takes messages out of the mail: lost, unless the test hands them over later. */
+  /** Takes the matching messages out of the mail. They are lost unless the test hands them over later. */
   take(pattern = '*'): RaftMessage[] {
     const fitting = this.mail.filter((message) => matches(pattern, message));
     this.mail = this.mail.filter((message) => !matches(pattern, message));
     return fitting;
   }
 
-  /** Delivers until nothing that fits is on its way. */
+  /** Delivers messages until no matching one is left. */
   settle(pattern = '*'): void {
     for (let round = 0; round < 100; round++) if (this.deliver(pattern) === 0) return;
     assert.fail('the messages never come to an end');
   }
 
-  /** Says something as if it came from somebody. */
+  /** Hands `to` a made-up message in the name of `from`. */
   say(from: string, to: string, term: number, body: RaftBody): void {
     this.hand({ from: this.actor(from).id, to, term, body });
   }
@@ -178,15 +181,15 @@ export class Stage {
     this.pump(name);
   }
 
-  /** Nobody was heard for longer than T, and `name` is the first to notice. What it sends waits to be delivered. */
+  /** Lets more than T pass in silence, and lets `name` notice first. Its messages stay in the mail. */
   timeout(name: string): void {
     this.now += 2 * T + 1;
     this.tick(name);
   }
 
-  /** `name` is elected by all whom it can reach. */
+  /** Has `name` elected by the servers that it can reach. */
   elect(name: string, pattern = '*'): void {
-    // Who was away learns of a newer term first.
+    // A server that was away first has to learn the newer term, so it may need several tries.
     for (let tries = 3; tries > 0 && this.raft(name).role !== 'leader'; tries--) {
       this.timeout(name);
       this.settle(pattern);

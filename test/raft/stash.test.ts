@@ -12,7 +12,7 @@ const append = (previousIndex: number, count: number) => {
   return { type: 'append', previousIndex, previousTerm: 1, commitIndex: 0, entries } as const;
 };
 
-test('Stash: a question for what is there does not take the place of the entries behind it', (t) => {
+test('Stash: an empty append does not displace stashed entries at the same index', (t) => {
   const stash = new Stash();
   for (const count of [0, 3, 2]) stash.add(append(5, count));
   const log = { term: (index: number) => (index === 5 ? 1 : null) } as RaftLog;

@@ -10,7 +10,7 @@ const remote = {} as Remote;
 const request = { remote, message: new Uint8Array([MESSAGE_FAMILIES.clientRequest]) };
 const heartbeat = { remote, message: new Uint8Array([MESSAGE_FAMILIES.raft]) };
 
-test('Inbox: full of requests it still has room for other servers, and hears them first', (t) => {
+test('Inbox: when it is full of client requests, it still accepts messages from other servers and hands them over first', (t) => {
   const inbox = new Inbox(new ManualClock());
   for (let count = 0; count < INBOX_MESSAGES_MAX; count++) t.true(inbox.add(request));
   t.false(inbox.add(request));

@@ -1,4 +1,4 @@
-// What a server holds against others after it stood still itself.
+// After a pause of its own, a server must not count that time as silence of the others.
 
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
@@ -10,7 +10,7 @@ import { Policy } from '#core/server/replica/policy.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 
-test('Patience: goes as the clock does, and stands while the server stands still', (t) => {
+test('Patience: advances with the clock, but not while the server is paused', (t) => {
   const clock = new StoppedClock();
   const patience = new Patience(clock);
   const before = patience.now();
@@ -24,7 +24,7 @@ test('Patience: goes as the clock does, and stands while the server stands still
   t.is(patience.since(clock.now() - 100), 100, 'what came since counts as ever');
 });
 
-test('Patience: is never faster than the clock, however a process is held up', (t) => {
+test('Patience: never runs faster than the clock, however the process is paused', (t) => {
   const prng = new Prng(1);
   const clock = new StoppedClock();
   const patience = new Patience(clock);
@@ -37,7 +37,7 @@ test('Patience: is never faster than the clock, however a process is held up', (
   }
 });
 
-test('Patience: a timer rings when its time has passed on this clock', (t) => {
+test('Patience: a timer does not count the time for which the server was paused', (t) => {
   const clock = new StoppedClock();
   const patience = new Patience(clock);
   let isOver = false;
@@ -52,7 +52,7 @@ test('Patience: a timer rings when its time has passed on this clock', (t) => {
   t.true(isOver);
 });
 
-test('Patience: says when others can be heard again after a long standstill, not after a short one', (t) => {
+test('Patience: records when the server resumed after a long pause, but ignores a short pause', (t) => {
   const clock = new StoppedClock();
   const patience = new Patience(clock);
   clock.stop(500);
@@ -64,7 +64,7 @@ test('Patience: says when others can be heard again after a long standstill, not
   t.true(BACK_WITHIN_MS > 2_200, 'a client that was not answered may be silent for so long');
 });
 
-/** A leader n1 that has heard n2 just now; another disk asks to join under that name. */
+/** A leader n1 that has just heard n2. The test then lets another disk ask to join as n2. */
 function leader() {
   const clock = new StoppedClock();
   const patience = new Patience(clock);
@@ -86,7 +86,7 @@ function leader() {
   const startedAt = clock.now();
   const storage = {
     space: 'ok',
-    // A write that was begun just before.
+    // The disk began a write just before the pause.
     get stalledMs() {
       return clock.now() - startedAt;
     },
@@ -95,7 +95,7 @@ function leader() {
   return { clock, policy, proposed, transfers };
 }
 
-test('Policy: after its own standstill a leader calls no member dead, and no disk stalled', (t) => {
+test('Policy: after a pause of its own, a leader does not treat members as dead or its disk as stalled', (t) => {
   const { clock, policy, proposed, transfers } = leader();
   clock.advance(10);
   clock.stop(20_000);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { Alarm } from '#core/server/replica/alarm.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-test('Alarm: rings when it is due, with one timer however often that time moves', (t) => {
+test('Alarm: rings when it is due, and uses one timer however often the due time moves', (t) => {
   const clock = new ManualClock(0);
   const rings: number[] = [];
   let dueAt = Number.POSITIVE_INFINITY;

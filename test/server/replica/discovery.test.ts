@@ -6,7 +6,7 @@ import { encodePeerMessage } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { TestLogger } from '../../support/storage-kit.ts';
 
-test('Discovery: another server of the same name is named at once, since the cluster would never form', (t) => {
+test('Discovery: a server at once logs another server with its own name, because the cluster could never form', (t) => {
   let receive: (remote: Remote, message: Uint8Array) => void = () => {};
   const endpoint = {
     onMessage: (listener: typeof receive) => {

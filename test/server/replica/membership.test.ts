@@ -7,16 +7,16 @@ import { Membership } from '#core/server/replica/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-/** A leader n1 of three voters, of which those named have just answered; `wiped` comes with another disk. */
+/** n1 leads three voters. Those in `heard` have just answered. `wiped` asks to join with another disk. */
 function leaderHearing(
   heard: readonly string[],
   wiped: string | null = null,
 ): {
   membership: Membership;
   proposed: Configuration[];
-  /** All entries up to this one are committed now. */
+  /** Commits all entries up to this index. */
   commit: (index: number) => void;
-  /** The leader stands still for so long. What it last heard is older then. */
+  /** Pauses the leader for this long, so that the members' last reports grow older. */
   standStill: (forMs: number) => void;
 } {
   const clock = new ManualClock();
@@ -32,13 +32,13 @@ function leaderHearing(
     configuration: { clusterId: '', clusterName: '', version: 1, members },
     versionMax: 2,
     commitIndex: 0,
-    // All have answered once, and told of their programs.
+    // Every member has answered once, and has reported its program's version.
     progress: (node: string) =>
       node === 'n1'
         ? null
         : {
             versionMax: 2,
-            // That it acknowledges entries does not say what program it has now.
+            // An acknowledgement of entries does not say which version the member runs now.
             heardAt: clock.now(),
             reportedAt: clock.now() - stillMs - (heard.includes(node) ? 0 : 1_000),
           },
@@ -60,7 +60,7 @@ function leaderHearing(
   return { membership, proposed, commit, standStill };
 }
 
-test('Membership: a voter is not removed while the others could not go on without it', (t) => {
+test('Membership: the leader refuses to remove a voter if the remaining live voters would be no majority', (t) => {
   const refusals: (string | null)[] = [];
   const { membership, proposed } = leaderHearing(['n2']);
   for (const node of ['n1', 'n2']) {
@@ -75,14 +75,14 @@ test('Membership: a voter is not removed while the others could not go on withou
   );
 });
 
-test('Membership: a voter that asks to be let in with an empty disk is none of those that could go on', (t) => {
+test('Membership: a voter that asks to rejoin with an empty disk does not count as a live voter', (t) => {
   const refusals: (string | null)[] = [];
   const { membership } = leaderHearing(['n2', 'n3'], 'n2');
   membership.request({ type: 'member-remove', node: 'n3' }, (refused) => refusals.push(refused));
   t.deepEqual(refusals, ['too-few-left']);
 });
 
-test('Membership: the cluster version is not raised while a member is silent: it may come back with an older program', (t) => {
+test('Membership: the leader does not raise the cluster version while a member is silent, as it may return with an older program', (t) => {
   const refusals: (string | null)[] = [];
   const silent = leaderHearing(['n2']);
   silent.membership.request({ type: 'raise-version' }, (refused) => refusals.push(refused));
@@ -96,18 +96,18 @@ test('Membership: the cluster version is not raised while a member is silent: it
   );
 });
 
-test('Membership: a member that was last heard before the leader stood still may have an older program by now', (t) => {
+test('Membership: after a pause, the leader does not raise the version on reports from before the pause', (t) => {
   const refusals: (string | null)[] = [];
   const { membership, proposed, standStill } = leaderHearing(['n2', 'n3']);
   standStill(5_000);
   membership.request({ type: 'raise-version' }, (refused) => refusals.push(refused));
   t.deepEqual(refusals, ['version-not-supported']);
-  // Its patience lasts, so it does not take the others for dead.
+  // The pause does not count as silence, so the leader does not take the others for dead.
   membership.request({ type: 'member-remove', node: 'n3' }, () => {});
   t.is(proposed.length, 1);
 });
 
-test('Membership: a change is answered once it is committed, and not by a leader that was deposed before', (t) => {
+test('Membership: the leader answers a change once it is committed, unless it was deposed before that', (t) => {
   const answers: (string | null)[] = [];
   const [stays, deposed] = [leaderHearing(['n2', 'n3']), leaderHearing(['n2', 'n3'])];
   for (const { membership } of [stays, deposed])
@@ -116,12 +116,12 @@ test('Membership: a change is answered once it is committed, and not by a leader
   stays.commit(1);
   t.deepEqual(answers, [null]);
   deposed.membership.stopServing();
-  // By then the entry of that index is another leader's.
+  // By now another leader's entry has that index.
   deposed.commit(1);
   t.deepEqual(answers, [null]);
 });
 
-test('Membership: a repeated request for any other leader, or the same one, gets the result of the transfer under way', (t) => {
+test('Membership: a repeated transfer request shares the result of the running transfer, unless it names another successor', (t) => {
   let transferring = false;
   const raft = {
     role: 'leader',

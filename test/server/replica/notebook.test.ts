@@ -1,4 +1,4 @@
-// What a server notes of its part in Raft: all of an election, samples of the rest, and never more than its limit.
+// What a server notes about its part in Raft: every step of an election and samples of the rest, up to a limit.
 
 import test from 'ava';
 import type { Role } from '#core/raft/interface.ts';
@@ -47,7 +47,7 @@ test('Notebook: notes each vote and each change of state, and nothing if the sta
   ]);
 });
 
-test('Notebook: of a flood of entries it notes one for each gap and peer, and the first after a change', (t) => {
+test('Notebook: in a flood of messages it notes one per peer and interval, and the first after a change of state', (t) => {
   const { raft, book, all } = notebook();
   for (let now = 0; now < 2 * NOTE_GAP_MS; now += 0.25)
     for (const peer of ['n2', 'n3']) book.note('received', from(peer, reply(now * 4)), now);
@@ -58,7 +58,7 @@ test('Notebook: of a flood of entries it notes one for each gap and peer, and th
   t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
 });
 
-test('Notebook: keeps its limit, tells a late reader so, and still knows the state', (t) => {
+test('Notebook: stays within its limit, tells a late reader that it skipped notes, and keeps a note of the state', (t) => {
   const { book, all } = notebook();
   for (let now = 0; now < 3 * NOTES_MAX; now++) book.note('received', from(`n${now}`, reply(1)), now);
   t.is(all().length, NOTES_MAX);

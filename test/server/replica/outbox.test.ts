@@ -17,7 +17,7 @@ function outbox(): { box: Outbox; sent: RaftMessage[] } {
   return { box: new Outbox({ write: () => ++writes }, (one) => sent.push(one)), sent };
 }
 
-test('Outbox: what tells of a write leaves when that is durable, in order; the rest at once', (t) => {
+test('Outbox: sends messages that depend on a write in order once the write is durable, and other messages at once', (t) => {
   const { box, sent } = outbox();
   const hardState = { term: 3, votedFor: null, commitIndex: 0 };
   const vote = message({ type: 'vote-reply', granted: true }, 3);
@@ -34,7 +34,7 @@ test('Outbox: what tells of a write leaves when that is durable, in order; the r
   t.is(sent.length, 4, 'nothing is waited for');
 });
 
-test('Outbox: while a disk hangs, each kind of message to a server waits once for each write, and the newest stays', (t) => {
+test('Outbox: while the disk hangs, it keeps only the newest message of each kind for each server and write', (t) => {
   const { box, sent } = outbox();
   const answers = (to: number): RaftMessage => message({ type: 'append-gap', from: 1, to });
   const entry = { index: 1, term: 2, type: 'no-op', data: new Uint8Array() } as const;
@@ -48,7 +48,7 @@ test('Outbox: while a disk hangs, each kind of message to a server waits once fo
   t.deepEqual(sent.slice(2), [acknowledges(2)]);
 });
 
-test('Outbox: what waits is dropped when the server is in a newer term, and that is written', (t) => {
+test('Outbox: drops the waiting messages of older terms when the server writes a newer term', (t) => {
   const { box, sent } = outbox();
   const vote = (term: number): RaftMessage => message({ type: 'vote-reply', granted: true }, term);
   for (let term = 3; term < 1_000; term++)

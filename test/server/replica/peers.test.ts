@@ -11,7 +11,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 const member = { node: 'n1', storageId: 'disk', address: '10.0.0.1:7700', voter: true };
 const from = (boot: string): Remote => ({ boot, keyClass: 'peer', address: member.address });
 
-/** Where the member's name leads. */
+/** The address that the member's name resolves to. */
 let homeNow: string | null = null;
 
 function peersWith(
@@ -29,20 +29,20 @@ function peersWith(
   });
 }
 
-test('Peers: a member that speaks from a new boot is said hello to at once, however often it speaks', (t) => {
+test('Peers: when a member speaks from a new boot, the server greets it at once, and only once', (t) => {
   const suspected: string[] = [];
   const peers = peersWith({ suspect: (to) => suspected.push(to) });
   peers.heard('n1', from('first'));
   peers.heard('n1', from('first'));
   t.deepEqual(suspected, [member.address]);
-  // Its messages keep it from looking silent, while the answers still go to the boot that is gone.
+  // The member's messages keep it from looking silent, but the answers would still go to its old boot.
   peers.heard('n1', from('second'));
   peers.heard('n1', from('second'));
   t.deepEqual(suspected, [member.address, member.address]);
 });
 
-test('Peers: a member that is heard all the time is suspected, too, while another boot is spoken to', (t) => {
-  // As an endpoint does it that had a late answer of the boot before.
+test('Peers: the server suspects even a member that it hears, as long as the endpoint sends to another boot', (t) => {
+  // An endpoint sends to the old boot if it got a late answer from that boot.
   let spokenTo = 'first';
   let hellos = 0;
   const peers = peersWith({ suspect: (_to, speaks) => void (speaks === spokenTo || hellos++) });
@@ -55,7 +55,7 @@ test('Peers: a member that is heard all the time is suspected, too, while anothe
   t.is(hellos, 1);
 });
 
-test('Peers.sendRaft: entries on their way in fragments are not sent again before they are over', (t) => {
+test('Peers.sendRaft: does not resend entries while their fragments are still in transit', (t) => {
   const sent: OnOver[] = [];
   const peers = peersWith({ send: (_to, _message, onOver) => sent.push(onOver ?? (() => {})) > 0 });
   const append = (previousIndex: number, count: number, term = 1): RaftMessage => {
@@ -85,11 +85,11 @@ test('Peers.sendRaft: entries on their way in fragments are not sent again befor
   t.true(isSent(append(0, 3)), 'it was given up');
 });
 
-test('Peers.copied: a member that asks from elsewhere and is heard at its place after that runs twice', (t) => {
+test('Peers.copied: a member runs twice if it asks from another address and is then heard at its own', (t) => {
   const clock = new ManualClock();
   const peers = peersWith({ boot: 'own', suspect: () => {} }, clock);
   const elsewhere = (boot: string): Remote => ({ boot, keyClass: 'peer', address: '10.0.0.9:7700' });
-  /** Asks, is heard at home later, and asks again. */
+  /** The member asks from `asking`, is later heard at its own address, and asks again. */
   const isCopied = (
     asking: Remote,
     home: string | null,
@@ -111,14 +111,14 @@ test('Peers.copied: a member that asks from elsewhere and is heard at its place 
   t.true(isCopied(elsewhere('copy'), 'fourth'));
 });
 
-test('Peers.copied: a server knows a copy of itself', (t) => {
+test('Peers.copied: a server recognises a copy of itself', (t) => {
   const peers = peersWith({ boot: 'own' }, new ManualClock(), member);
   const elsewhere = { keyClass: 'peer', address: '10.0.0.9:7700' } as const;
   t.is(peers.copied(member, { ...elsewhere, boot: 'copy' }), member.address);
   t.is(peers.copied(member, { ...elsewhere, boot: 'own' }), null, 'it hears itself');
 });
 
-test('Peers.moved: without a leader, a member is answered where it speaks from; of two with the same disk only one is', (t) => {
+test('Peers.moved: without a leader, the server answers a member at its new address, but answers only one of two copies of a disk', (t) => {
   const sentTo: string[] = [];
   const clock = new ManualClock();
   const send = (to: string): boolean => sentTo.push(to) > 0;
@@ -142,7 +142,7 @@ test('Peers.moved: without a leader, a member is answered where it speaks from; 
   t.deepEqual(sentTo.slice(1), [elsewhere.address, elsewhere.address, member.address]);
 });
 
-test('Peers.moved: a member is spoken to where its name leads, and the leader may tell the cluster so', (t) => {
+test('Peers.moved: the server sends to the address that a member’s name resolves to, and offers it for the configuration', (t) => {
   t.teardown(() => {
     homeNow = null;
   });
@@ -157,7 +157,7 @@ test('Peers.moved: a member is spoken to where its name leads, and the leader ma
   t.deepEqual(peers.movedHome(), { ...member, address: away.address });
 });
 
-test('Peers: a member whose address an earlier version has written in another form is where it is heard', (t) => {
+test('Peers: a member has not moved just because an earlier version spelled its address differently', (t) => {
   const written = { ...member, address: '[fd00:0::2]:7700' };
   const peers = new Peers({
     self: { node: 'n2', storageId: 'other' },
@@ -174,7 +174,7 @@ test('Peers: a member whose address an earlier version has written in another fo
   );
 });
 
-test('Peers: a member that comes back answers old probes at once, and its link is as fast as before', (t) => {
+test('Peers: late answers to old probes from a returning member do not inflate its round-trip time', (t) => {
   const clock = new ManualClock();
   const link = { datagramsSent: 0 } as LinkCounters;
   const peers = peersWith({ suspect: () => {}, send: () => true, watch: () => link, way: () => null }, clock);

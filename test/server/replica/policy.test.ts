@@ -11,7 +11,7 @@ interface Disk {
   readonly roomy: boolean;
   readonly stalledMs: number;
   readonly matchIndex: number;
-  /** For how long it has not been heard; 0 unless given. */
+  /** How long the leader has not heard this member. The default is 0. */
   readonly silentMs?: number;
 }
 
@@ -22,7 +22,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
   const members = nodes.map((node) => ({ node, storageId: node, address: '', voter: true }));
   const transfers: string[] = [];
   const steppedDownAt: number[] = [];
-  /** Who is a voter in each configuration that it proposed. */
+  /** The voters of each configuration that the leader has proposed. */
   const proposed: string[][] = [];
   const startedAt = clock.now();
   const raft = {
@@ -36,7 +36,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
       const disk = others[nodes.indexOf(node) - 1];
       if (disk === undefined) return null;
       const { matchIndex, silentMs = 0 } = disk;
-      // Elected just now: nobody has answered yet.
+      // The leader was just elected, so no member has answered yet.
       return { heardAt: clock.now() - silentMs, repliedRound: 0, matchIndex, disk };
     },
     proposeConfiguration: (next: Configuration) => proposed.push(votersOf(next).map(({ node }) => node)),
@@ -50,7 +50,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
 
 const WELL = { roomy: true, stalledMs: 0 };
 
-test('Policy: a leader whose disk is full hands over to the best one with room, and says so before', (t) => {
+test('Policy: a leader whose disk is full knows that a better disk exists, and hands over to the best member with room', (t) => {
   const { policy, transfers } = leader({ space: 'low', stalledMs: 0 }, [
     { ...WELL, roomy: false, matchIndex: 9 },
     { ...WELL, matchIndex: 7 },
@@ -62,14 +62,14 @@ test('Policy: a leader whose disk is full hands over to the best one with room, 
   t.deepEqual(transfers, ['n4']);
 });
 
-test('Policy: what grows needs a majority with room, and the leader among it', (t) => {
+test('Policy: data may grow only if the leader and a majority have room on their disks', (t) => {
   const [well, full] = [true, false].map((roomy) => ({ ...WELL, roomy, matchIndex: 9 })) as [Disk, Disk];
   t.true(leader({ space: 'ok', stalledMs: 0 }, [well, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'ok', stalledMs: 0 }, [full, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'low', stalledMs: 0 }, [well, well]).policy.majorityHasRoom());
 });
 
-test('Policy: a leader with a bad disk stays where no other is better', (t) => {
+test('Policy: a leader with a bad disk keeps leading if no other member has a better one', (t) => {
   const full = leader({ space: 'full', stalledMs: 0 }, [{ ...WELL, roomy: false, matchIndex: 9 }]);
   t.false(full.policy.knowsBetterDisk());
   const stalled = leader({ space: 'ok', stalledMs: 5_000 }, [{ ...WELL, stalledMs: 3_000, matchIndex: 9 }]);
@@ -79,7 +79,7 @@ test('Policy: a leader with a bad disk stays where no other is better', (t) => {
   }
 });
 
-test('Policy: a leader whose records are damaged hands over, and not again at once', (t) => {
+test('Policy: a leader whose records are damaged hands over, and waits before it tries again', (t) => {
   const { policy, transfers, clock } = leader({ space: 'ok', stalledMs: 0 }, [
     { ...WELL, roomy: false, matchIndex: 9 },
     { ...WELL, matchIndex: 8 },
@@ -114,7 +114,7 @@ test('Policy: a leader whose disk stalls steps down if no server takes over', (t
   t.deepEqual(steppedDownAt, [500]);
 });
 
-test('Policy: a leader whose disk is full hands over as soon as another transfer has come to nothing', (t) => {
+test('Policy: a leader whose disk is full hands over as soon as an earlier transfer has failed', (t) => {
   const { policy, transfers, clock } = leader({ space: 'low', stalledMs: 0 }, [{ ...WELL, matchIndex: 9 }]);
   transfers.push('by hand');
   policy.lead();
@@ -125,7 +125,7 @@ test('Policy: a leader whose disk is full hands over as soon as another transfer
   t.deepEqual(transfers, ['n2']);
 });
 
-test('Policy: a new disk takes the place of a member that is gone, and not of the leader or of one that it has yet to hear', (t) => {
+test('Policy: a new disk may replace a member that is gone, but not the leader or a member that has had no time to answer', (t) => {
   const { policy, proposed, clock } = leader({ space: 'ok', stalledMs: 0 }, [
     { ...WELL, matchIndex: 9 },
     { ...WELL, matchIndex: 9, silentMs: 1_000 },

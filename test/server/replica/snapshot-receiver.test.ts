@@ -7,7 +7,9 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
 
-/** A follower that has just got the last part of a snapshot at 10, in a turn of its loop that is not over. */
+/**
+ * A follower that has just received the last part of a snapshot at index 10. The turn of its event loop is not over.
+ */
 function lastPartCame() {
   const clock = new ManualClock();
   const installed: number[] = [];
@@ -40,7 +42,7 @@ function lastPartCame() {
   return { clock, receiver, installed, results, state };
 }
 
-test('SnapshotReceiver: entries that came in the same turn are in the log before it is replaced', (t) => {
+test('SnapshotReceiver: installs only after the current turn, so that the entries of that turn reach the log first', (t) => {
   const { clock, receiver, installed } = lastPartCame();
   t.deepEqual(installed, []);
   t.true(receiver.installing, 'and nothing more is appended');
@@ -48,7 +50,7 @@ test('SnapshotReceiver: entries that came in the same turn are in the log before
   t.deepEqual(installed, [10]);
 });
 
-test('SnapshotReceiver: what those entries have brought further than the snapshot stays', (t) => {
+test('SnapshotReceiver: skips the snapshot if the follower has applied entries beyond it in the same turn', (t) => {
   const { clock, receiver, installed, results, state } = lastPartCame();
   state.applied = 12;
   clock.settle();
@@ -57,7 +59,7 @@ test('SnapshotReceiver: what those entries have brought further than the snapsho
   t.deepEqual(results, [true], 'the leader goes on from there');
 });
 
-test('SnapshotReceiver: where they have brought the log to the snapshot, they are applied in its place', (t) => {
+test('SnapshotReceiver: skips the snapshot if entries of the same turn have brought the log up to its index', (t) => {
   const { clock, receiver, installed, results, state } = lastPartCame();
   state.lastIndex = 10;
   clock.settle();
@@ -71,8 +73,8 @@ test('SnapshotReceiver: where they have brought the log to the snapshot, they ar
 });
 
 /**
- * What a leader's snapshot comes to on a slow card: it takes so long for the state, and before that for a snapshot of the
- * follower's own.
+ * Sends a snapshot to a follower with a slow card, and returns the results that the leader sees. The follower needs
+ * `savingMs` to finish a snapshot of its own, and then `installMs` to install the leader's.
  */
 async function slowly({ installMs, savingMs }: { readonly installMs: number; readonly savingMs: number }) {
   const clock = new ManualClock();
@@ -124,10 +126,10 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
   return finished;
 }
 
-test('SnapshotReceiver: the leader waits for a follower whose card takes half a minute for the state', async (t) => {
+test('SnapshotReceiver: the leader waits for a follower whose card takes half a minute to install the snapshot', async (t) => {
   t.deepEqual(await slowly({ installMs: 30_000, savingMs: 0 }), [10]);
 });
 
-test('SnapshotReceiver: and for one that is still writing a snapshot of its own', async (t) => {
+test('SnapshotReceiver: the leader waits for a follower that is still writing a snapshot of its own', async (t) => {
   t.deepEqual(await slowly({ installMs: 1, savingMs: 30_000 }), [10]);
 });

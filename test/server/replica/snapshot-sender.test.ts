@@ -7,7 +7,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const FROM = { node: 'b', storageId: '2'.repeat(32) };
 
-/** A leader whose snapshot at 10 was offered to b, and what it sends from then on. */
+/** A leader that has offered b its snapshot at index 10. `sent` collects what it sends afterwards. */
 async function offered(storage: object = {}) {
   const sent: { readonly type: string; readonly over: OnOver }[] = [];
   const taken: number[] = [];
@@ -44,7 +44,7 @@ async function offered(storage: object = {}) {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('SnapshotSender: a part on its way is not sent again, however often it is asked for', async (t) => {
+test('SnapshotSender: does not resend a part that is in transit, however often the follower asks for it', async (t) => {
   const { sender, sent } = await offered();
   const fetch = { type: 'snapshot-fetch', from: FROM, index: 10, offset: 0 } as const;
   for (let times = 0; times < 3; times++) sender.receive(fetch);
@@ -66,7 +66,7 @@ test('SnapshotSender: a follower that refuses a snapshot gets the next one after
   t.deepEqual(finished, [null]);
 });
 
-test('SnapshotSender: nor are records', async (t) => {
+test('SnapshotSender: does not resend records that are in transit, however often the follower asks for them', async (t) => {
   const { sender, sent } = await offered({
     recordsBefore: async () => ({ bytes: 0, chain: 0 }),
     readRecords: async () => [new Uint8Array(9)],
@@ -94,7 +94,7 @@ test('SnapshotSender: nor are records', async (t) => {
   t.is(sent.length, 2, 'what came may have been refused');
 });
 
-test('SnapshotSender: the next records are read while the last are on their way', async (t) => {
+test('SnapshotSender: reads the next records while the previous ones are in transit', async (t) => {
   const read: number[] = [];
   const { sender, sent } = await offered({
     recordsBefore: async () => ({ bytes: 0, chain: 7 }),

@@ -1,4 +1,4 @@
-// A snapshot on its way from a leader to a follower, over a network that loses, doubles and reorders.
+// A leader sends a snapshot to a follower, over a network that loses, duplicates and reorders messages.
 
 import assert from 'node:assert/strict';
 import test from 'ava';
@@ -17,13 +17,13 @@ import { LogBook } from '../../support/storage-kit.ts';
 
 const FOLLOWER = { node: 'f', storageId: '2'.repeat(32) };
 const STEPS = 60;
-/** So that a log takes several parts. */
+/** Small, so that a log takes several parts. */
 const RECORDS_AT_ONCE = 3;
 
 interface History {
-  /** What entry i does to the logs, at i - 1. */
+  /** `effects[i - 1]` is what entry i does to the logs. */
   readonly effects: readonly FileEffect[];
-  /** The logs after entry i, at i. */
+  /** `manifests[i]` describes the logs after entry i. */
   readonly manifests: readonly (readonly LogInfo[])[];
 }
 
@@ -59,7 +59,7 @@ class Follower {
     this.applied = Math.max(this.applied, index);
   }
 
-  /** As Snapshots does it: what the manifest does not have goes, and then the files must be as it says. */
+  /** Like Snapshots, removes whatever the manifest does not list. Then checks that the files match the manifest. */
   install({ index, logs }: SnapshotPayload): void {
     for (const { id, name } of this.storage.fileStates()) {
       const log = logs.find((one) => one.id === id);
@@ -78,7 +78,10 @@ class Follower {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** The leaders come one after the other. Each has applied so much when it offers a snapshot, and leads for so many turns. */
+/**
+ * The leaders take over one after the other. Each has applied `applied` entries when it offers a snapshot, and leads
+ * for `turns` turns.
+ */
 async function fetchFrom(
   leaders: readonly { readonly applied: number; readonly turns: number }[],
   {
@@ -89,7 +92,7 @@ async function fetchFrom(
 ): Promise<void> {
   const clock = new ManualClock();
   const common = { clock, logger: SILENT_LOGGER };
-  // How often entries come after all.
+  // The chance in each turn that the follower also receives ordinary entries.
   const pace = prng.pick([0, 0.01, 0.1]);
   const deliver = (message: Uint8Array, to: { receive: (message: PeerMessage) => void }) => {
     const decoded = decodePeerMessage(message);
@@ -114,7 +117,7 @@ async function fetchFrom(
     const storage = new MemoryStorage(new MemoryDisk());
     storage.applyFiles(history.effects.slice(0, applied));
     const readRecords = storage.readRecords.bind(storage);
-    // On a full disk what was trimmed goes before it was read, and another snapshot is taken.
+    // On a full disk, trimmed records can vanish before the leader reads them. It then takes another snapshot.
     let taken = prng.pick([0, 5]);
     storage.readRecords = async (id, range) => {
       if (taken === 1) throw new RangeError('trimmed');
@@ -160,7 +163,7 @@ async function fetchFrom(
       clock.advance(prng.pick([10, 500]));
       sender.tick();
       receiver.tick();
-      // Both go on meanwhile.
+      // The leader and the follower keep applying entries during the transfer.
       if (turn % 4 === 0 && present < STEPS) storage.applyFiles([history.effects[present++] as FileEffect]);
       if (!receiver.installing && prng.chance(pace))
         follower.applyTo(Math.min(STEPS, follower.applied + prng.between(1, 30)));
@@ -172,7 +175,7 @@ async function fetchFrom(
   }
 }
 
-test('SnapshotReceiver: the files are as the logs are, whatever was there and however the parts come', async (t) => {
+test('SnapshotReceiver: the follower’s files end up matching the leader’s logs, whatever it had before and however the parts arrive', async (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const prng = new Prng(seed);
     const history = makeHistory(prng);

@@ -12,14 +12,13 @@ import { ManualClock } from '../../support/manual-clock.ts';
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
 
 const APPLIED = 3;
-/** What this server's own snapshot takes. */
+/** How long this server takes to write a snapshot of its own. */
 const SAVE_MS = 30_000;
 const CONFIGURATION = { clusterId: '3'.repeat(32), clusterName: 'c', version: 1, members: [] };
 
 /**
- * What becomes of a leader's snapshot whose last part comes to a server in this role: what it says, what it keeps, and whether it may
- * lead meanwhile.
- * `saves`: it is writing one of its own.
+ * Delivers the last part of a leader's snapshot to a server in this role. Returns what the server answers, what it
+ * keeps, and whether it may lead meanwhile. With `saves`, the server is writing a snapshot of its own.
  */
 async function install(
   role: Role,
@@ -85,7 +84,7 @@ async function install(
   snapshots.receive({ type: 'snapshot-offer', from: FROM, term: 1, index: 10, sizeBytes: bytes.length });
   Object.assign(raft, { role, leader: null });
   snapshots.receive({ type: 'snapshot-part', from: FROM, index: 10, offset: 0, bytes });
-  // One of its own is due as well, and must not come in between.
+  // The server's own snapshot is due as well, and must not interrupt the installation.
   snapshots.saveIfDue();
   for (const ms of saves ? [0, SAVE_MS, 100] : [0]) {
     clock.advance(ms);
@@ -95,18 +94,18 @@ async function install(
 }
 
 for (const role of ['follower', 'learner'] as const) {
-  test(`Snapshots: a ${role} takes the leader's snapshot`, async (t) => {
+  test(`Snapshots: a ${role} installs the leader's snapshot`, async (t) => {
     t.deepEqual(await install(role), { results: [true], replaced: [10], saved: [10], mayLead: false });
   });
 }
 
 for (const role of ['pre-candidate', 'candidate', 'leader'] as const) {
-  test(`Snapshots: a ${role} may lead before a snapshot is written, and takes none`, async (t) => {
+  test(`Snapshots: a ${role} refuses a snapshot, because it may be leading by the time the snapshot is written`, async (t) => {
     t.deepEqual(await install(role), { results: [false], replaced: [], saved: [], mayLead: true });
   });
 }
 
-test("Snapshots: while a server writes one of its own the leader's waits", async (t) => {
+test("Snapshots: a server finishes writing its own snapshot before it installs the leader's", async (t) => {
   t.deepEqual(await install('follower', true), {
     results: [true],
     replaced: [10],
@@ -115,7 +114,7 @@ test("Snapshots: while a server writes one of its own the leader's waits", async
   });
 });
 
-test('Snapshots: none is taken while a broken-off fetch has left the files ahead, and on a full disk one in ten seconds', async (t) => {
+test('Snapshots: a server takes none while an aborted fetch has left its files ahead, and retries every ten seconds on a full disk', async (t) => {
   const clock = new ManualClock();
   const files: object[] = [{ id: 1 }];
   let tries = 0;

@@ -22,7 +22,7 @@ const ENTER: Operation = {
 };
 const RELEASE: Operation = { type: 'release', lock: 'a', owner: 1, token: 1 };
 
-/** A leader with session 1. `apply` applies what is in its log; `isBusy`: it admits nothing. */
+/** A leader with session 1. `apply` applies its log. While `isBusy` is set, it admits no request. */
 function leader() {
   const log: Command[] = [{ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' }];
   const machine = new Machine();
@@ -62,7 +62,7 @@ function leader() {
   };
   apply();
   keeper.startServing();
-  /** The answers to one message, and to whatever else was answered since the last. */
+  /** Sends one message, and returns all answers that the leader has sent since the last call. */
   const ask = (sequence: number, body: RequestBody, answeredBelow = 1): string[] => {
     const numbers = { request: 1, attempt: 1, session: 1, sequence, answeredBelow };
     service.receive(REMOTE, encodeRequest({ ...numbers, body }));
@@ -80,7 +80,7 @@ function leader() {
   };
 }
 
-test('a request that was not admitted is not under way: the next attempt begins it', (t) => {
+test('when the leader has refused to admit a request, the next attempt begins it', (t) => {
   const { state, perform, apply, answers } = leader();
   state.isBusy = true;
   t.deepEqual(perform(1, ENTER), ['refused']);
@@ -91,7 +91,7 @@ test('a request that was not admitted is not under way: the next attempt begins 
   t.deepEqual(answers, ['answer']);
 });
 
-test('a lock that was entered twice and left once is renewed', (t) => {
+test('the leader renews a lock that was entered twice and released once', (t) => {
   const { perform, renew, apply } = leader();
   perform(1, ENTER);
   perform(2, ENTER);
@@ -103,7 +103,7 @@ test('a lock that was entered twice and left once is renewed', (t) => {
 });
 
 for (const end of [RELEASE, { type: 'force-release', lock: 'a' }, { type: 'close-session' }] as const) {
-  test(`behind a ${end.type} nothing is renewed, nor called over before it is`, (t) => {
+  test(`while a ${end.type} is in the log but not applied, the leader neither grants nor refuses a renewal`, (t) => {
     const { perform, renew, apply } = leader();
     perform(1, ENTER);
     apply();
@@ -115,7 +115,7 @@ for (const end of [RELEASE, { type: 'force-release', lock: 'a' }, { type: 'close
   });
 }
 
-test('behind the end of a silent session nothing is renewed', (t) => {
+test('the leader grants no renewal once the end of a silent session is in the log', (t) => {
   const { perform, renew, apply, clock } = leader();
   perform(1, ENTER);
   apply();
@@ -126,7 +126,7 @@ test('behind the end of a silent session nothing is renewed', (t) => {
   t.deepEqual(renew(), ['refused']);
 });
 
-test('a grant is forgotten once its answer has arrived', (t) => {
+test('the leader forgets a grant’s attempt once the client has confirmed the answer', (t) => {
   const { perform, apply, memory } = leader();
   perform(1, ENTER);
   apply();
@@ -135,7 +135,7 @@ test('a grant is forgotten once its answer has arrived', (t) => {
   t.is(memory.grantAttempt(1, 1), 0);
 });
 
-test('a late copy is forgotten if its client closed it while it went into the log', (t) => {
+test('the leader forgets a late copy of a request if the client closed that number while the copy was in the log', (t) => {
   const { perform, apply, memory } = leader();
   const trim: Operation = { type: 'trim-log', log: 'a', before: 0 };
   perform(2, trim, 2);

@@ -1,4 +1,4 @@
-// Changes of the cluster that are numbered in a session: each is carried out once, however often its request arrives.
+// Cluster changes that are numbered in a session. The leader carries each out once, however often its request arrives.
 
 import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
@@ -13,7 +13,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' } as Remote;
 
-/** A leader whose log is applied at once, with the state that an earlier one left. */
+/** A leader that applies its log at once. `machine` is the state that an earlier leader left. */
 function lead(machine = new Machine()) {
   const begun: { readonly change: ClusterChange; readonly done: (refused: Reason | null) => void }[] = [];
   const answers: string[] = [];
@@ -54,7 +54,7 @@ function lead(machine = new Machine()) {
   return { machine, begun, answers, remove };
 }
 
-test('Administration: a change is carried out once, and every repetition gets its answer', (t) => {
+test('Administration: the leader carries a change out once, and gives every repetition the same answer', (t) => {
   const { begun, answers, remove } = lead();
   remove(1);
   remove(1);
@@ -66,7 +66,7 @@ test('Administration: a change is carried out once, and every repetition gets it
   t.is(begun.length, 1);
 });
 
-test('Administration: a copy that comes after its answer was received, or from a record, does nothing', (t) => {
+test('Administration: the leader ignores a late or replayed copy of a request whose answer the client has received', (t) => {
   const { begun, answers, remove } = lead();
   remove(1);
   begun[0]?.done('too-few-left');
@@ -77,7 +77,7 @@ test('Administration: a copy that comes after its answer was received, or from a
   t.is(answers.length, before);
 });
 
-test('Administration: the next leader does not begin a change once more, and says that it is not known to be over', (t) => {
+test('Administration: the next leader does not begin a change again, and answers that it may still be under way', (t) => {
   const first = lead();
   first.remove(1);
   const next = lead(first.machine);

@@ -4,7 +4,7 @@ import type { SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';
 
-test('Backups: a request that is sent again gets the state that was taken for it; another one gets a new one', async (t) => {
+test('Backups: a resent request gets the same snapshot again, and a new request gets a new one', async (t) => {
   let taken = 0;
   let finish: () => void = () => {};
   const backups = new Backups({
@@ -36,7 +36,7 @@ test('Backups: a request that is sent again gets the state that was taken for it
   t.is(indexes.at(-1), 2);
 });
 
-test('Backups: however many ask while a state is taken, the next one is for all of them', async (t) => {
+test('Backups: all requests that arrive while the server takes a snapshot share the next snapshot', async (t) => {
   let underWay = 0;
   let most = 0;
   let index = 0;
@@ -64,7 +64,7 @@ test('Backups: however many ask while a state is taken, the next one is for all 
   t.is(most, 1);
 });
 
-test('Backups: records are held until no client has asked for half a minute', async (t) => {
+test('Backups: the server holds the records until no client has asked for half a minute', async (t) => {
   const clock = new ManualClock();
   let holders = 0;
   const storage = {

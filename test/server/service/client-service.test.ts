@@ -14,8 +14,8 @@ import type { RequestBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 /**
- * A server that thinks that it leads, and whose log knows nothing. `confirm` is a majority's word on that: null, another
- * leads.
+ * A server that thinks that it leads, and whose log is empty. `confirm` gives the majority's verdict on that: null
+ * means that another server leads.
  */
 function thinksThatItLeads(): {
   ask: (body: RequestBody) => void;
@@ -69,7 +69,7 @@ const ASKED: readonly RequestBody[] = [
 ];
 
 for (const body of ASKED) {
-  test(`ClientService: ${body.type}: a session is called unknown by a confirmed leader alone`, (t) => {
+  test(`ClientService: ${body.type}: a server answers session-unknown only after a majority has confirmed that it leads`, (t) => {
     const former = thinksThatItLeads();
     former.ask(body);
     t.deepEqual(former.answers, [], 'it may have been paused while the session was opened');
@@ -83,7 +83,7 @@ for (const body of ASKED) {
   });
 }
 
-test('ClientService: a session whose opening was under way when another led is opened anew', (t) => {
+test('ClientService: a leader that lost its leadership during an open-session proposes it again when the client retries', (t) => {
   const open: RequestBody = { type: 'open-session', nonce: 'a'.repeat(32), profile: 'default' };
   const { ask, stopServing, proposed } = thinksThatItLeads();
   ask(open);
@@ -95,7 +95,7 @@ test('ClientService: a session whose opening was under way when another led is o
   t.is(proposed.length, 2);
 });
 
-test('ClientService: a token lets its bearer renew nothing: the session and the owner must be those of the grant', (t) => {
+test('ClientService: a token alone cannot renew a lock; the session and the owner must match the grant', (t) => {
   const machine = new Machine();
   const acquire = { type: 'acquire', lock: 'a', owner: 1, mode: 'exclusive', wait: true } as const;
   const commands: Command[] = [
@@ -150,7 +150,7 @@ test('ClientService: a token lets its bearer renew nothing: the session and the 
   t.deepEqual(answers, ['renewed', 'refused', 'refused']);
 });
 
-test('ClientService: an append that is allowed while a majority is asked is sent again, since its bytes are gone', (t) => {
+test('ClientService: if an append becomes valid while the leader asks a majority, the client must resend it, as its bytes are gone', (t) => {
   const machine = new Machine();
   const answers: string[] = [];
   const confirmations: ((index: number | null) => void)[] = [];
@@ -185,7 +185,7 @@ test('ClientService: an append that is allowed while a majority is asked is sent
   t.deepEqual(answers, ['queue-full']);
 });
 
-test('ClientService: an observer that names a session does not keep it alive, nor has releases written', (t) => {
+test('ClientService: an observer that names a session neither keeps it alive nor makes the leader write its releases', (t) => {
   const machine = new Machine();
   machine.apply({
     index: 1,
@@ -223,7 +223,7 @@ test('ClientService: an observer that names a session does not keep it alive, no
   t.deepEqual([memory.heardAt(1), writes], [clock.now(), 1]);
 });
 
-test('ClientService: what is held and waited for is bounded over all sessions, and releases go on', (t) => {
+test('ClientService: the leader limits grants and waiters across all sessions, and still accepts releases at the limit', (t) => {
   const machine = new Machine();
   machine.apply({
     index: 1,
@@ -271,7 +271,7 @@ test('ClientService: what is held and waited for is bounded over all sessions, a
   t.is(proposed.length, 3, 'a holder may enter its lock again');
 });
 
-test('ClientService: an append under another lock is code 2, and 4 in the state, as programs before this one have it', (t) => {
+test('ClientService: an append under the wrong lock gets code 2, while the state keeps code 4 as earlier releases do', (t) => {
   const machine = new Machine();
   const memory = new SessionMemory();
   const clock = new ManualClock();

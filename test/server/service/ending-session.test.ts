@@ -1,4 +1,4 @@
-// What happens around the end of a session while it is in the log and not applied yet.
+// What happens while the end of a session is in the log but not applied yet.
 
 import test from 'ava';
 import { SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
@@ -49,7 +49,7 @@ function contended(clock = new ManualClock()) {
   return { clock, machine, memory, keeper, proposed, release };
 }
 
-test('a session whose end is in the log is not told of a lock that passes to it', (t) => {
+test('when a lock passes to a session whose end is in the log, the leader confirms neither the grant nor a renewal', (t) => {
   const { memory, keeper, release } = contended();
   keeper.startServing();
   memory.received(
@@ -66,7 +66,7 @@ test('a session whose end is in the log is not told of a lock that passes to it'
   t.is(memory.answered({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must ask for one');
 });
 
-test('behind the end of its session a request is refused as never begun, and freezes nothing', (t) => {
+test('the leader refuses a request of a session whose end is in the log, and the request blocks no renewal', (t) => {
   const { machine, memory, keeper, proposed } = contended();
   keeper.startServing();
   memory.markEnding(2);
@@ -107,7 +107,7 @@ test('a new leader counts the silence of sessions from when it began to serve', 
   t.is(ended(), 2);
 });
 
-test('sessions outlive a standstill of their server, also where what they sent meanwhile is lost', (t) => {
+test('sessions survive a pause of their server, even if their messages are lost meanwhile', (t) => {
   const clock = new StoppedClock();
   const { keeper, proposed } = contended(clock);
   const ended = (): number => proposed.filter(({ type }) => type === 'end-session').length;

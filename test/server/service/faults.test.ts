@@ -1,4 +1,4 @@
-// Faults that a server inflicts on itself: refused without leave, and over in time without anybody's help.
+// Faults that a server injects into itself. It refuses them unless they are allowed, and ends each one on time.
 
 import test from 'ava';
 import type { ServerFault } from '#core/base/faults.ts';
@@ -46,14 +46,14 @@ function bench(allowed = true, clock = new ManualClock()) {
   return { clock, state, faults, add, said };
 }
 
-test('Faults: a server that was not started for it refuses, and has none', (t) => {
+test('Faults: a server that was not started with faults allowed refuses them, and lists none', (t) => {
   const { add, faults } = bench(false);
   t.is(add('a'), 'faults-not-allowed');
   t.is(faults.serve({ type: 'fault-clear', id: '' }), 'faults-not-allowed');
   t.deepEqual(faults.serve({ type: 'fault-list' }), []);
 });
 
-test('Faults: each ends at its own time, and no timer is left', (t) => {
+test('Faults: each fault ends at its own time, and leaves no timer behind', (t) => {
   const { add, clock, state, faults } = bench();
   add('a');
   add('b', { kind: 'slow-disk', delayMs: 200 }, 5_000);
@@ -66,7 +66,7 @@ test('Faults: each ends at its own time, and no timer is left', (t) => {
   t.deepEqual([faults.list().length, state.disk?.delayMs, clock.timers], [0, 0, 0]);
 });
 
-test('Faults: a repetition prolongs, and does not double', (t) => {
+test('Faults: adding the same fault again prolongs it, and does not apply it twice', (t) => {
   const { add, clock, state, said } = bench();
   add('a');
   clock.advance(600);
@@ -78,7 +78,7 @@ test('Faults: a repetition prolongs, and does not double', (t) => {
   t.is(state.rules.length, 0);
 });
 
-test('Faults: what means nothing is refused by name', (t) => {
+test('Faults: the server refuses an invalid fault with a reason that names the problem', (t) => {
   const { add } = bench();
   t.is(add('UPPER'), 'bad-name');
   t.is(add('a', {}, 0), 'bad-ttl');
@@ -91,7 +91,7 @@ test('Faults: what means nothing is refused by name', (t) => {
   t.is(add('more'), 'queue-full');
 });
 
-test('Faults: their time goes on while the server itself stands still', (t) => {
+test('Faults: a fault expires even while the server is paused', (t) => {
   const clock = new StoppedClock();
   const { add, faults } = bench(true, clock);
   add('a', {}, 5_000);

@@ -1,4 +1,4 @@
-// Who was late with a lock, by name, as a leader tells it.
+// The leader reports by name which clients were late with a lock.
 
 import test from 'ava';
 import { CLIENT_NAMES_MAX } from '#core/base/limits.ts';
@@ -42,7 +42,7 @@ function leader() {
   return { clock, names, incidents, ask, acquire, append, expire };
 }
 
-test('Incidents: a lease that runs out and the late write behind it tell both clients and tokens', (t) => {
+test('Incidents: an expired lease and the late write after it each name both clients and both tokens', (t) => {
   const { clock, names, incidents, acquire, append, expire } = leader();
   names.introduce(1, [{ owner: 0, name: 'backup.sh' }]);
   names.introduce(2, [
@@ -73,7 +73,7 @@ test('Incidents: a lease that runs out and the late write behind it tell both cl
   t.is(incidents.since(99).length, 2, 'a number from before this server started');
 });
 
-test('Incidents: whose token it was counts, not who wrote; a name may come later; a free lock has no holder', (t) => {
+test('Incidents: an incident names the token’s owner and not the writer, accepts a late name, and shows no holder for a free lock', (t) => {
   const { names, incidents, ask, acquire, append, expire } = leader();
   const [{ token }] = acquire(1, 7).granted as readonly [Grant];
   expire(token);
@@ -86,7 +86,7 @@ test('Incidents: whose token it was counts, not who wrote; a name may come later
   t.is(incidents.since(0).length, 2);
 });
 
-test('ClientNames: forgets who has left, keeps who got the lock, and never has more than its limit', (t) => {
+test('ClientNames: forgets owners that have left, keeps a waiter that got the lock, and stays within its limit', (t) => {
   const { names, ask, acquire } = leader();
   names.introduce(1, [{ owner: 1, name: 'first' }]);
   names.introduce(2, [

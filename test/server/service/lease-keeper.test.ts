@@ -1,4 +1,4 @@
-// A lock whose holder is gone, and somebody who wants it at once or not at all.
+// How the leader passes a lock on when its holder or a waiter has gone silent.
 
 import test from 'ava';
 import { BACK_WITHIN_MS, Patience } from '#core/server/patience.ts';
@@ -12,7 +12,7 @@ import { StoppedClock } from '../../support/stopped-clock.ts';
 const TTL_MS = 2_000;
 const ASKER = { lock: 'a', session: 2, owner: 1, mode: 'exclusive' } as const;
 
-/** Session 1 holds the lock since now, and nobody waits. */
+/** Session 1 has just acquired the lock, and no session waits for it. */
 function held() {
   const clock = new ManualClock();
   const machine = new Machine();
@@ -42,7 +42,7 @@ function held() {
   return { clock, keeper, proposed, token: grant?.token ?? 0 };
 }
 
-test('LeaseKeeper: a lease that is over also ends for a client that does not wait', (t) => {
+test('LeaseKeeper: the leader ends an expired lease for a client that does not wait, too', (t) => {
   const { clock, keeper, proposed, token } = held();
   clock.advance(TTL_MS - 1);
   t.false(keeper.mayPassOn(ASKER), 'it is held');
@@ -54,7 +54,7 @@ test('LeaseKeeper: a lease that is over also ends for a client that does not wai
   t.false(keeper.mayPassOn(ASKER), 'what is asked for now comes behind its end');
 });
 
-test('LeaseKeeper: a renewal that had arrived counts before a client that does not wait', (t) => {
+test('LeaseKeeper: a renewal that has already arrived wins over a client that does not wait', (t) => {
   const { clock, keeper, proposed, token } = held();
   clock.advance(TTL_MS);
   t.true(keeper.mayPassOn(ASKER));
@@ -64,23 +64,26 @@ test('LeaseKeeper: a renewal that had arrived counts before a client that does n
   t.false(keeper.mayPassOn(ASKER));
 });
 
-test('LeaseKeeper: a holder enters its lock once more without ending any lease', (t) => {
+test('LeaseKeeper: a holder that re-enters its lock does not end any lease', (t) => {
   const { clock, keeper } = held();
   clock.advance(TTL_MS);
   t.false(keeper.mayPassOn({ ...ASKER, session: 1 }));
 });
 
-test('LeaseKeeper: an end that was under way when another led is no reason to refuse a renewal later', (t) => {
+test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its earlier term', (t) => {
   const { keeper, token } = held();
   keeper.noteEnding(token, Number.POSITIVE_INFINITY);
   t.is(keeper.endsInLog(token), Number.POSITIVE_INFINITY);
   keeper.stopServing();
-  // Its entry may have given way to the other leader's.
+  // Another leader may have replaced the entry that ended the lease.
   keeper.startServing();
   t.is(keeper.endsInLog(token), 0);
 });
 
-/** Sessions 1 to `holders` share the lock, and as many others wait for it alone; `looked` counts looks at a waiter's silence. */
+/**
+ * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `looked` counts how often the
+ * keeper checks a waiter's silence.
+ */
 function crowd(holders: number, version = 2, clock = new ManualClock()) {
   const machine = new Machine();
   const patience = new Patience(clock);
@@ -130,7 +133,7 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   return { clock, patience, keeper, machine, proposed, apply, acquire, looked: () => looked };
 }
 
-test('LeaseKeeper: when thousands fall silent at once, each waiter is named once and looked at a few times', (t) => {
+test('LeaseKeeper: when hundreds fall silent at once, the leader names each waiter once and checks it only a few times', (t) => {
   const { clock, proposed, looked } = crowd(300);
   clock.advance(2 * TTL_MS + 500);
   const before = looked();
@@ -159,7 +162,7 @@ test('LeaseKeeper: a new grant does not make the leader look at all contended lo
   t.deepEqual([...new Set(looked)], ['b']);
 });
 
-test('LeaseKeeper: a short lease that is over ends soon, also where the lock is shared under a long one', (t) => {
+test('LeaseKeeper: an expired short lease ends soon, even if the lock was also shared under a long lease', (t) => {
   const { clock, proposed, acquire, apply } = crowd(0);
   clock.advance(200);
   acquire(1, 'b', 'shared', 3_600_000);
@@ -173,7 +176,7 @@ test('LeaseKeeper: a short lease that is over ends soon, also where the lock is 
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 2 }] }]);
 });
 
-/** Session 1 shares lock b for an hour; session 2 wants it alone and is not heard any more. */
+/** Session 1 shares lock b for an hour. Session 2 waits for exclusive access, and has gone silent. */
 function writerGone(version = 2) {
   const stage = crowd(0, version);
   stage.acquire(1, 'b', 'shared', 3_600_000);
@@ -194,7 +197,7 @@ test('LeaseKeeper: a reader joins the present readers once the writer before it 
   t.is(proposed.length, 1, 'said once, until it is applied');
 });
 
-test('LeaseKeeper: after a standstill of its server a queue keeps its order until its waiters can be heard again', (t) => {
+test('LeaseKeeper: after a pause, the leader gives waiters time to be heard again before it treats them as silent', (t) => {
   const clock = new StoppedClock();
   const { keeper, patience, machine, acquire } = crowd(0, 2, clock);
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
@@ -209,7 +212,7 @@ test('LeaseKeeper: after a standstill of its server a queue keeps its order unti
   t.true(isSilent());
 });
 
-test('LeaseKeeper: a reader that comes later, or does not wait, joins at once', (t) => {
+test('LeaseKeeper: behind a silent writer, a reader that comes later or does not wait joins at once', (t) => {
   const later = writerGone();
   later.clock.advance(3_000);
   t.deepEqual(later.proposed, [], 'nobody is to join');
@@ -236,7 +239,7 @@ test('LeaseKeeper: an acquire that does not wait ends only leases that are over'
   t.is(proposed.length, 1, 'nobody is to be passed over');
 });
 
-test('LeaseKeeper: a cluster whose version has no entry for it passes over no waiter', (t) => {
+test('LeaseKeeper: the leader passes over no waiter if the cluster version has no pass-over entry', (t) => {
   const { clock, keeper, proposed, acquire } = writerGone(1);
   clock.advance(3_000);
   t.false(keeper.mayPassOn({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));

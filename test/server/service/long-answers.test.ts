@@ -15,7 +15,7 @@ const answer = (request: number, size: number): Uint8Array =>
     body: { type: 'records', from: 0, count: 1, records: [new Uint8Array(size)] },
   });
 
-test('LongAnswers: a request is held off while its answer in fragments is on its way, and no other one is', (t) => {
+test('LongAnswers: while a fragmented answer is in transit, the server only acknowledges repeats of that request', (t) => {
   const over: (OnOver | undefined)[] = [];
   const sent: Uint8Array[] = [];
   const counters = new Counters();

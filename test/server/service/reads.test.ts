@@ -14,7 +14,7 @@ import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-/** Somebody waits for changes below "mine/"; `put` changes a key, each time with the next sequence. */
+/** A client watches the keys under "mine/". `put` changes a key, each time with the next sequence number. */
 function watched() {
   const clock = new ManualClock();
   const machine = new Machine();
@@ -45,7 +45,7 @@ function watched() {
   return { clock, reads, answers, put };
 }
 
-test('Reads: a watch is answered when its time is over, however often other keys change', (t) => {
+test('Reads: the server answers a watch when its time is over, however often other keys change', (t) => {
   const { clock, reads, answers, put } = watched();
   for (let second = 1; second < 10; second++) {
     clock.advance(1_000);
@@ -57,7 +57,7 @@ test('Reads: a watch is answered when its time is over, however often other keys
   t.is(reads.parkedCount, 0);
 });
 
-test('Reads: a watch of keys that never change is not left behind by those that do', (t) => {
+test('Reads: a watch on quiet keys still works after other keys have pushed its revision out of the history', (t) => {
   const { answers, put } = watched();
   for (let count = 1; count <= KV_CHANGES_KEPT + 1; count++) put('other');
   t.deepEqual(answers, []);
@@ -65,7 +65,7 @@ test('Reads: a watch of keys that never change is not left behind by those that 
   t.like(answers[0], { type: 'kv-changes', changes: [{ key: 'mine/a' }], revision: KV_CHANGES_KEPT + 2 });
 });
 
-test('Reads: a list of locks fits a message, however many hold and wait', (t) => {
+test('Reads: each page of a lock list fits into a message, however many holders and waiters there are', (t) => {
   const grant = {
     session: 10_000,
     owner: 2 ** 50,
@@ -121,7 +121,7 @@ test('Reads: a list of locks fits a message, however many hold and wait', (t) =>
   );
 });
 
-test('Reads: a disk that gives nothing is not called trimmed', async (t) => {
+test('Reads: the server reports a read error of the disk as damaged, not as trimmed', async (t) => {
   const log = { id: 1, name: 'log', start: 0, count: 5 };
   let error = new Error('EIO: i/o error, read');
   const reads = new Reads({
@@ -144,7 +144,7 @@ test('Reads: a disk that gives nothing is not called trimmed', async (t) => {
   t.like(await read(), { type: 'refused', code: 8, reason: 'trimmed-away' });
 });
 
-/** A log of records of 1 MiB; each reading of its file ends when the test says so. */
+/** A log with records of 1 MiB. Each read of its file finishes when the test says so. */
 function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];
@@ -167,14 +167,14 @@ function slowFiles() {
   return { reading, answers, read };
 }
 
-test('Reads: nothing is read for a client that much is being sent to already', (t) => {
+test('Reads: the server refuses to read for a client whose send queue is already busy', (t) => {
   const { reading, answers, read } = slowFiles();
   read(1, true);
   t.is(reading.length, 0);
   t.like(answers[0], { type: 'refused', code: 5, reason: 'queue-full' });
 });
 
-test('Reads: only so many large records are read at once as can be sent; the others get their turn', async (t) => {
+test('Reads: the server reads only as many large records at once as it can send, and the other reads wait their turn', async (t) => {
   const { reading, answers, read } = slowFiles();
   for (let request = 1; request <= 20; request++) read(request, false);
   const most = SEND_QUEUE_BYTES_PER_REMOTE / 2 / RECORD_BYTES_MAX;

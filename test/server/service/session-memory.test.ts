@@ -5,7 +5,7 @@ import type { Remote } from '#core/transport/interface.ts';
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 const KEY = { session: 1, sequence: 1 };
 
-/** A memory that has received attempts 1, 2, … when the log ended with these entries. */
+/** A memory that has received attempts 1, 2, …, each while the log stood at the given indexes. */
 function heard(...arrivals: readonly { readonly lastIndex: number; readonly appliedIndex: number }[]) {
   const memory = new SessionMemory();
   for (const [index, at] of arrivals.entries())
@@ -25,7 +25,7 @@ test('SessionMemory: a grant names the newest attempt that came before its entry
     t.is(heard(...arrivals).answered(KEY, entry)?.grantAttempt, attempt, `granted by entry ${entry}`);
 });
 
-test('SessionMemory: a request that waits long is remembered by its newest attempt below the applied index', (t) => {
+test('SessionMemory: for a long wait, it keeps only the newest of the attempts below the applied index', (t) => {
   const arrivals = [4, 6, 9, 12].map((lastIndex) => ({ lastIndex, appliedIndex: lastIndex }));
   t.is(heard(...arrivals).pending(KEY.session, KEY.sequence)?.received.length, 2);
   t.is(heard(...arrivals).answered(KEY, 13)?.grantAttempt, 4);

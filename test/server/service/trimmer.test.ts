@@ -7,7 +7,10 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const RECORD = 'x'.repeat(100);
 
-/** A leader that trims, over a state machine that applies at once. `reads`: for which offsets it has asked the files. */
+/**
+ * A leader with a trimmer, over a state machine that applies at once. `reads` lists the offsets that the trimmer has
+ * looked up in the files.
+ */
 function trimming() {
   const clock = new ManualClock();
   const driver = new Driver();
@@ -53,7 +56,7 @@ function trimming() {
   return { driver, session, trimmer, proposed, reads, disk, meanwhile, pass, append, lead };
 }
 
-test('Trimmer: a log that is too large loses its older half, and its files are read only when it has changed', async (t) => {
+test('Trimmer: trims the older half of a log that is too large, and reads its files only when the log has changed', async (t) => {
   const { driver, session, trimmer, proposed, reads, pass, append, lead } = trimming();
   driver.run(session, { type: 'create-log', log: 'l', guard: null, keep: { bytes: 1_000 } });
   append(11);
@@ -69,7 +72,7 @@ test('Trimmer: a log that is too large loses its older half, and its files are r
   trimmer.stopServing();
 });
 
-test('Trimmer: a trim that is not applied yet is not proposed again', async (t) => {
+test('Trimmer: does not propose a trim again while the first is not applied yet', async (t) => {
   const { driver, session, trimmer, proposed, disk, pass, append, lead } = trimming();
   driver.run(session, { type: 'create-log', log: 'l', guard: null, keep: { bytes: 1_000 } });
   append(11);
@@ -80,7 +83,7 @@ test('Trimmer: a trim that is not applied yet is not proposed again', async (t) 
   trimmer.stopServing();
 });
 
-test('Trimmer: a client that lets a log keep more while the leader looks loses no records', async (t) => {
+test('Trimmer: trims nothing if a client raises the log’s limit while the leader reads the files', async (t) => {
   const { driver, session, trimmer, proposed, meanwhile, pass, append, lead } = trimming();
   driver.run(session, { type: 'create-log', log: 'l', guard: null, keep: { bytes: 1_000 } });
   append(11);
@@ -94,7 +97,7 @@ test('Trimmer: a client that lets a log keep more while the leader looks loses n
   trimmer.stopServing();
 });
 
-test('Trimmer: the last records of a quiet log grow old although leaders change often, and then nothing is written', async (t) => {
+test('Trimmer: the records of a quiet log expire even if leaders change often, and afterwards the leader writes nothing', async (t) => {
   const { driver, session, trimmer, proposed, pass, append, lead } = trimming();
   driver.run(session, { type: 'create-log', log: 'l', guard: null, keep: { ageMs: 3_600_000 } });
   append(3);

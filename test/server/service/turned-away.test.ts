@@ -1,4 +1,4 @@
-// What a server that leads nobody tells those who ask.
+// How a server that does not lead answers clients.
 
 import test from 'ava';
 import { NO_LEADER_PAUSE_MS, RESEND_CEILING_MS } from '#core/base/limits.ts';
@@ -33,7 +33,7 @@ function server(leadership: Partial<Leadership>, lagMs = 0) {
   return { clock, answers, ask, pauses };
 }
 
-test('TurnedAway: few that ask come back when they like, of many each has its time', (t) => {
+test('TurnedAway: a few clients may retry when they like, but in a crowd the server tells each when to come back', (t) => {
   const { clock, ask, pauses } = server({});
   for (let count = 0; count < 10; count++) t.true(ask());
   t.deepEqual([...new Set(pauses())], [0]);
@@ -46,20 +46,20 @@ test('TurnedAway: few that ask come back when they like, of many each has its ti
   t.is(pauses().at(-1), 0, 'the crowd has gone');
 });
 
-test('TurnedAway: a server whose loop seldom comes round sends them further away', (t) => {
+test('TurnedAway: a server whose event loop lags tells clients to wait longer', (t) => {
   const { ask, pauses } = server({}, 200);
   for (let count = 0; count < 20; count++) ask();
   t.true((pauses().at(-1) as number) > 300);
 });
 
-test('TurnedAway: names the leader at once', (t) => {
+test('TurnedAway: a server that knows the leader names it, and asks for no pause even in a crowd', (t) => {
   const leader = '10.0.0.2:7700';
   const { ask, answers } = server({ reason: 'not-leader', leader });
   for (let count = 0; count < 1_000; count++) ask();
   t.deepEqual(answers.at(-1), { type: 'refused', code: 5, reason: 'not-leader', leader });
 });
 
-test('TurnedAway: what needs no leader, or is not allowed at all, is looked at', (t) => {
+test('TurnedAway: lets through requests that need no leader, and requests that the key does not allow at all', (t) => {
   t.false(server({ serving: true }).ask());
   const { ask, answers } = server({});
   t.false(ask({ type: 'status' }));
@@ -68,7 +68,7 @@ test('TurnedAway: what needs no leader, or is not allowed at all, is looked at',
   t.deepEqual(answers, []);
 });
 
-test('TurnedAway: an operation is turned away in both kinds of sessions', (t) => {
+test('TurnedAway: refuses an operation in sessions both with and without a table', (t) => {
   const operation = { type: 'kv-delete', key: 'a' } as const;
   const { ask, answers } = server({});
   t.true(ask({ type: 'operation', operation }));

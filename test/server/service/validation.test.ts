@@ -2,8 +2,8 @@ import test from 'ava';
 import { decodeConfiguration, encodeConfiguration } from '#core/raft/configuration.ts';
 import { validateRequest } from '#core/server/service/validation.ts';
 
-test('validateRequest: member-add: an address that no server could read back never reaches the log', (t) => {
-  // There it would end each leader in turn, and each server that has read it.
+test('validateRequest: member-add: refuses an address that servers could not decode from the log', (t) => {
+  // In the log, such an address would crash each leader in turn, and every server that reads it.
   for (const address of ['10.0.0.1:7700', '[fe80::1%eth0]:7700', '[::1]:1']) {
     t.is(validateRequest({ type: 'member-add', node: 'n2', address }), null);
     const member = { node: 'n2', storageId: 'a'.repeat(32), address, voter: true };
