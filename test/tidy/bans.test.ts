@@ -104,8 +104,8 @@ test('banBreaches: comments and messages name who acts', (t) => {
   const hidden = `who${'ever'}`;
   t.is(count('core/base/a.ts', `// It is told ${hidden} asks.`), 1);
   t.is(count('agent/a.ts', `const text = 'for ${hidden} asks';`), 1);
-  t.is(count('core/base/a.ts', '/** Of the servers that are known. */'), 1);
-  t.is(count('core/base/a.ts', '// Who has no key gets silence.'), 1);
+  t.is(count('core/base/a.ts', `/** ${'Of'} the servers that are known. */`), 1);
+  t.is(count('core/base/a.ts', `// ${'Who'} has no key gets silence.`), 1);
   t.is(count('core/base/a.ts', '/** The servers that are known, in the order of their names. */'), 0);
 });
 

@@ -128,7 +128,7 @@ export function banBreaches(source: Source): Breach[] {
   return [
     ...bans.flatMap((ban) => found(source, code, ban)),
     ...found(source, text, unfinished),
-    ...(/^test\//.test(path) ? [] : wordingBans.flatMap((ban) => found(source, text, ban))),
+    ...wordingBans.flatMap((ban) => found(source, text, ban)),
     ...(product ? parameterProperties(source, code) : []),
     ...silentSkips(source, code),
   ];

@@ -18,17 +18,6 @@ const longFiles: Record<string, string> = {
   'agent/gateway/bramble.py': 'a client that programs in Python take along as one file',
   'core/raft/raft.ts':
     'terms, votes and roles, and what each message does to them, hold together (Raft, figure 2)',
-  'core/wire/client-codec.ts': 'one table of tags, and one case for each request and each response',
-};
-
-/** Files with a function that does not fit a screen, each with the reason why it is one list. */
-const longFunctions: Record<string, string> = {
-  'agent/console/browser/composer.ts': 'a form: its fields, and what each change of one does to the others',
-  'agent/console/browser/messages.ts':
-    'one loop of animation: its steps share the canvas and the messages on their way',
-  'agent/run-agent.ts': 'puts the agent together, in the order in which its parts start',
-  'core/wire/client-codec.ts': 'one case for each response',
-  'dashboards/expressions.ts': 'one entry for each expression',
 };
 
 /** A file of core, agent or examples that does not open with a comment saying what it is. */
@@ -73,7 +62,7 @@ export function functionBreaches({ path, text }: Source): Breach[] {
       if (code[end] === '}') depth -= 1;
     }
     const lines = code.slice(head.index, end).split('\n').length;
-    if (lines > functionLinesMax && longFunctions[path] === undefined)
+    if (lines > functionLinesMax)
       breaches.push(
         `${path}:${lineAt(text, head.index)}: a function of ${lines} lines, more than ${functionLinesMax}: split it`,
       );

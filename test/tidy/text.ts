@@ -4,11 +4,11 @@ import { posix } from 'node:path';
 import { found, hiddenActor, unfinished } from './bans.ts';
 import { type Breach, lineAt, type Source } from './source.ts';
 
-/** Written by programs, or by others. */
+/** Files that programs or other projects have written. */
 const written =
   /^package-lock\.json$|^agent\/console\/bundle\.json$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^test\/(?:bench\/results|fixtures)\//;
 
-/** Whether people write and read it here. */
+/** Whether a file is a text that this project writes by hand. */
 export function isOwnText(path: string): boolean {
   return !path.endsWith('.ts') && !written.test(path);
 }
@@ -19,13 +19,13 @@ const blanks: readonly { readonly pattern: RegExp; readonly advice: string }[] =
   { pattern: /[^\n](?![\s\S])/g, advice: 'is the last one and has no end: add a newline' },
 ];
 
-/** What is unfinished or has blanks where they do harm: a shell takes a carriage return for a part of the last word. */
+/** Finds unfinished text and harmful blanks. For example, a shell takes a carriage return for a part of the last word. */
 export function textBreaches(source: Source): Breach[] {
   const { path, text } = source;
   const isGo = path.endsWith('.go') || path.endsWith('go.mod');
   return [
     ...found(source, text, unfinished),
-    ...(path.startsWith('test/') ? [] : found(source, text, hiddenActor)),
+    ...found(source, text, hiddenActor),
     ...blanks.flatMap(({ pattern, advice }) =>
       isGo && advice.includes('tab')
         ? []
