@@ -4,7 +4,7 @@ import test from 'ava';
 import { tokenWarning } from '../../agent/token.ts';
 import { bramble, temporaryFolder } from '../support/processes.ts';
 
-test('tokenWarning: a token that other users can read is told of, with what to do', (t) => {
+test('tokenWarning: warns about a token file that other users can read, and says how to fix it', (t) => {
   const path = join(temporaryFolder(t), 'agent.token');
   writeFileSync(path, 'a-token-for-tests-only\n');
   chmodSync(path, 0o644);
@@ -13,7 +13,7 @@ test('tokenWarning: a token that other users can read is told of, with what to d
   t.is(tokenWarning(path), null);
 });
 
-test('bramble agent: a token file that cannot be looked at is bad configuration', async (t) => {
+test('bramble agent: a token file that cannot be read is bad configuration', async (t) => {
   const path = join(temporaryFolder(t), 'agent.token');
   symlinkSync(path, path);
   const said = await bramble(t, [

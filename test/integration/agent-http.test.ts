@@ -1,4 +1,4 @@
-// The agent's HTTP in front of strangers: whatever they send, it stays up and goes on answering.
+// The agent's HTTP server stays up and keeps answering, whatever strangers send.
 
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
@@ -8,7 +8,7 @@ import { mutated } from '../support/arbitrary.ts';
 import { PATIENCE_MS } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 
-/** Nobody listens there; the agent has to live with that too. */
+/** No server listens at this address. The agent must cope with that too. */
 const NO_SERVER = { address: '127.0.0.1:9', environment: { BRAMBLE_INSECURE: '1' } };
 
 function open(agent: TestAgent): Socket {
@@ -18,7 +18,7 @@ function open(agent: TestAgent): Socket {
   return socket;
 }
 
-/** What comes back for these bytes before the connection closes, or has been silent for so long. */
+/** Sends `bytes` and returns the answer. Gives up when the connection closes or is silent for `silenceMs`. */
 function say(agent: TestAgent, bytes: string | Uint8Array, silenceMs = PATIENCE_MS): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(agent);
@@ -29,7 +29,7 @@ function say(agent: TestAgent, bytes: string | Uint8Array, silenceMs = PATIENCE_
     };
     socket.on('data', (data) => {
       answer += data.toString('latin1');
-      // The head says enough; events would go on for ever.
+      // The headers are enough, and an event stream would never end.
       if (answer.includes('\r\n\r\n')) done();
     });
     socket.on('close', done);
@@ -71,7 +71,7 @@ test('agent: malformed, mutated and oversized requests are refused, and it goes 
   ];
   const tries = Array.from({ length: scale(1_000) }, () => {
     const bytes = Buffer.from(request(prng.pick(lines), prng.pick(bodies)));
-    // Half a request is still waited for by the agent; here nobody waits.
+    // The agent waits for the rest of an incomplete request, so the test gives up early.
     return say(agent, prng.chance(0.7) ? mutated(prng, bytes) : bytes, 500);
   });
   const answers = await Promise.all(tries);
@@ -88,7 +88,7 @@ test('agent: malformed, mutated and oversized requests are refused, and it goes 
   );
 });
 
-test('agent: what a path does not take is refused before a token is asked for, with what it takes', async (t) => {
+test('agent: refuses a wrong method before it asks for a token, and lists the allowed methods', async (t) => {
   const agent = await startAgent(t, NO_SERVER);
   const ask = async (method: string, path: string, header: string): Promise<string> => {
     const { status, headers } = await fetch(`${agent.url}${path}`, { method });
@@ -104,7 +104,7 @@ test('agent: what a path does not take is refused before a token is asked for, w
   t.regex(await say(agent, 'GET http://x/healthz HTTP/1.1\r\nhost: n1\r\n\r\n'), /^HTTP\/1.1 200/);
 });
 
-test('agent: a web page whose name was made to lead here reads nothing; metrics and health have any name', async (t) => {
+test('agent: refuses a foreign host name, except for metrics, health and requests with the token', async (t) => {
   const agent = await startAgent(t, { ...NO_SERVER }, { flags: ['--host-names', 'console.example'] });
   const ask = (path: string, host: string): Promise<string> =>
     say(agent, `GET ${path} HTTP/1.1\r\nhost: ${host}\r\n\r\n`);
@@ -123,7 +123,7 @@ test('agent: a web page whose name was made to lead here reads nothing; metrics 
     t.regex(await ask('/', host), /^HTTP\/1.1 200/, host);
 });
 
-test('agent: a client that asks on without waiting for answers is cut off', async (t) => {
+test('agent: cuts off a client that sends requests without waiting for answers', async (t) => {
   const agent = await startAgent(t, NO_SERVER);
   const socket = open(agent);
   let answers = '';

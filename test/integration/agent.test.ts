@@ -1,4 +1,4 @@
-// A real agent beside a real server: what it tells, what it refuses, and that no fault outlives its time or its agent.
+// A real agent beside a real server: what it reports, what it refuses, and that no fault outlives its time or agent.
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ import {
 
 const EXPERIMENTS = ['--allow-fault-injection'];
 
-/** For tests that leave both as they were. */
+/** A server and an agent for the tests that leave both unchanged. */
 const shared = {
   undos: [] as (() => Promise<void> | void)[],
   bench: null as Awaited<ReturnType<typeof bench>> | null,
@@ -42,7 +42,7 @@ async function bench(
   return { server, agent: await startAgent(t, server) };
 }
 
-test.serial('agent: tells how its server is, and goes on without it', async (t) => {
+test.serial('agent: reports its server’s state, and keeps running when the server dies', async (t) => {
   const { server, agent } = await bench(t, { secure: true });
   await eventually(async () => (await agent.get('/readyz')).ok, 'the agent is ready');
   const view = await agent.view();
@@ -74,7 +74,7 @@ test.serial('agent: tells how its server is, and goes on without it', async (t) 
   t.regex(await (await agent.get('/metrics')).text(), /^bramble_server_up\{.*\} 0$/m);
 });
 
-test.serial('agent: refuses by name what it cannot or may not do', async (t) => {
+test.serial('agent: refuses what it cannot or may not do, with a specific error', async (t) => {
   const { agent } = await sharedBench();
   const code = (json: unknown): string => (json as ApiError).error.code;
   const add = (body: unknown) => agent.change('POST', '/api/faults', body);
@@ -101,43 +101,40 @@ test.serial('agent: refuses by name what it cannot or may not do', async (t) => 
   t.deepEqual(await agent.faults(), []);
 });
 
-test.serial(
-  'agent: a fault of another node shows here as soon as it is begun or ended through here',
-  async (t) => {
-    const server = await startServer(t, { flags: [...EXPERIMENTS, '--node', 'n2'] });
-    const other = await startAgent(t, server, { node: 'n2' });
-    const flags = ['--agents', other.url.slice('http://'.length)];
-    const agent = await startAgent(t, (await sharedBench()).server, { flags });
-    const shown = async () =>
-      ((await (await agent.get('/api/faults')).json()) as { faults: FaultView[] }).faults;
-    // More than once: a look round of the agent's own could have shown it by chance.
-    for (let round = 0; round < 5; round++) {
-      const added = await agent.change('POST', '/api/faults', { kind: 'slow-disk', delayMs: 1, node: 'n2' });
-      const { id } = added.json as FaultView;
-      t.deepEqual([added.status, (await shown()).map((fault) => fault.id)], [201, [id]]);
-      t.deepEqual(await agent.change('DELETE', `/api/faults/${id}`), { status: 200, json: { faults: [] } });
-      t.deepEqual(await shown(), []);
-    }
+test.serial('agent: shows at once a fault that it has begun or ended on another node', async (t) => {
+  const server = await startServer(t, { flags: [...EXPERIMENTS, '--node', 'n2'] });
+  const other = await startAgent(t, server, { node: 'n2' });
+  const flags = ['--agents', other.url.slice('http://'.length)];
+  const agent = await startAgent(t, (await sharedBench()).server, { flags });
+  const shown = async () =>
+    ((await (await agent.get('/api/faults')).json()) as { faults: FaultView[] }).faults;
+  // Repeat, because one of the agent's regular polls could have shown the fault by chance.
+  for (let round = 0; round < 5; round++) {
+    const added = await agent.change('POST', '/api/faults', { kind: 'slow-disk', delayMs: 1, node: 'n2' });
+    const { id } = added.json as FaultView;
+    t.deepEqual([added.status, (await shown()).map((fault) => fault.id)], [201, [id]]);
+    t.deepEqual(await agent.change('DELETE', `/api/faults/${id}`), { status: 200, json: { faults: [] } });
+    t.deepEqual(await shown(), []);
+  }
 
-    // The command line that was told of one agent only.
-    const environment = {
-      BRAMBLE_AGENTS: agent.url.slice('http://'.length),
-      BRAMBLE_AGENT_TOKEN_FILE: agent.tokenFile,
-    };
-    const fault = async (...args: string[]): Promise<string> => {
-      const { code, stdout, stderr } = await bramble(t, ['fault', ...args], { environment });
-      t.is(code, 0, stderr);
-      return `${stdout}${stderr}`;
-    };
-    t.is(await fault('list'), 'No fault is in force.\n');
-    await fault('add', 'slow-disk', '--delay', '1ms', '--node', 'n2');
-    t.regex(await fault('list'), /^ID .*\nn2-\w+ .* {2}n2’s disk slower by 1 ms\n$/);
-    await fault('clear');
-    t.deepEqual(await other.faults(), []);
-  },
-);
+  // The command line knows only one agent.
+  const environment = {
+    BRAMBLE_AGENTS: agent.url.slice('http://'.length),
+    BRAMBLE_AGENT_TOKEN_FILE: agent.tokenFile,
+  };
+  const fault = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await bramble(t, ['fault', ...args], { environment });
+    t.is(code, 0, stderr);
+    return `${stdout}${stderr}`;
+  };
+  t.is(await fault('list'), 'No fault is in force.\n');
+  await fault('add', 'slow-disk', '--delay', '1ms', '--node', 'n2');
+  t.regex(await fault('list'), /^ID .*\nn2-\w+ .* {2}n2’s disk slower by 1 ms\n$/);
+  await fault('clear');
+  t.deepEqual(await other.faults(), []);
+});
 
-test.serial('agent: a full disk is played, told, counted, and over when it is cleared', async (t) => {
+test.serial('agent: injects a full disk, reports it, and ends it when it is cleared', async (t) => {
   const { server, agent } = await sharedBench();
   const environment = {
     BRAMBLE_AGENTS: agent.url.slice('http://'.length),
@@ -188,11 +185,11 @@ test.serial('agent: a paused server wakes in time, and at once when the agent is
   t.deepEqual(await next.faults(), [], 'the next agent has ended what the server played itself');
 });
 
-test.serial('agent: both it and its guard killed, the next agent wakes the server', async (t) => {
+test.serial('agent: after the agent and its guard are killed, guard --clear wakes the server', async (t) => {
   const { server, agent } = await bench(t);
   t.is((await agent.change('POST', '/api/faults', { kind: 'pause', ttlSeconds: 60 })).status, 201);
   const guard = childrenOf(agent.running.pid)[0]?.pid as number;
-  // The agent first: it would replace its guard.
+  // Stop the agent first, or it would replace its guard.
   agent.running.kill('SIGSTOP');
   process.kill(guard, 'SIGKILL');
   agent.running.kill('SIGKILL');
@@ -203,7 +200,7 @@ test.serial('agent: both it and its guard killed, the next agent wakes the serve
   t.false(isStopped(server.pid));
 });
 
-test.serial('agent: a killed server is held down for its time', async (t) => {
+test.serial('agent: a killed server is held down until the fault ends', async (t) => {
   const { server, agent } = await bench(t);
   const hold = () => bramble(t, ['agent', 'hold', '--data', agent.directory]);
   t.is((await agent.change('POST', '/api/faults', { kind: 'kill', ttlSeconds: 60 })).status, 201);
@@ -230,7 +227,7 @@ test.serial('agent: a directory that another agent has open is refused', async (
   t.regex(second.stderr, /Cannot open .*: process \d+ has it open/);
 });
 
-test.serial('agent: events tell what has happened, again to a reader that comes back', async (t) => {
+test.serial('agent: streams events, and resends them to a reader that reconnects', async (t) => {
   const { agent } = await sharedBench();
   const scenario = {
     name: 'test',

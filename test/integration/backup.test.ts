@@ -92,7 +92,7 @@ test('bramble backup, restore: everything comes back in a new cluster, where no 
   t.regex(nowhere.stderr, /--listen is "127.0.0.1:0"/);
 });
 
-test('bramble backup --data: two of three servers are gone for good, and the third one makes a new cluster', async (t) => {
+test('bramble backup --data: when two of three servers are lost, the third one’s data makes a new cluster', async (t) => {
   const nodes = ['n1', 'n2', 'n3'];
   const addresses = await Promise.all(nodes.map(async () => `127.0.0.1:${await freePort()}`));
   const peers = nodes.map((node, at) => `${node}=${addresses[at]}`).join();
@@ -110,7 +110,7 @@ test('bramble backup --data: two of three servers are gone for good, and the thi
   await client.logs.trim('kept', 1);
   const lock = await client.lock('files');
   await client.append('file_7', 'x', { lock });
-  // Acknowledged is what two servers have; the third may still lack it.
+  // Two servers are enough to acknowledge a write, so the third may still lack it.
   const plain = join(last.dataDir, 'files', 'file_7');
   await eventually(() => existsSync(plain) && statSync(plain).size > 0, 'the last one has everything');
   for (const server of others) await server.kill();
@@ -127,7 +127,7 @@ test('bramble backup --data: two of three servers are gone for good, and the thi
       .map(String)
       .sort()
       .map((name) => [name, lstatSync(join(last.dataDir, name)).ctimeMs] as const)
-      // A killed server leaves its lock, which goes.
+      // The backup removes the lock file that a killed server leaves.
       .filter(([name]) => !name.startsWith('lock'));
   const before = look();
   const copied = await bramble(t, backUp);
@@ -158,7 +158,7 @@ test('bramble backup --data: two of three servers are gone for good, and the thi
   t.regex(nothing.stderr, /holds nothing of a cluster/);
 });
 
-test('bramble restore: a damaged or cut file is refused, and one that is not there named', async (t) => {
+test('bramble restore: refuses a damaged, truncated or missing file, and says why', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
   const file = join(folder, 'copy');
@@ -205,7 +205,7 @@ test('bramble server: half a copy, left by a restore that was killed, does not s
   execFileSync('mkfifo', [pipe]);
   const data = join(folder, 'data');
   const restore = startBramble(t, ['restore', pipe, '--data', data]);
-  // The rest never comes.
+  // The test never writes the end of the backup.
   const writer = await open(pipe, 'w');
   t.teardown(() => writer.close());
   await writer.write(whole.subarray(0, whole.length - 8));
@@ -217,7 +217,7 @@ test('bramble server: half a copy, left by a restore that was killed, does not s
   t.regex(started.stderr, /holds half of a copy/);
 });
 
-test('bramble backup: stopped by a signal, it leaves no part of a copy', async (t) => {
+test('bramble backup: leaves no partial copy when a signal stops it', async (t) => {
   const folder = temporaryFolder(t);
   const silent = ['--servers', '127.0.0.1:1', '--insecure', '--timeout', '1h'];
   const backup = startBramble(t, ['backup', join(folder, 'copy'), ...silent]);
@@ -227,7 +227,7 @@ test('bramble backup: stopped by a signal, it leaves no part of a copy', async (
   t.deepEqual(readdirSync(folder), []);
 });
 
-test('copyLogs: where nothing is kept, a log that was deleted and created anew is no part of the copy, trimmed or not', async (t) => {
+test('copyLogs: if the server has not kept the old log, copying a log that was deleted and created again fails', async (t) => {
   const server = await startServer(t);
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
@@ -259,7 +259,7 @@ test('copyLogs: where nothing is kept, a log that was deleted and created anew i
   }
 });
 
-test('copyLogs: what is trimmed, deleted or created anew on the way is in the copy as it was', async (t) => {
+test('copyLogs: a log that is trimmed, deleted or replaced during the backup is copied as it was', async (t) => {
   const server = await startServer(t);
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
@@ -271,7 +271,7 @@ test('copyLogs: what is trimmed, deleted or created anew on the way is in the co
   }
   const payload = decodeSnapshotPayload(await client.state());
   if (!payload.ok) return t.fail(payload.problem);
-  // Somebody else's copy is none of this one's business.
+  // Another backup that begins meanwhile must not affect this one.
   await client.append('trimmed', 'd');
   await client.state();
   await client.logs.trim('trimmed', 3);
@@ -289,7 +289,7 @@ test('copyLogs: what is trimmed, deleted or created anew on the way is in the co
   t.deepEqual(copied, ['b', 'c', 'b', 'c', 'b', 'c']);
 });
 
-test('ansible/README.md: the line for crontab makes a copy, with what cron gives it, and a failure leaves the copy before', async (t) => {
+test('ansible/README.md: the crontab line makes a backup in cron’s environment, and a failure keeps the previous one', async (t) => {
   const line = /^(?:\S+ ){5}(cd .*backup.*)$/m.exec(
     readFileSync(join(ROOT, 'ansible', 'README.md'), 'utf8'),
   )?.[1];
@@ -300,7 +300,7 @@ test('ansible/README.md: the line for crontab makes a copy, with what cron gives
   const server = await startServer(t);
   const environment = `export BRAMBLE_SERVERS=127.0.0.1:1,${server.address} BRAMBLE_INSECURE=1 BRAMBLE_TIMEOUT=5s\n`;
   writeFileSync(join(checkout, 'ansible/keys/environment'), environment);
-  // As cron does it: a percent sign without a backslash would end the line.
+  // Unescape percent signs as cron does. Without a backslash they would end the line.
   const command = (line ?? '').replaceAll('\\%', '%');
   const run = () =>
     startProgram(t, 'env', ['-i', `HOME=${home}`, 'PATH=/usr/bin:/bin', '/bin/sh', '-c', command]).ended;

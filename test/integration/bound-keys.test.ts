@@ -30,7 +30,7 @@ async function appliedIndex(one: Client): Promise<number> {
   return (await one.status()).members[0]?.appliedIndex ?? 0;
 }
 
-test('bound: each service that shares a lock has its own keys, and they go with it', async (t) => {
+test('bound: each holder of a shared lock has its own keys, which are deleted when it releases the lock', async (t) => {
   const [one, other] = [await client(t), await client(t)];
   const first = await one.lock('web', { shared: true });
   const second = await other.lock('web', { shared: true });
@@ -51,7 +51,7 @@ function startService({ start }: TestServer) {
   return start(['lock', 'dead', '--shared', '--', 'sh', '-c', script, process.execPath, entry]);
 }
 
-test('bound: the keys of a holder that is killed go by themselves, without an entry for each', async (t) => {
+test('bound: the keys of a killed holder are deleted without a log entry for each key', async (t) => {
   const own = await startServer(t);
   const one = await connect({ servers: [own.address], insecure: true });
   t.teardown(() => one.close());
@@ -64,7 +64,7 @@ test('bound: the keys of a holder that is killed go by themselves, without an en
   t.true((await appliedIndex(one)) <= before + 2, 'the release, and the end of the session');
 });
 
-test('kv put: a value of 64 KiB, under a key in UTF-8, comes back and is watched', async (t) => {
+test('kv put: get and watch return a value of 64 KiB under a UTF-8 key', async (t) => {
   const one = await client(t);
   const value = 'ü'.repeat(32_768);
   const changes = one.kv.watch('schlüssel/');

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { bramble, temporaryFolder } from '../support/processes.ts';
 
-test('chaos: a killed leader, a verdict, a report, and a history that the checker takes', async (t) => {
+test('chaos: leader-killed gives a verdict, a report, and a history that the checker accepts', async (t) => {
   const folder = temporaryFolder(t);
   const files = ['--report', 'report.html', '--history', 'history.jsonl'];
   const ended = await bramble(t, ['chaos', 'leader-killed', '--duration', '1ms', '--json', ...files], {
@@ -40,7 +40,7 @@ test('chaos: --list names every scenario; another name is wrong usage', async (t
   t.regex(refused.stderr, /there is no scenario "leader-kiled"; there are .*leader-killed/);
 });
 
-test('chaos: a report or history that cannot be written is told before anything is broken', async (t) => {
+test('chaos: refuses a report or history file that it cannot write, before it injects any fault', async (t) => {
   for (const flag of ['--report', '--history']) {
     const refused = await bramble(t, ['chaos', 'leader-killed', flag, '/absent/file']);
     t.deepEqual([refused.code, refused.stdout.toString()], [2, '']);

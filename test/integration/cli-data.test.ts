@@ -1,4 +1,4 @@
-// Records and keys by real commands: bytes in, the same bytes out.
+// Real commands write records and keys, and read the same bytes back.
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ test.serial('append prints the offset, as text and as JSON', async (t) => {
 });
 
 test.serial(
-  'a command under a lock has the key that the lock was taken with, whatever the variables said',
+  'a command under a lock uses the key file of --key-file, whatever the environment says',
   async (t) => {
     const key = server().environment.BRAMBLE_KEY_FILE as string;
     const environment = { BRAMBLE_INSECURE: '1', BRAMBLE_KEY_FILE: '' };
@@ -64,7 +64,7 @@ test.serial('append of stdin keeps every byte, and the plain file holds them', a
 
 // Other systems do not tell a program the bytes of its arguments.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
-onLinux('append of TEXT keeps what is not UTF-8; as a value or for CMD it is refused', async (t) => {
+onLinux('append keeps an argument that is not UTF-8, and kv put and lock refuse it', async (t) => {
   await ok(t, ['log', 'create', 'latin']);
   const script = `"$0" "$1" append latin $'a\\xffb'; "$0" "$1" kv put latin $'\\xff'; echo $?; "$0" "$1" lock latin -- echo $'\\xff'; echo $?`;
   const ended = await startProgram(t, 'bash', ['-c', script, process.execPath, ENTRY], {
@@ -74,7 +74,7 @@ onLinux('append of TEXT keeps what is not UTF-8; as a value or for CMD it is ref
   t.deepEqual(await ok(t, ['read', 'latin']), Buffer.from('a\xffb\n', 'latin1'));
 });
 
-test.serial('append of 1 MiB is taken, of one byte more refused by name', async (t) => {
+test.serial('append accepts 1 MiB, and refuses one byte more with a clear error', async (t) => {
   await ok(t, ['log', 'create', 'large']);
   const data = Buffer.alloc(1_048_576, 'x');
   await ok(t, ['append', 'large'], { input: data });
@@ -116,7 +116,7 @@ test.serial('read takes --from and --limit, and tail without --follow ends', asy
   t.is((await ok(t, ['read', 'range', '--from', '4'])).toString(), '');
 });
 
-test.serial('a trimmed log is read from what is kept, and code 8 says what is not', async (t) => {
+test.serial('read skips the trimmed part of a log, and --from in that part gets code 8', async (t) => {
   await ok(t, ['log', 'create', 'trimmed']);
   for (const text of ['a', 'b', 'c']) await ok(t, ['append', 'trimmed', text]);
   await ok(t, ['log', 'trim', 'trimmed', '--before', '2']);
@@ -146,7 +146,7 @@ test.serial('read --stale needs no leader', async (t) => {
   t.is((await read('--stale')).stdout.toString(), 'kept\n');
 });
 
-test.serial('tail --follow prints what comes', async (t) => {
+test.serial('tail --follow prints new records', async (t) => {
   await ok(t, ['log', 'create', 'followed']);
   await ok(t, ['append', 'followed', 'before']);
   const tail = server().start(['tail', 'followed', '--follow', '--json']);
@@ -155,14 +155,14 @@ test.serial('tail --follow prints what comes', async (t) => {
   t.deepEqual(JSON.parse(await tail.line(/"after"/)), { log: 'followed', offset: 1, data: 'after' });
 });
 
-test.serial('read and tail take --last; with 0 and --follow only what comes is printed', async (t) => {
+test.serial('read and tail take --last; --last 0 --follow prints only new records', async (t) => {
   await ok(t, ['log', 'create', 'recent']);
   await ok(t, ['append', 'recent', '--lines'], { input: 'a\nb\nc\nd\n' });
   t.is((await ok(t, ['tail', 'recent', '--last', '2'])).toString(), 'c\nd\n');
   t.is((await ok(t, ['read', 'recent', '--last', '3', '--limit', '1'])).toString(), 'b\n');
   t.is((await server().run(['tail', 'recent', '--last', '2', '--from', '1'])).code, 2);
   const tail = server().start(['tail', 'recent', '--last', '0', '--follow']);
-  // The first ones may come before it waits.
+  // The first appends may happen before tail has begun to follow.
   await eventually(async () => {
     await ok(t, ['append', 'recent', 'e']);
     return tail.stdout !== '';
@@ -202,21 +202,18 @@ test.serial('a closed stdout ends a command quietly', async (t) => {
   t.is(ended.code, 0);
 });
 
-test.serial(
-  'an answer that cannot be written is not a success; a command without an answer says nothing',
-  async (t) => {
-    const onFullDisk = (words: string) =>
-      startProgram(t, 'bash', ['-c', `"$0" "$1" ${words} > /dev/full`, process.execPath, ENTRY], {
-        environment: server().environment,
-      }).ended;
-    const list = await onFullDisk('log list');
-    t.regex(list.stderr, /cannot write to stdout: ENOSPC/);
-    t.is(list.code, 3);
-    const job = await onFullDisk('lock full -- true');
-    t.is(job.stderr, '');
-    t.is(job.code, 0);
-  },
-);
+test.serial('a command fails if it cannot write its output, and succeeds if it has none', async (t) => {
+  const onFullDisk = (words: string) =>
+    startProgram(t, 'bash', ['-c', `"$0" "$1" ${words} > /dev/full`, process.execPath, ENTRY], {
+      environment: server().environment,
+    }).ended;
+  const list = await onFullDisk('log list');
+  t.regex(list.stderr, /cannot write to stdout: ENOSPC/);
+  t.is(list.code, 3);
+  const job = await onFullDisk('lock full -- true');
+  t.is(job.stderr, '');
+  t.is(job.code, 0);
+});
 
 test.serial(
   'append --lock acquires and releases; --lock and --token use a lock that is held already',
@@ -274,7 +271,7 @@ test.serial('kv: put, get, cas, delete and list, as text and as JSON', async (t)
   t.deepEqual([none.code, `${none.stdout}`, none.stderr], [0, '', 'No key begins with "absent/".\n']);
 });
 
-test.serial('kv: what writes inside bramble lock … -- CMD does so under its token', async (t) => {
+test.serial('kv: a write inside bramble lock … -- CMD uses the lock’s token', async (t) => {
   const script = `for words in "put fenced mine" "cas fenced mine ours"; do "$0" "$1" kv $words || exit; done`;
   await ok(t, ['lock', 'painter', '--', 'sh', '-c', script, process.execPath, ENTRY]);
   const holder = server().start(['lock', 'painter']);
@@ -294,7 +291,7 @@ test.serial('kv: what writes inside bramble lock … -- CMD does so under its to
   await ok(t, ['kv', 'cas', 'fenced', 'held', 'anew', '--lock', 'painter']);
 });
 
-test.serial('kv: inside a shared lock’s CMD a write needs no fence', async (t) => {
+test.serial('kv: a write inside a shared lock’s CMD goes through without the token', async (t) => {
   const script = 'exec "$0" "$1" kv put shared yes';
   await ok(t, ['lock', 'reader', '--shared', '--', 'sh', '-c', script, process.execPath, ENTRY]);
   const asked = `${script} --lock reader`;
@@ -365,7 +362,7 @@ test.serial('ping --json says node and round trip', async (t) => {
   t.true((pong?.roundTripMs ?? 0) > 0);
 });
 
-test.serial('an observer’s key looks at the cluster, and at nothing that people stored', async (t) => {
+test.serial('an observer’s key can read the cluster’s state, but not the stored data', async (t) => {
   const clusterKey = server().environment.BRAMBLE_KEY_FILE as string;
   const observer = `${clusterKey}.observer`;
   await ok(t, ['key', 'derive', clusterKey, '--role', 'observer', observer]);
@@ -384,7 +381,7 @@ test.serial('an observer’s key looks at the cluster, and at nothing that peopl
   }
 });
 
-test.serial('a server’s key of another cluster gets no answer', async (t) => {
+test.serial('a client with another cluster’s key gets no answer', async (t) => {
   const other = `${server().environment.BRAMBLE_KEY_FILE as string}.other`;
   await ok(t, ['key', 'new', other]);
   const ended = await server().run(['ping', '--timeout', '1s'], { environment: { BRAMBLE_KEY_FILE: other } });
@@ -392,7 +389,7 @@ test.serial('a server’s key of another cluster gets no answer', async (t) => {
 });
 
 test.serial(
-  'members add, remove, transfer-leader: say how it is, also where there was nothing to change',
+  'members add, remove, transfer-leader: report the state even if nothing had to change',
   async (t) => {
     t.regex(
       (await server().run(['members', 'add', `n1=${server().address}`])).stderr,

@@ -1,4 +1,4 @@
-// Every exit code, by real commands against a real server.
+// Every exit code, tested with real commands against a real server.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -38,16 +38,16 @@ const cases: readonly {
   { what: 'kv cas that does not match', args: ['kv', 'cas', 'absent', 'a', 'b'], exit: 1 },
   { what: 'an unknown flag', args: ['ping', '--severs', 'x'], exit: 2, stderr: /did you mean --servers\?/ },
   { what: 'a bare number as duration', args: ['ping', '--timeout', '10'], exit: 2 },
-  { what: 'a lock name that is none', args: ['lock', '../x', '--try'], exit: 2, stderr: /a name is/ },
+  { what: 'an invalid lock name', args: ['lock', '../x', '--try'], exit: 2, stderr: /a name is/ },
   { what: 'a ttl above an hour', args: ['lock', 'x', '--ttl', '2h'], exit: 2, stderr: /1ms to 1h, not 2h/ },
-  { what: 'a log name that is none', args: ['append', '.hidden', 'x'], exit: 2, stderr: /a name is/ },
-  { what: 'a key that is none', args: ['kv', 'get', 'a[b]'], exit: 2, stderr: /1 to 128 characters/ },
+  { what: 'an invalid log name', args: ['append', '.hidden', 'x'], exit: 2, stderr: /a name is/ },
+  { what: 'an invalid key', args: ['kv', 'get', 'a[b]'], exit: 2, stderr: /1 to 128 characters/ },
   { what: 'a token without its lock', args: ['append', 'file_0', 'x', '--token', '3'], exit: 2 },
   { what: 'an empty record', args: ['append', 'file_0', ''], exit: 2, stderr: /no bytes/ },
   { what: 'release without --force', args: ['lock', 'release', 'x'], exit: 2, stderr: /--force/ },
   { what: 'trim without --before', args: ['log', 'trim', 'file_0'], exit: 2, stderr: /--before/ },
   { what: 'cas without NEW', args: ['kv', 'cas', 'a', 'b'], exit: 2 },
-  { what: 'a server that is no address', args: ['ping', '--servers', 'a:b:c'], exit: 2 },
+  { what: 'an invalid server address', args: ['ping', '--servers', 'a:b:c'], exit: 2 },
   { what: 'a log that is not there', args: ['read', 'nowhere'], exit: 4, stderr: /code 1.*\[no-such-log\]/s },
   { what: 'an append to file_100', args: ['append', 'file_100', 'x'], exit: 4, stderr: /code 1/ },
   {
@@ -57,7 +57,7 @@ const cases: readonly {
     stderr: /code 2.*\[token-required\]/s,
   },
   {
-    what: 'an append under a token that nobody holds',
+    what: 'an append under a token that no client holds',
     args: ['append', 'file_0', 'x', '--lock', 'files', '--token', '999999'],
     exit: 4,
     stderr: /code 2.*\[token-not-current\]/s,
@@ -74,7 +74,7 @@ const cases: readonly {
     exit: 5,
   },
   {
-    what: 'ping where nobody answers',
+    what: 'ping when no server answers',
     args: ['ping', '--servers', '127.0.0.1:9', '--timeout', '300ms'],
     exit: 5,
   },
@@ -128,7 +128,7 @@ for (const { what, args, exit, stderr, options } of cases) {
   });
 }
 
-test.serial('a file that is no key: exit 78, and nothing of it is quoted', async (t) => {
+test.serial('an invalid key file: exit 78, and the error does not quote its content', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'bad.key'), 'secret stuff\n');
   const ended = await server().run(['ping', '--key-file', 'bad.key'], { folder });
@@ -145,7 +145,7 @@ test.serial('an append whose answer is lost: exit 3', async (t) => {
   t.regex(ended.stderr, /may or may not have happened/);
 });
 
-test.serial('a lock whose answer is lost: with --wait it is asked for again, and CMD runs', async (t) => {
+test.serial('a lock whose answer is lost: with --wait the client asks again, and CMD runs', async (t) => {
   const { address, speak } = await relayThatFallsSilent(t, server().address, 'lost-answer');
   const args = ['lock', 'lost-answer', '--wait', '10m', '--timeout', '3s', '--', 'echo', 'ran'];
   const wrapper = server().start(args, { environment: { BRAMBLE_SERVERS: address } });
@@ -156,7 +156,7 @@ test.serial('a lock whose answer is lost: with --wait it is asked for again, and
   t.is(ended.stdout.toString(), 'ran\n');
 });
 
-test.serial('lock --try, --wait and --conflict-exit-code while another holds it', async (t) => {
+test.serial('lock --try, --wait and --conflict-exit-code while another client holds the lock', async (t) => {
   const holder = server().start(['lock', 'conflict']);
   await holder.line(/^\d+$/);
   t.is((await server().run(['lock', 'conflict', '--try'])).code, 1);
@@ -169,18 +169,24 @@ test.serial('lock --try, --wait and --conflict-exit-code while another holds it'
   t.is((await server().run(['lock', 'conflict', '--try', '--', 'true'])).code, 0);
 });
 
-test.serial('key new and key derive: modes, roles, never over another file', async (t) => {
-  const folder = temporaryFolder(t);
-  mkdirSync(join(folder, 'keys'));
-  t.is((await bramble(t, ['key', 'new', 'keys/c'], { folder })).code, 0);
-  t.is((await bramble(t, ['key', 'new', 'keys/c'], { folder })).code, 2);
-  t.is((await bramble(t, ['key', 'derive', 'keys/c', '--role', 'client', 'keys/k'], { folder })).code, 0);
-  t.is((await bramble(t, ['key', 'derive', 'keys/c', '--role', 'king', 'keys/x'], { folder })).code, 2);
-  t.is((await bramble(t, ['key', 'derive', 'keys/c', 'keys/x'], { folder })).code, 2);
-  t.is((await bramble(t, ['key', 'derive', 'keys/k', '--role', 'observer', 'keys/x'], { folder })).code, 78);
-});
+test.serial(
+  'key new and key derive: refuse to overwrite a file, and refuse a wrong role or source key',
+  async (t) => {
+    const folder = temporaryFolder(t);
+    mkdirSync(join(folder, 'keys'));
+    t.is((await bramble(t, ['key', 'new', 'keys/c'], { folder })).code, 0);
+    t.is((await bramble(t, ['key', 'new', 'keys/c'], { folder })).code, 2);
+    t.is((await bramble(t, ['key', 'derive', 'keys/c', '--role', 'client', 'keys/k'], { folder })).code, 0);
+    t.is((await bramble(t, ['key', 'derive', 'keys/c', '--role', 'king', 'keys/x'], { folder })).code, 2);
+    t.is((await bramble(t, ['key', 'derive', 'keys/c', 'keys/x'], { folder })).code, 2);
+    t.is(
+      (await bramble(t, ['key', 'derive', 'keys/k', '--role', 'observer', 'keys/x'], { folder })).code,
+      78,
+    );
+  },
+);
 
-/** Passes datagrams both ways until one towards the server holds `text`; from then on nothing comes back before `speak`. */
+/** Relays datagrams both ways. Once a request contains `text`, it drops all answers until `speak` is called. */
 async function relayThatFallsSilent(
   t: Teardown,
   target: string,

@@ -26,7 +26,7 @@ function shown(name: string, { counts, faults }: Verdict): string {
   return `${name}: ${counts.ok} operations, ${counts.unknown} unknown, ${faults.length} faults, no write for ${still} ms at most`;
 }
 
-test.serial('lab --smoke: one fault of each kind, and all promises kept', async (t) => {
+test.serial('lab --smoke: injects one fault of each kind, and the run passes', async (t) => {
   const ended = await bramble(t, ['lab', '--smoke', '--json']);
   const verdict = verdictOf(ended.stdout);
   t.is(ended.code, 0, ended.stdout.toString() + ended.stderr);
@@ -42,7 +42,7 @@ async function startLab(t: Parameters<typeof startBramble>[0], folder: string): 
   return lab;
 }
 
-test.serial('chaos: every scenario, against a running lab', async (t) => {
+test.serial('chaos: every scenario passes against a running lab', async (t) => {
   const folder = temporaryFolder(t);
   const lab = await startLab(t, folder);
   const listed = await bramble(t, ['chaos', '--list', '--json']);

@@ -36,7 +36,7 @@ async function labJson(lab: Running): Promise<LabJson> {
 }
 
 test.serial(
-  'lab: lab.json while it runs, a workload in the history, and Ctrl-C stops everything',
+  'lab: writes lab.json, records its workload in the history, and stops everything on Ctrl-C',
   async (t) => {
     const folder = temporaryFolder(t);
     const lab = startBramble(t, ['lab', '--dir', 'lab', '--json'], { folder });
@@ -93,7 +93,7 @@ test.serial(
   },
 );
 
-test.serial('lab: a terminal’s Ctrl-C, which every process of the group gets, is a clean end', async (t) => {
+test.serial('lab: ends cleanly when a terminal sends Ctrl-C to its whole process group', async (t) => {
   const args = ['-w', process.execPath, ENTRY, 'lab', '--nodes', '1', '--dir', 'lab', '--json'];
   const lab = startProgram(t, 'setsid', args, { folder: temporaryFolder(t) });
   const told = await labJson(lab);
@@ -105,7 +105,7 @@ test.serial('lab: a terminal’s Ctrl-C, which every process of the group gets, 
 });
 
 test.serial(
-  'lab: started again in its folder, the cluster has what it had, and the history begins anew',
+  'lab: after a restart in the same folder, the cluster keeps its data and a new history begins',
   async (t) => {
     const folder = temporaryFolder(t);
     const args = ['lab', '--nodes', '1', '--dir', 'lab', '--json'];
@@ -147,7 +147,7 @@ test.serial(
   },
 );
 
-test.serial('lab: kill -9 leaves no process, also none that a fault has stopped, and no file', async (t) => {
+test.serial('lab: kill -9 leaves no file and no process, not even a paused server', async (t) => {
   const args = ['lab', '--nodes', '1', '--no-workload', '--json'];
   const folder = temporaryFolder(t);
   const lab = startBramble(t, args, { environment: { TMPDIR: folder } });
@@ -160,7 +160,7 @@ test.serial('lab: kill -9 leaves no process, also none that a fault has stopped,
   t.is(paused.code, 0, paused.stderr);
   lab.kill('SIGKILL');
   await lab.ended;
-  // Sooner than the fault would have ended by itself.
+  // The limit is shorter than the fault's own time.
   await eventually(() => !pids(told).some(isAlive), 'all processes have ended', 40_000);
   await eventually(() => readdirSync(folder).length === 0, 'the temporary folder is gone');
   t.pass();
@@ -201,7 +201,7 @@ test.serial('lab: a temporary folder is removed at the end', async (t) => {
   t.false(existsSync(keyFile));
 });
 
-test.serial('lab: a port that was asked for and is busy is refused by name', async (t) => {
+test.serial('lab: refuses a requested port that is in use, and names it', async (t) => {
   const socket = createSocket('udp4');
   socket.bind(0, '127.0.0.1');
   await once(socket, 'listening');
@@ -214,13 +214,13 @@ test.serial('lab: a port that was asked for and is busy is refused by name', asy
   t.true(ended.stderr.includes(`port ${port} is in use`), ended.stderr);
 });
 
-test.serial('lab: more servers than there can be is wrong usage', async (t) => {
+test.serial('lab: more than nine servers is wrong usage', async (t) => {
   const ended = await bramble(t, ['lab', '--nodes', '10']);
   t.is(ended.code, 2);
   t.regex(ended.stderr, /--nodes must be 1 to 9/);
 });
 
-test.serial('lab: a port that is taken in the last moment leaves no half of a cluster behind', async (t) => {
+test.serial('lab: a port that is taken during the start leaves no half-formed cluster', async (t) => {
   const folder = temporaryFolder(t);
   const preload = join(folder, 'preload.mjs');
   // The first agent finds its port taken when the servers have formed a cluster already.

@@ -1,4 +1,4 @@
-// `bramble lock` while no server answers: who waits goes on, and who wants to leave may.
+// `bramble lock` while no server answers: a waiting client keeps waiting, and the user can still interrupt it.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -6,13 +6,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
 import { startBramble, startServer } from '../support/processes.ts';
 
-test('no server for longer than one answer may take: waiting for a lock goes on where it has begun, or as --wait says', async (t) => {
+test('an outage longer than --timeout: a client keeps waiting for a lock if it is queued or if --wait allows it', async (t) => {
   const first = await startServer(t);
   const brief = ['--timeout', '300ms'];
   const job = ['--', 'echo', 'ran'];
   const holder = first.start(['lock', 'outage']);
   await holder.line(/\d/);
-  // To who waits for the lock that it runs under, the client says so, once it knows that it is in the queue.
+  // With BRAMBLE_LOCK set to the same lock, the client prints a warning once it knows that it is queued.
   const environment = { BRAMBLE_LOCK: 'outage' };
   const queued = [['lock'], ['elect']].map((command) =>
     first.start([...command, 'outage', '--timeout', '3s', ...job], { environment }),
@@ -21,7 +21,7 @@ test('no server for longer than one answer may take: waiting for a lock goes on 
   await first.kill();
   const late = first.start(['lock', 'outage', '--wait', '10m', ...brief, ...job]);
   await late.errorLine(/nothing was begun\. .*still trying$/i);
-  // The last one ends when those that wait have waited for longer than for one answer.
+  // When the last of these ends, the queued clients have waited for longer than their --timeout.
   for (const bound of [['--try'], ['--wait', '500ms'], ['--timeout', '4s']]) {
     t.is((await first.run(['lock', 'outage', ...brief, ...bound, ...job])).code, 5);
   }
@@ -33,9 +33,9 @@ test('no server for longer than one answer may take: waiting for a lock goes on 
   }
 });
 
-test('Ctrl-C while no server answers: the next one does not wait for the release', async (t) => {
+test('Ctrl-C while no server answers: a second Ctrl-C stops the wait for the release', async (t) => {
   const own = await startServer(t);
-  // Should it wait after all, the test does not end.
+  // With these times, the test hangs if the command does wait.
   const patient = ['--ttl', '1h', '--timeout', '1h'];
   const open = own.start(['lock', 'open', ...patient]);
   await open.line(/^\d+$/);
@@ -47,13 +47,13 @@ test('Ctrl-C while no server answers: the next one does not wait for the release
     const again = setInterval(() => holder.kill('SIGINT'), 200);
     const ended = await holder.ended;
     clearInterval(again);
-    // One that comes when all is over ends it, too.
+    // A SIGINT that arrives after the cleanup ends the process directly.
     t.true(ended.code === 130 || ended.signal === 'SIGINT', `${ended.code} ${ended.stderr}`);
     t.regex(ended.stderr, /Cannot release lock .*: SIGINT came before an answer/);
   }
 });
 
-test('stopped for longer than one answer may take, before a server knows of it: it asks anew when it goes on', async (t) => {
+test('a client that is stopped for longer than --timeout before it reaches a server asks again when it resumes', async (t) => {
   const silent = createSocket('udp4').bind(0, '127.0.0.1');
   await once(silent, 'listening');
   const address = `127.0.0.1:${silent.address().port}`;

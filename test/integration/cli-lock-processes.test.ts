@@ -1,5 +1,5 @@
-// `bramble lock NAME -- CMD`: the wrapper and its watcher killed and stopped in turn, and what then becomes of CMD and of all that
-// it has started.
+// `bramble lock NAME -- CMD`: what happens to CMD and to everything that it has started when the wrapper or its
+// watcher is killed or stopped.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,10 +18,10 @@ import {
 
 const server = sharedServer(test);
 
-// Elsewhere the system does not tell enough: no control groups, no sessions, and arguments as text alone.
+// Other systems report too little: no control groups, no sessions, and arguments only as text.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
 
-/** A job that says its own pid and that of a child, and then goes on for long. */
+/** A job that prints its own pid and that of a child, and then runs for a long time. */
 const LONG_JOB = 'sleep 600 & echo "job $$ $!"; wait';
 
 async function jobPids(running: Running): Promise<[number, number]> {
@@ -38,7 +38,7 @@ async function free(t: ExecutionContext, name: string): Promise<void> {
   t.is(next.code, 0, next.stderr);
 }
 
-/** The watcher of a wrapper, by its parent and its word. */
+/** Finds a wrapper's watcher by its parent and its command line. */
 function watcherOf(wrapper: number): number {
   const watcher = childrenOf(wrapper).find(({ command }) => command.includes('__watch'));
   if (watcher === undefined) throw new Error(`wrapper ${wrapper} has no watcher`);
@@ -53,7 +53,7 @@ async function isWaitedFor(name: string): Promise<void> {
 }
 
 test.serial(
-  'the wrapper killed with SIGKILL, and all of its own group: all that CMD started ends, however long the lease',
+  'the wrapper’s process group killed with SIGKILL: everything that CMD started ends, however long the lease',
   async (t) => {
     const script = `setsid sleep 600 & ${LONG_JOB}`;
     const args = [process.execPath, ENTRY, 'lock', 'killed', '--ttl', '1h', '--', 'sh', '-c', script];
@@ -79,7 +79,7 @@ test.serial(
 );
 
 test.serial(
-  'the wrapper stopped: CMD keeps its lock until another wants it; then it ends, and 75 when the wrapper goes on',
+  'the wrapper stopped: CMD ends when another client wants the lock, and the wrapper exits 75 when it resumes',
   async (t) => {
     const wrapper = server().start(['lock', 'stopped', '--', 'sh', '-c', LONG_JOB]);
     const pids = await jobPids(wrapper);
@@ -89,7 +89,7 @@ test.serial(
     wrapper.kill('SIGCONT');
     const ended = await wrapper.ended;
     t.is(ended.code, 75, ended.stderr);
-    // Said once. A machine that is too busy to renew the lock loses it first.
+    // The message appears once. A machine that is too busy to renew the lock loses it first.
     t.regex(
       ended.stderr,
       /^(Another client waits for lock "stopped", and sh stands still|.* is lost: ).*\n$/i,
@@ -98,7 +98,7 @@ test.serial(
 );
 
 test.serial(
-  'the wrapper stopped while it waits: others get the lock, and it does when it goes on',
+  'the wrapper stopped while it waits: other clients get the lock, and it gets the lock when it resumes',
   async (t) => {
     const holder = server().start(['lock', 'slept']);
     await holder.line(/^\d+$/);
@@ -116,7 +116,7 @@ test.serial(
   },
 );
 
-test.serial('the watcher stopped: CMD ends within the lease, 75', async (t) => {
+test.serial('the watcher stopped: CMD ends, and the wrapper exits 75', async (t) => {
   const wrapper = server().start(['lock', 'held-up', '--', 'sh', '-c', LONG_JOB]);
   const pids = await jobPids(wrapper);
   process.kill(watcherOf(wrapper.pid), 'SIGSTOP');
@@ -139,7 +139,7 @@ test.serial('the watcher killed: the wrapper ends what CMD started, and exits 75
   await free(t, 'watcher');
 });
 
-test.serial('the watcher killed while it waits: CMD does not run, 75', async (t) => {
+test.serial('the watcher killed while it waits: CMD does not run, and the wrapper exits 75', async (t) => {
   const holder = server().start(['lock', 'early-end']);
   await holder.line(/^\d+$/);
   const wrapper = server().start(['lock', 'early-end', '--', 'echo', 'ran']);
@@ -160,7 +160,7 @@ for (const [name, script] of [
   ['a daemon with an environment of its own', '(setsid env -i "PATH=$PATH" sh -c "$0" &); sleep 600'],
 ] as const) {
   const run = name.startsWith('a daemon') ? onLinux : test.serial;
-  run(`a lost lock leaves nothing of what CMD started: ${name}`, async (t) => {
+  run(`a lost lock ends everything that CMD started: ${name}`, async (t) => {
     const wrapper = server().start(['lock', 'groups', '--', 'bash', '-c', script, LONG_JOB]);
     const pids = await jobPids(wrapper);
     t.is((await server().run(['lock', 'release', 'groups', '--force'])).code, 0);
@@ -172,7 +172,7 @@ for (const [name, script] of [
 }
 
 test.serial(
-  'as on a Mac, where ps tells of processes: a lost lock leaves nothing that CMD started',
+  'as on a Mac, where ps lists the processes: a lost lock ends everything that CMD started',
   async (t) => {
     const folder = temporaryFolder(t);
     // Linux has another letter for "with the environment".
@@ -189,7 +189,7 @@ test.serial(
   },
 );
 
-onLinux('after CMD’s own end its background jobs end, and a daemon that it started goes on', async (t) => {
+onLinux('when CMD exits, its background jobs end, and a daemon that it started goes on', async (t) => {
   const script = 'setsid sleep 600 >/dev/null 2>&1 & echo $!; set -m; sleep 600 >/dev/null 2>&1 & echo $!';
   const { code, stdout } = await server().run(['lock', 'leftover', '--', 'bash', '-c', script]);
   t.is(code, 0);
@@ -199,7 +199,7 @@ onLinux('after CMD’s own end its background jobs end, and a daemon that it sta
   process.kill(daemon);
 });
 
-test.serial('Ctrl-C reaches CMD once, and kill of the wrapper does', async (t) => {
+test.serial('each SIGINT reaches CMD once, whether it goes to the group or to the wrapper', async (t) => {
   const script = 'trap "echo told" INT; echo ready; while [ ! -e "$0" ]; do sleep 0.02; done';
   const end = join(temporaryFolder(t), 'end');
   const args = [process.execPath, ENTRY, 'lock', 'once', '--', 'bash', '-c', script, end];
@@ -209,7 +209,7 @@ test.serial('Ctrl-C reaches CMD once, and kill of the wrapper does', async (t) =
   for (const [at, pid] of [-wrapper.pid, wrapper.pid, -wrapper.pid].entries()) {
     process.kill(pid, 'SIGINT');
     await eventually(() => told() > at, 'CMD is told');
-    // A second one would come after the next answer to the same question.
+    // Leave time for a duplicate signal to arrive.
     await new Promise((resolve) => setTimeout(resolve, 200));
     t.is(told(), at + 1);
   }
@@ -217,7 +217,7 @@ test.serial('Ctrl-C reaches CMD once, and kill of the wrapper does', async (t) =
   t.is((await wrapper.ended).code, 0);
 });
 
-onLinux('CMD gets what its wrapper was started with: descriptors, and the environment’s bytes', async (t) => {
+onLinux('CMD inherits the descriptors, limits and environment that its wrapper started with', async (t) => {
   const folder = temporaryFolder(t);
   const script = `exec 5>five 9>nine; export NAME=$(printf 'caf\\351')
     ulimit -Sn 321

@@ -16,7 +16,7 @@ import {
 
 const server = sharedServer(test);
 
-/** A job that says its own pid and that of a child, and then goes on for long. */
+/** A job that prints its own pid and that of a child, and then runs for a long time. */
 const LONG_JOB = 'sleep 600 & echo "job $$ $!"; wait';
 
 async function jobPids(running: Running): Promise<[number, number]> {
@@ -28,7 +28,7 @@ async function gone(pids: readonly number[]): Promise<void> {
   await eventually(() => pids.every((pid) => !isRunning(pid)), `processes ${pids.join(', ')} have ended`);
 }
 
-test.serial('CMD’s own exit code is the wrapper’s', async (t) => {
+test.serial('the wrapper exits with CMD’s exit code', async (t) => {
   t.is((await server().run(['lock', 'exit', '--', 'sh', '-c', 'exit 0'])).code, 0);
   t.is((await server().run(['lock', 'exit', '--', 'sh', '-c', 'exit 41'])).code, 41);
 });
@@ -45,18 +45,18 @@ test.serial('a watcher that takes longer to start than the lease lasts: CMD runs
   t.is(ended.code, 0);
 });
 
-test.serial('--ttl takes a fraction of a millisecond for what is near', async (t) => {
+test.serial('--ttl accepts a fraction of a millisecond', async (t) => {
   const ended = await server().run(['lock', 'fraction', '--ttl', '2000.5ms', '--', 'true']);
   t.is(ended.code, 0, ended.stderr);
 });
 
-test.serial('CMD that a signal ended gives 128 + n', async (t) => {
+test.serial('the wrapper exits with 128 + n if signal n ends CMD', async (t) => {
   t.is((await server().run(['lock', 'signal', '--', 'sh', '-c', 'kill -TERM $$'])).code, 143);
   t.is((await server().run(['lock', 'signal', '--', 'sh', '-c', 'kill -KILL $$'])).code, 137);
 });
 
 test.serial(
-  'CMD that is not there gives 127, one that is no program 126, and the lock is free again',
+  'a missing CMD gives 127, a CMD that cannot be executed gives 126, and the lock is free again',
   async (t) => {
     const folder = temporaryFolder(t);
     t.is((await server().run(['lock', 'start', '--', 'no-such-program'])).code, 127);
@@ -78,7 +78,7 @@ test.serial('CMD gets stdin, arguments as they are, the lock’s name and its to
   t.regex(ended.stdout.toString(), /^from stdin\na b\|--json\|environment \d+\n$/);
 });
 
-test.serial('CMD reaches the servers as the wrapper does, whatever the variables said', async (t) => {
+test.serial('CMD reaches the servers as the wrapper does, whatever the environment says', async (t) => {
   const environment = { BRAMBLE_INSECURE: '', BRAMBLE_KEY_FILE: 'none.key' };
   const args = ['lock', 'variables', '--insecure', '--', process.execPath, ENTRY, 'ping'];
   const ended = await server().run(args, { environment });
@@ -86,7 +86,7 @@ test.serial('CMD reaches the servers as the wrapper does, whatever the variables
 });
 
 test.serial('CMD inherits no descriptor of the wrapper’s', async (t) => {
-  // What the test itself has open and hands down is there with and without the wrapper.
+  // Descriptors that the test itself passes down appear both with and without the wrapper.
   const bare = await startProgram(t, 'ls', ['/dev/fd']).ended;
   const ended = await server().run(['lock', 'descriptors', '--', 'ls', '/dev/fd']);
   t.is(ended.stdout.toString(), bare.stdout.toString());
@@ -100,7 +100,7 @@ test.serial('a CMD that asks for its own lock is told that it waits for itself',
 });
 
 test.serial(
-  'under two locks, CMD knows the outer one as well: it is told of a wait for it, and may write under it',
+  'under two locks, CMD may write under the outer lock, and is warned if it waits for that lock',
   async (t) => {
     const bramble = '"$0" "$1"';
     const script = `${bramble} append file_2 nested --lock files; ${bramble} lock files --wait 500ms -- true`;
@@ -162,15 +162,18 @@ test.serial('without CMD the token is printed, and Ctrl-C releases and exits 0',
   t.is((await server().run(['lock', 'hold', '--try', '--', 'true'])).code, 0);
 });
 
-test.serial('without CMD the lock is kept under Ctrl-Z, and the holder is told why it goes on', async (t) => {
-  const holder = server().start(['lock', 'suspended']);
-  await holder.line(/^\d+$/);
-  holder.kill('SIGTSTP');
-  await holder.errorLine(/Lock "suspended" would be lost if this stood still/);
-  t.is((await server().run(['lock', 'suspended', '--wait', '3s'])).code, 1, 'for longer than the ttl');
-  holder.kill('SIGINT');
-  t.is((await holder.ended).code, 0);
-});
+test.serial(
+  'without CMD, Ctrl-Z does not suspend the holder, which keeps the lock and says why',
+  async (t) => {
+    const holder = server().start(['lock', 'suspended']);
+    await holder.line(/^\d+$/);
+    holder.kill('SIGTSTP');
+    await holder.errorLine(/Lock "suspended" would be lost if this stood still/);
+    t.is((await server().run(['lock', 'suspended', '--wait', '3s'])).code, 1, 'for longer than the ttl');
+    holder.kill('SIGINT');
+    t.is((await holder.ended).code, 0);
+  },
+);
 
 test.serial('Ctrl-C in an append that waits for its lock takes it out of the queue', async (t) => {
   const holder = server().start(['lock', 'awaited']);
@@ -220,7 +223,7 @@ test.serial('Ctrl-C while waiting ends with 130, and the waiter is gone', async 
   t.is((await holder.ended).code, 0);
 });
 
-test.serial('the lock taken away: CMD is stopped, 75', async (t) => {
+test.serial('the lock taken away: CMD is stopped, and the wrapper exits 75', async (t) => {
   const wrapper = server().start(['lock', 'forced', '--', 'sh', '-c', LONG_JOB]);
   const pids = await jobPids(wrapper);
   t.is((await server().run(['lock', 'release', 'forced', '--force'])).code, 0);
@@ -230,14 +233,17 @@ test.serial('the lock taken away: CMD is stopped, 75', async (t) => {
   await gone(pids);
 });
 
-test.serial('the lock taken away just before CMD ends: its own code, and a word about it', async (t) => {
-  const release = [process.execPath, ENTRY, 'lock', 'release', 'taken-late', '--force'];
-  const ended = await server().run(['lock', 'taken-late', '--ttl', '1m', '--', ...release]);
-  t.is(ended.code, 0, ended.stderr);
-  t.regex(ended.stderr, /^The lock was over before it was released: /m);
-});
+test.serial(
+  'the lock taken away just before CMD ends: the wrapper warns, and keeps CMD’s code',
+  async (t) => {
+    const release = [process.execPath, ENTRY, 'lock', 'release', 'taken-late', '--force'];
+    const ended = await server().run(['lock', 'taken-late', '--ttl', '1m', '--', ...release]);
+    t.is(ended.code, 0, ended.stderr);
+    t.regex(ended.stderr, /^The lock was over before it was released: /m);
+  },
+);
 
-test.serial('the lock taken away from a hold without CMD: 75, and the server’s log says so', async (t) => {
+test.serial('the lock taken away from a hold without CMD: exit 75, and the server logs it', async (t) => {
   const holder = server().start(['lock', 'forced-hold']);
   const token = Number(await holder.line(/^\d+$/));
   t.is((await server().run(['lock', 'release', 'forced-hold', '--force'])).code, 0);
@@ -246,9 +252,9 @@ test.serial('the lock taken away from a hold without CMD: 75, and the server’s
   t.like(said, { level: 'warn', message: 'lock "forced-hold" was taken by force', token });
 });
 
-test.serial('the server killed: CMD is stopped before its lease ends, 75', async (t) => {
+test.serial('the server killed: CMD is stopped, and the wrapper exits 75', async (t) => {
   const own = await startServer(t);
-  // Nor does the wrapper wait for the answer to its release.
+  // The long --timeout shows that the wrapper does not wait for the answer to its release.
   const wrapper = own.start(['lock', 'orphan', '--timeout', '10m', '--', 'sh', '-c', LONG_JOB]);
   const pids = await jobPids(wrapper);
   await own.kill();
@@ -298,7 +304,7 @@ test.serial('a closed stdout does not end CMD', async (t) => {
   t.notThrows(() => readFileSync(join(folder, 'done')));
 });
 
-test.serial('a lock called like a sub-command is reached with CMD', async (t) => {
+test.serial('a lock may have the name of a sub-command if CMD is given', async (t) => {
   const ended = await server().run(['lock', 'list', '--', 'sh', '-c', 'echo $BRAMBLE_LOCK']);
   t.is(ended.stdout.toString(), 'list\n');
 });
@@ -331,7 +337,7 @@ test.serial('elect: the second runs CMD when the first has ended', async (t) => 
   t.true(Number(secondToken) > Number(firstToken));
 });
 
-test.serial('on Windows CMD is refused with a word about WSL2, and a hold without CMD is not', async (t) => {
+test.serial('on Windows, lock refuses CMD and points to WSL2, but a hold without CMD works', async (t) => {
   const windows = `data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})`;
   const environment = { NODE_OPTIONS: `--import "${windows}"` };
   const { code, stdout, stderr } = await server().run(['lock', 'windows', '--', 'echo', 'ran'], {

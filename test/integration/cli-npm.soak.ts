@@ -56,7 +56,7 @@ test.serial('npm run -s bramble: a signal reaches the program', async (t) => {
   t.is((await server().run(['lock', 'npm-signal', '--try', '--', 'true'])).code, 0);
 });
 
-test.serial('INIT_CWD that is no folder is not used', async (t) => {
+test.serial('an INIT_CWD that is not a folder is ignored', async (t) => {
   const folder = temporaryFolder(t);
   const ended = await bramble(t, ['key', 'new', 'k'], {
     folder,
@@ -66,7 +66,7 @@ test.serial('INIT_CWD that is no folder is not used', async (t) => {
   t.notThrows(() => readFileSync(join(folder, 'k')));
 });
 
-test.serial('--config is found from the folder, and its keys reach the command', async (t) => {
+test.serial('--config is relative to the current folder, and the command uses its settings', async (t) => {
   const folder = temporaryFolder(t);
   mkdirSync(join(folder, 'sub'));
   writeFileSync(

@@ -1,4 +1,4 @@
-// Commands in odd but legal surroundings: a folder that is gone, a stdin that cannot be read, scripts within scripts of npm.
+// Commands in odd but legal surroundings: a removed folder, an unreadable stdin, and nested npm scripts.
 
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -16,7 +16,7 @@ import {
 const server = sharedServer(test);
 
 test.serial(
-  'in a folder that was removed commands work, and relative paths are said to be missing',
+  'commands work in a folder that was removed, and report a relative path as missing',
   async (t) => {
     const folder = join(temporaryFolder(t), 'release');
     mkdirSync(folder);
@@ -43,7 +43,7 @@ test.serial('in a folder whose name is not UTF-8 CMD runs, and knows where it is
   t.is(ended.stdout.toString(), 'made\nlock 0\n', ended.stderr);
 });
 
-test.serial('a stdin that cannot be read stores nothing', async (t) => {
+test.serial('kv put and append store nothing if stdin cannot be read', async (t) => {
   const script = `"$0" "$1" kv put folder before
     "$0" "$1" kv put folder < /; echo "put $?"
     "$0" "$1" append file_0 < /; echo "append $?"
@@ -55,7 +55,7 @@ test.serial('a stdin that cannot be read stores nothing', async (t) => {
   t.regex(ended.stderr, /^Cannot read stdin: EISDIR/m);
 });
 
-test.serial('a path is relative to the folder to which an npm script went', async (t) => {
+test.serial('a path is relative to the folder that an npm script has changed to', async (t) => {
   const root = realpathSync(join(dirname(ENTRY), '..'));
   const folder = temporaryFolder(t);
   const called = temporaryFolder(t);

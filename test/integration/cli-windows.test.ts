@@ -1,4 +1,4 @@
-// The client's commands where the system has only what Windows has, and the commands that refuse there.
+// Which commands work on a simulated Windows, and which refuse to run there.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { bramble, type Ended, startServer, temporaryFolder } from '../support/pr
 
 const PRELOAD = fileURLToPath(new URL('../support/windows.cjs', import.meta.url));
 
-test('on Windows the client’s commands work, with a key and without a word about its mode', async (t) => {
+test('on Windows the client’s commands work, and do not warn about the key file’s mode', async (t) => {
   const server = await startServer(t, { secure: true });
   const folder = temporaryFolder(t);
   const environment = { NODE_OPTIONS: `--require "${PRELOAD}"` };
@@ -42,7 +42,7 @@ for (const args of [
   ['restore', 'copy'],
   ['lock', 'a', '--', 'ls'],
 ]) {
-  test(`on Windows \`${args.join(' ')}\` leads to WSL2 in one sentence`, async (t) => {
+  test(`on Windows \`${args.join(' ')}\` refuses to run, and points to WSL2`, async (t) => {
     const environment = {
       NODE_OPTIONS: `--require "${PRELOAD}"`,
       BRAMBLE_INSECURE: '1',

@@ -1,4 +1,4 @@
-// Who holds a lock and who waits for it, by name: the library, the command line, and a late write.
+// The names of a lock's holders and waiters: in the library, on the command line, and in the report of a late write.
 
 import test from 'ava';
 import { type Client, connect, type LockHandle, type LockInfo } from '#core/index.ts';
@@ -40,7 +40,7 @@ test('connect: the holder and the queue are listed by name, in order, each with 
   await Promise.all(waiting.map(async (lock) => (await lock).release()));
 });
 
-test('connect: by default a client has the name of its program, and with an empty name none', async (t) => {
+test('connect: a client has a name by default, and none if it gives an empty name', async (t) => {
   const [program, nameless] = [await named(t), await named(t, '')];
   await using _one = await program.lock('program');
   await using _two = await nameless.lock('nameless');
@@ -51,7 +51,7 @@ test('connect: by default a client has the name of its program, and with an empt
   t.false('client' in ((await find(program, 'nameless'))?.grants[0] ?? {}));
 });
 
-test('bramble lock: what runs under the lock is its holder, or what --client-name says', async (t) => {
+test('bramble lock: the holder is named after CMD, unless --client-name gives a name', async (t) => {
   const watcher = await named(t, '');
   const holderOf = async (lock: string) => (await find(watcher, lock))?.grants[0]?.client;
   const cases = [
@@ -79,7 +79,7 @@ test('bramble lock: what runs under the lock is its holder, or what --client-nam
   await server().run(['lease', 'release', String(stdout).split(' ')[0] as string]);
 });
 
-test('locks.incidents: a late write tells whose it was, and who holds the lock', async (t) => {
+test('locks.incidents: a late write names its client and the current holder', async (t) => {
   const [late, next] = [await named(t, 'late'), await named(t, 'next')];
   await late.logs.create('story', { guard: 'story' });
   const lost = await late.lock('story', { autoRenew: false });

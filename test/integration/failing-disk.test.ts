@@ -20,7 +20,7 @@ async function whole(seed: number) {
   return { disk, network, server };
 }
 
-test('server: a sync that fails ends it, and what waited is not acknowledged', async (t) => {
+test('server: ends when a sync fails, and does not acknowledge the waiting write', async (t) => {
   const { disk, network, server } = await whole(1);
   t.teardown(() => server.die());
   const client = connectWhole(network, { timeoutMs: 3_000 });
@@ -40,7 +40,7 @@ test('server: a sync that fails ends it, and what waited is not acknowledged', a
   t.false(error.definite, 'its outcome is unknown to the client');
 });
 
-test('server: a sync that fails for want of space acknowledges nothing before a later one came back', async (t) => {
+test('server: after a sync fails for lack of space, it acknowledges nothing until a later sync succeeds', async (t) => {
   const { disk, network, server } = await whole(2);
   t.teardown(() => server.die());
   const client = connectWhole(network);
@@ -64,7 +64,7 @@ test('server: a sync that fails for want of space acknowledges nothing before a 
   disk.intercept = () => {};
   t.is((await appending).offset, 1);
 
-  // Had the power gone before that, there would have been nothing of it.
+  // A power cut before the successful sync would have left nothing of the write.
   server.die();
   const again = await startWholeServer({ disk: cut, network, seed: 3 });
   t.teardown(() => again.die());

@@ -9,7 +9,7 @@ import { eventually } from '../support/processes.ts';
 import { testClock } from '../support/storage-kit.ts';
 import { connectWhole, startWholeServer, visibleState, type WholeServer } from '../support/whole-server.ts';
 
-/** A restart gives back the zeros that were laid ahead of the log: that alone must not look like room. */
+/** A restart frees the zeros that were written ahead of the log. That alone must not look like enough room. */
 const RESERVE_BYTES = 2 * RUNWAY_BYTES;
 const ROOM_BYTES = 8 * 1_048_576;
 
@@ -33,7 +33,7 @@ async function start(t: ExecutionContext, seed: number): Promise<Setting> {
   return { disk, network, server, client };
 }
 
-/** From now on not one block more fits. */
+/** Fills the disk so that no further block fits. */
 async function fill({ disk, server }: Setting): Promise<void> {
   const { freeBytes } = await disk.space();
   disk.capacityBytes -= freeBytes;
@@ -46,14 +46,14 @@ async function assertRefused(t: ExecutionContext, what: string, run: () => Promi
   t.is(error.reason, 'disk-full', what);
 }
 
-test('server: with a full disk refuses what grows and lets go on what frees or keeps, until there is room', async (t) => {
+test('server: on a full disk it refuses new data until there is room, but serves reads, renewals, releases and deletions', async (t) => {
   const setting = await start(t, 1);
   const { disk, server, client } = setting;
-  // Their removal takes more log than has room already.
+  // Deleting this many keys needs more log space than is already allocated.
   const keys = RUNWAY_BYTES / 64;
   await Promise.all(Array.from({ length: keys }, (_, key) => client.kv.put(`key-${key}`, 'x')));
   const held = await client.lock('held');
-  // On a busy machine it would else come when the disk is full, and be refused.
+  // Wait until the request is queued. On a busy machine it could arrive when the disk is full, and be refused.
   const queued = Promise.withResolvers<void>();
   const waiting = client.lock('held', { onQueued: queued.resolve });
   await queued.promise;
@@ -89,12 +89,12 @@ test('server: with a full disk refuses what grows and lets go on what frees or k
   );
 });
 
-test('server: beyond its ballast waits with what is in the log, loses nothing, and goes on when there is room', async (t) => {
+test('server: when its ballast is used up, accepted writes wait for room and none is lost', async (t) => {
   const setting = await start(t, 2);
   const { disk, server, client } = setting;
   for (let key = 0; key < 20; key++) await client.kv.put(`key-${key}`, 'x');
   await fill(setting);
-  // Whatever the ballast gives back is taken at once.
+  // Any space that the ballast frees is taken at once.
   disk.capacityBytes = 0;
   // Fewer than a session's window, so that the next request finds a place.
   const deletions = Array.from({ length: 20 }, (_, key) => client.kv.delete(`key-${key}`));
@@ -109,7 +109,7 @@ test('server: beyond its ballast waits with what is in the log, loses nothing, a
   t.deepEqual(keys, { colour: 'red' });
 });
 
-test('server: with no room for its own files says so once and not at every try', async (t) => {
+test('server: does not log at every try that it has no room for its own files', async (t) => {
   const disk = new FaultyFileSystem();
   // Identity and log fit; the files of the logs do not.
   disk.capacityBytes = 3 * 4_096;
@@ -127,7 +127,7 @@ test('server: with no room for its own files says so once and not at every try',
   await client.kv.put('colour', 'red');
 });
 
-test('server: dies while the disk is full and starts again while it is', async (t) => {
+test('server: restarts on a full disk with its records and locks', async (t) => {
   const setting = await start(t, 3);
   const { disk, network, server, client } = setting;
   const held = await client.lock('held', { ttlMs: 60_000 });
@@ -160,7 +160,7 @@ for (const way of ['delete', 'trim'] as const) {
     await writer.logs.create('large');
     for (let count = 0; count < 3; count++) await writer.append('large', Buffer.alloc(1_000_000, 1));
     await writer.close();
-    // As everything is that has been there for long.
+    // Get everything into a snapshot, as it would be on a server that has run for a long time.
     const { raft } = before.server.inside;
     await eventually(() => raft.log.snapshotIndex === raft.commitIndex, 'it is all in a snapshot');
     await before.stop();
@@ -169,7 +169,7 @@ for (const way of ['delete', 'trim'] as const) {
     t.teardown(() => server.die());
     const client = connectWhole(network);
     t.teardown(() => client.close());
-    // A session is not opened on a full disk.
+    // Open the session now, because a server with a full disk opens none.
     await client.append('open', 'before\n');
     await fill({ disk, network, server, client });
     await assertRefused(t, 'append', () => client.append('open', 'during\n'));

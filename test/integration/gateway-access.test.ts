@@ -9,7 +9,7 @@ import { connect, RefusedError } from '#core/index.ts';
 import { jsonOf, startGateway } from '../support/gateways.ts';
 import { bramble, eventually, freePort, startServer, temporaryFolder } from '../support/processes.ts';
 
-test('a gateway with tokens: each reaches its own prefix, and a new one counts without a restart', async (t) => {
+test('a gateway with tokens: each token reaches only its prefix, and a new token works without a restart', async (t) => {
   const server = await startServer(t, { secure: true });
   const folder = temporaryFolder(t);
   const keyFile = join(folder, 'gateway.key');

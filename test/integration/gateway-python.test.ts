@@ -1,4 +1,4 @@
-// The Python client that gateways serve: everything it offers, dying gateways, a dying holder.
+// The Python client that gateways serve: its features, and what it does when a gateway dies.
 
 import test from 'ava';
 import { startGateway } from '../support/gateways.ts';

@@ -29,7 +29,7 @@ test('a key: its value is the body, and its revision the ETag', async (t) => {
   t.is((await put('/kv/config/a%20b', 'x', { 'if-none-match': '*' })).status, 200);
 });
 
-test('keys under a prefix: as a list, and as events that resume behind an id without a gap', async (t) => {
+test('keys under a prefix: come as a list, or as events that resume after an id without a gap', async (t) => {
   await put('/kv/tree/a', '1');
   await put('/kv/tree/b', '2');
   const list = await jsonOf<{ key: string }[]>(gateway().ask('/kv?prefix=tree/'));
@@ -55,7 +55,7 @@ test('keys under a prefix: as a list, and as events that resume behind an id wit
   await more.leave();
 });
 
-test('keys: a client that was away for longer than changes are kept begins anew', async (t) => {
+test('keys: a client that was away for longer than changes are kept gets a reset', async (t) => {
   await put('/kv/old/gone', '1');
   await put('/kv/old/stays', '1');
   const { revision } = await jsonOf<{ revision: number }>(put('/kv/old/first', '1'));
@@ -113,7 +113,7 @@ test('a log loses its old records, however often a program creates it again', as
   }, 'the record goes');
 });
 
-test('a log that was made anew is not the one that its follower knows', async (t) => {
+test('a follower that resumes a log that was deleted and created again gets 404', async (t) => {
   await put('/logs/again', '');
   await post('/logs/again', 'old');
   const events = new Reading(await gateway().ask('/logs/again?as=events'));
@@ -125,7 +125,7 @@ test('a log that was made anew is not the one that its follower knows', async (t
   t.is(answer.status, 404);
 });
 
-test('a lock is held as long as the connection stands, and its token guards writes', async (t) => {
+test('a lock is held as long as the connection is open, and its token guards writes', async (t) => {
   const first = new Reading(await post('/locks/files', ''));
   const { token } = JSON.parse((await first.until(/"token".*\n/)).trim().split('\n').at(-1) as string);
   const second = new Reading(await post('/locks/files', ''));
@@ -200,7 +200,7 @@ test('several clients hold a lock shared, and a wait ends in time', async (t) =>
   await Promise.all([one.leave(), two.leave()]);
 });
 
-test('what a gateway refuses, and what it says then', async (t) => {
+test('a gateway refuses each bad request with its own status and reason', async (t) => {
   const cases: [number, string, string, RequestInit?][] = [
     [404, 'no-such-route', '/nothing'],
     [405, 'no-such-method', '/kv', { method: 'POST' }],
@@ -229,7 +229,7 @@ interface Described {
   readonly paths: Record<string, Record<string, { parameters: { name: string; in: string }[] }>>;
 }
 
-test('no request that the description allows meets a fault of the gateway', async (t) => {
+test('no route or parameter in the OpenAPI description causes a server error', async (t) => {
   const { paths } = await jsonOf<Described>(gateway().ask('/openapi.json'));
   const requests = Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations).flatMap(([method, { parameters }]) => {
@@ -250,7 +250,7 @@ test('no request that the description allows meets a fault of the gateway', asyn
   }
 });
 
-test('locks: the list tells who holds each and who waits, by the names of the gateway’s clients', async (t) => {
+test('locks: the list names the gateway’s clients that hold each lock or wait for it', async (t) => {
   const lock = (client: string) =>
     gateway().ask('/locks/named?ttl=1m', { method: 'POST', headers: { 'bramble-client': client } });
   const alice = new Reading(await lock('alice'));

@@ -4,6 +4,6 @@ import test from 'ava';
 import { idle } from '../support/idle.ts';
 import { scale } from '../support/scale.ts';
 
-test('server: with sessions and renewed locks and nothing else to do writes nothing to its disk', async (t) => {
+test('server: writes nothing to its disk while clients only keep sessions and renew locks', async (t) => {
   await idle(t, { renewals: scale(120) });
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Cluster } from '../support/cluster.ts';
 
-test('a server that knows one follower only is let in', async (t) => {
+test('a new server can join even if it knows only one follower', async (t) => {
   const cluster = await Cluster.start(t, 2);
   const client = await cluster.connect();
   const leader = await cluster.leader(client);

@@ -1,4 +1,4 @@
-// The lab's own clients: they begin a new history before the old one takes long to check, whatever somebody breaks then.
+// The lab's own clients begin a new history before the old one takes long to check, even during faults.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { bramble, ENTRY, eventually, startServer, temporaryFolder } from '../sup
 const CALM = clusterView();
 const HURT = clusterView({ faults: [faultView()] });
 
-test('lab: a long history is left for a new one as soon as no verdict on it is owed', async (t) => {
+test('lab: replaces a long history with a new one as soon as no verdict on it is pending', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
   const historyFile = join(folder, 'history.jsonl');
@@ -35,7 +35,7 @@ test('lab: a long history is left for a new one as soon as no verdict on it is o
     linesEnough: 100,
   });
   await eventually(() => count('workload') > 0 && lines() >= 100, 'the clients work');
-  // Nobody answers when it is time for the next history's logs.
+  // The server does not answer when the lab creates the logs for the next history.
   process.kill(server.pid, 'SIGSTOP');
   await sleep(4_000);
   process.kill(server.pid, 'SIGCONT');
@@ -62,7 +62,7 @@ test('lab: a long history is left for a new one as soon as no verdict on it is o
   t.regex(logs.stdout.toString(), /lab-\d+-file_0/);
 });
 
-test('lab: a person lets it pause a holder, whose lock passes on and whose late write is refused', async (t) => {
+test('lab: pauses a holder on request; its lock passes on, and its late write is refused', async (t) => {
   const server = await startServer(t);
   const historyFile = join(temporaryFolder(t), 'history.jsonl');
   const reports: Parameters<Board['report']>[0][] = [];
@@ -72,7 +72,7 @@ test('lab: a person lets it pause a holder, whose lock passes on and whose late 
     wrote: () => {},
     report: async (work) => {
       reports.push(work);
-      // Asked twice, it pauses one at a time.
+      // Ask twice, to show that the lab pauses one holder at a time.
       return reports.length <= 2 ? (work.pausable?.[0] ?? 'lab-1-files') : null;
     },
   };

@@ -1,4 +1,4 @@
-// Locks that are held by a lease and by no connection, by the library and the command line.
+// Locks that a lease holds without a connection, through the library and the command line.
 
 import test from 'ava';
 import { type Client, connect } from '#core/index.ts';
@@ -78,7 +78,7 @@ test('leases: without a renewal the lease ends by itself, and its session with i
   t.like(await t.throwsAsync(one.leases.renew(lease)), { code: 2, reason: 'lease-ended' });
 });
 
-test('leases: they live on after kill -9 of the server', async (t) => {
+test('leases: a lease survives kill -9 of the server', async (t) => {
   const before = await startServer(t);
   const one = await client(t, before);
   const { lease, token } = await one.leases.acquire('files', { ttlMs: 30_000 });

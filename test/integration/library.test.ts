@@ -39,7 +39,7 @@ test('connect: ping and status of a server without any writes', async (t) => {
   t.true(status.members[0]?.reachable);
 });
 
-test('connect: wrong options are named', async (t) => {
+test('connect: the error for a wrong option says what is wrong', async (t) => {
   const servers = [server().address];
   const wrong: [object, RegExp][] = [
     [{ servers: [], insecure: true }, /servers is empty/],
@@ -108,7 +108,7 @@ test('lock, append, read, tail: one client after the other, each record once', a
   );
 });
 
-test('lock: forced away from its holder, it is lost, and the holder is told by its signal', async (t) => {
+test('lock: after a forced release, the holder’s signal reports that the lock is lost', async (t) => {
   const [one, two] = [await client(t), await client(t)];
   const lock = await one.lock('forced');
   await two.locks.forceRelease('forced');
@@ -145,7 +145,7 @@ test('connect: a server that listens on IPv6 alone is found behind an IPv4 addre
   );
 });
 
-test('a client goes on after kill -9 and restart of its server, its lock held', async (t) => {
+test('a client keeps its lock and goes on after kill -9 and a restart of its server', async (t) => {
   const dataDir = join(temporaryFolder(t), 'data');
   const before = await startServer(t, { dataDir });
   const one = await connect({ servers: [before.address], insecure: true, timeoutMs: 60_000 });
@@ -165,7 +165,7 @@ test('a client goes on after kill -9 and restart of its server, its lock held', 
   );
 });
 
-test('a client that outlives its cluster is not mistaken for another in the next one at the same address', async (t) => {
+test('a new cluster at the same address does not mistake a client of the old cluster for one of its own', async (t) => {
   const first = await startServer(t);
   const [old, young] = [
     await connect({ servers: [first.address], insecure: true }),
@@ -180,11 +180,11 @@ test('a client that outlives its cluster is not mistaken for another in the next
   const change = changes.next();
   await first.kill();
   await startServer(t, { listen: first.address });
-  // Has the session and the numbers that the old client had.
+  // The young client gets the same session id and sequence numbers that the old client had.
   await young.logs.create('log');
   await young.kv.put('k', 'new');
   for (const text of ['a', 'b', 'c']) await young.append('log', text);
-  // Under way when the other cluster is noticed, it may have been done in the one before, and is not done in this one.
+  // A request that is under way when the client notices the new cluster may have run in the old one. It is not resent.
   const append = () => old.append('log', 'd');
   const appended = await append().catch((error) => {
     t.true(error instanceof UnknownOutcomeError, String(error));
@@ -193,7 +193,7 @@ test('a client that outlives its cluster is not mistaken for another in the next
   t.deepEqual(appended, { offset: 3 });
   t.true(lock.signal.aborted);
   t.is((await young.read('log')).records.map(({ text }) => text).join(''), 'abcd');
-  // The watch may have found the new cluster before the key was there: then it has told of that first.
+  // If the watch found the new cluster before the key was written, it first reports the key as deleted.
   const told = (await change).value;
   const last = told?.value === null ? (await changes.next()).value : told;
   t.like(last, { key: 'k', value: 'new' });
@@ -220,7 +220,7 @@ for (const profile of ['coursework', 'default'] as const) {
   });
 }
 
-test('connect: a key given as text does what its file does, and a client without it is not heard', async (t) => {
+test('connect: a key given as text works like its file, and a client without the key gets no answer', async (t) => {
   const { readFileSync } = await import('node:fs');
   const text = readFileSync(keyFile(), 'utf8');
   const one = await connect({ servers: [server().address], key: text });
@@ -234,9 +234,9 @@ test('connect: a key given as text does what its file does, and a client without
   await t.throwsAsync(connect({ servers: [server().address], keyFile: wrong }), { name: 'KeyFileError' });
 });
 
-test('RPC_init: of several servers any one will do', async (t) => {
+test('RPC_init: connects if any one of several servers answers', async (t) => {
   const rpc = new RpcConnection({ keyFile: keyFile() });
-  // Nobody is at the first, which has the port given.
+  // No server listens at the first address, which uses the given port.
   t.is(await RPC_init(rpc, 0, 1, ['127.0.0.1', server().address]), 0, rpc.message);
   t.is(await RPC_append_file(rpc, 'file_100', 'x'), 1);
   t.is(await RPC_close(rpc), 0);

@@ -1,5 +1,5 @@
-// What earlier programs left on disks and in backups. A change that makes one of these fail has changed a format, or what
-// the replicated log means: servers that are upgraded one after the other would then differ. DESIGN.md says how it is done instead.
+// Data and backups that earlier releases wrote. If one of these tests fails, a format or the meaning of the replicated
+// log has changed, and servers would diverge in a rolling upgrade. DESIGN.md says how to make such a change instead.
 
 import { join } from 'node:path';
 import test from 'ava';
@@ -32,7 +32,7 @@ for (const version of VERSIONS) {
     for (const { id, count, chain } of logs) t.like(storage.fileState(id), { count, chain });
   });
 
-  test(`bramble server, restore: data and backup of cluster version ${version} are taken, and hold the same`, async (t) => {
+  test(`bramble server, restore: accept the data and the backup of cluster version ${version}, with equal content`, async (t) => {
     const folder = temporaryFolder(t);
     unpackOldData(fixture, folder);
     const restored = join(folder, 'restored');
@@ -44,7 +44,7 @@ for (const version of VERSIONS) {
         const client = await connect({ servers: [server.address], insecure: true });
         t.teardown(() => client.close());
         const logs = (await client.logs.list()).filter(({ start, count }) => start < count);
-        // Without the cursors: those of a new cluster are others.
+        // Leave out the cursors, which differ in a new cluster.
         const records = logs.map(async ({ name, start }) => [
           name,
           (await client.read(name, { from: start })).records,

@@ -15,7 +15,7 @@ const start = (listen: string, ...flags: readonly string[]): readonly string[] =
 ];
 const ANY_PORT = '127.0.0.1:0';
 
-test('server: does not start where another one is, 1, and that one goes on', async (t) => {
+test('server: exits 1 if another server has its directory or port, and the other server goes on', async (t) => {
   const sameFolder = await bramble(t, start(ANY_PORT, '--data', server().dataDir));
   t.is(sameFolder.code, 1, sameFolder.stderr);
   t.regex(sameFolder.stderr, /process \d+ has it open/);
@@ -27,7 +27,7 @@ test('server: does not start where another one is, 1, and that one goes on', asy
   t.is((await server().run(['ping'])).code, 0);
 });
 
-test('server, restore: neither puts its files between those of a person, 78', async (t) => {
+test('server, restore: both exit 78 if the directory holds other files', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'thesis.tex'), '');
   const backup = join(temporaryFolder(t), 'copy');
@@ -40,7 +40,7 @@ test('server, restore: neither puts its files between those of a person, 78', as
   }
 });
 
-test('server: a clean end takes the pid away, and the directory stays that of its server and cluster, else 78', async (t) => {
+test('server: a clean stop removes the pid file, and another node or cluster exits 78 in that directory', async (t) => {
   const { dataDir, running } = await startServer(t);
   running.kill('SIGTERM');
   t.is((await running.ended).code, 0);
@@ -53,7 +53,7 @@ test('server: a clean end takes the pid away, and the directory stays that of it
   t.regex(cluster.stderr, /belongs to cluster bramble/);
 });
 
-test('server: stopped while it waits for the others of a new cluster, it ends with 0', async (t) => {
+test('server: exits 0 if it is stopped while it waits for the other servers of a new cluster', async (t) => {
   const peers = ['--peers', 'n1=127.0.0.1:7700,n2=127.0.0.1:9'];
   const { dataDir, running } = await startServer(t, { flags: peers });
   running.kill('SIGTERM');

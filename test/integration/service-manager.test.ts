@@ -1,5 +1,5 @@
-// What a server tells systemd. A script in place of systemd-notify writes down what it is told; systemd itself reads it in
-// test/deploy.
+// What a server tells systemd. A script stands in for systemd-notify and records the messages. test/deploy tests them
+// with systemd itself.
 
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { serviceManager } from '#core/cli/process/service-manager.ts';
 import { startAgent } from '../support/agents.ts';
 import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
 
-/** The environment that a service manager gives, and what it was told since. */
+/** Returns the environment that a service manager gives, and the messages that it has received. */
 function listener(t: ExecutionContext, watchdogMs: number) {
   const folder = temporaryFolder(t);
   const said = join(folder, 'said');
@@ -36,7 +36,7 @@ test('server: tells systemd that it is ready, that it answers, and that it stops
   t.notRegex(server.running.stderr, /check of this process/);
 });
 
-test('server, agent: end in order, too, when their terminal is closed', async (t) => {
+test('server, agent: both stop cleanly when their terminal is closed', async (t) => {
   const server = await startServer(t);
   const agent = await startAgent(t, server);
   agent.running.kill('SIGHUP');
@@ -46,7 +46,7 @@ test('server, agent: end in order, too, when their terminal is closed', async (t
   t.regex(server.running.stderr, /"stopping".*"because":"SIGHUP"/);
 });
 
-test('serviceManager: whose check fails does not say that it works', async (t) => {
+test('serviceManager: does not notify the watchdog while its check fails', async (t) => {
   const { environment, messages } = listener(t, 30);
   process.env.PATH = environment.PATH;
   const logged: string[] = [];

@@ -52,7 +52,7 @@ test('client.write: the error names the write that fails, as the caller counts t
   t.notRegex(String(taken), /number 1/, 'it is the whole request that is refused');
 });
 
-test('client.write: wrong writes are named before anything is sent', async (t) => {
+test('client.write: refuses malformed writes, and says what is wrong', async (t) => {
   const one = await client(t);
   const wrong: [unknown, RegExp][] = [
     [[], /0 writes, not 1 to 128/],

@@ -1,5 +1,5 @@
-// The coursework's scenarios, by their names: its own calls and times (2 s, five tries, 1 s after an ACK, a lease of 2 s)
-// against a real server, with a relay in between that loses, doubles and delays what a scenario asks for.
+// The coursework's scenarios, under their own names, with its calls and times (2 s, five tries, 1 s after an ACK, a
+// lease of 2 s). A relay in front of a real server loses, duplicates and delays datagrams as each scenario requires.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ import { FAIR, Relay } from '../support/relay.ts';
 interface Stage {
   readonly server: TestServer;
   readonly relay: Relay;
-  /** A client of the coursework's, connected; through the relay unless told otherwise. */
+  /** Connects a coursework client, through the relay unless `to` is given. */
   connect(to?: string): Promise<RpcConnection>;
   /** The bytes of a file as they are on the server's disk. */
   file(name: string): string;
@@ -56,7 +56,7 @@ async function stage(t: ExecutionContext): Promise<Stage> {
   };
 }
 
-/** The file once it has that many bytes: records are written behind the answer. */
+/** Returns the file once it has `length` bytes. The server writes records to it after it has answered. */
 async function fileOf({ file }: Stage, name: string, length: number): Promise<string> {
   await eventually(() => file(name).length >= length, `${name} has ${length} bytes`);
   return file(name);
@@ -147,7 +147,7 @@ test('delayed old duplicate: a request that comes again after later ones has no 
   t.is(await fileOf(scene, 'file_5', 14), 'old new newest');
 });
 
-test('in progress: a waiting acquire is acknowledged, resent with patience, and granted in the end', async (t) => {
+test('in progress: a waiting acquire is resent, acknowledged, and granted in the end', async (t) => {
   const scene = await stage(t);
   // A holder that renews, so that the wait is long.
   const holder = startBramble(t, ['lock', 'files'], { environment: scene.server.environment });
@@ -164,7 +164,7 @@ test('in progress: a waiting acquire is acknowledged, resent with patience, and 
   t.is(await fileOf(scene, 'file_6', 4), 'mine');
 });
 
-test('five tries and a clear error: a server that answers nothing is given up by name', async (t) => {
+test('five tries and a clear error: the client gives up on a silent server, and names it', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -205,7 +205,7 @@ test('holder pauses past its lease while another waits: its late append and rele
   const [first, second] = [await scene.connect(), await scene.connect()];
   t.is(await RPC_lock_acquire(first), 0);
   t.is(await RPC_append_file(first, 'file_9', 'before '), 0);
-  // The first says nothing any more; the second waits until the lease is over.
+  // The first client stays silent, so the second waits until the lease is over.
   t.is(await RPC_lock_acquire(second), 0);
   t.is(await RPC_append_file(second, 'file_9', 'second '), 0);
   t.is(await RPC_append_file(first, 'file_9', 'late'), 2);
@@ -213,7 +213,7 @@ test('holder pauses past its lease while another waits: its late append and rele
   t.is(await RPC_lock_release(first), 2);
   t.is(await RPC_append_file(second, 'file_9', 'again'), 0);
   t.is(await RPC_lock_release(second), 0);
-  // Told so, it acquires again and goes on.
+  // After the refusal, the first client acquires the lock again and goes on.
   t.is(await RPC_lock_acquire(first), 0);
   t.is(await RPC_append_file(first, 'file_9', ' after'), 0);
   t.is(await fileOf(scene, 'file_9', 25), 'before second again after');
@@ -240,7 +240,7 @@ test('release and append by a stranger: refused with code 2, and the holder keep
   t.is(await fileOf(scene, 'file_11', 4), 'held');
 });
 
-test('files that are not there, and names and data that cannot be', async (t) => {
+test('a missing file gets code 1, and an invalid name or invalid data gets code 4', async (t) => {
   const scene = await stage(t);
   const rpc = await scene.connect();
   t.is(await RPC_lock_acquire(rpc), 0);
@@ -264,7 +264,7 @@ test('data of 1 MiB goes through whole, in many datagrams', async (t) => {
   t.is(await fileOf(scene, 'file_13', RECORD_BYTES_MAX), 'z'.repeat(RECORD_BYTES_MAX));
 });
 
-test('the holder may acquire again, and releases as often', async (t) => {
+test('the holder may acquire the lock again, and must release it as many times', async (t) => {
   const scene = await stage(t);
   const [holder, other] = [await scene.connect(), await scene.connect()];
   t.is(await RPC_lock_acquire(holder), 0);

@@ -1,4 +1,4 @@
-// The list of tests that a key-value store must stand, line by line, against a real server over real UDP.
+// The list of tests that a key-value store must pass, item by item, against a real server over real UDP.
 
 import test, { type ExecutionContext } from 'ava';
 import { KEY_CHARACTERS_MAX, VALUE_BYTES_MAX } from '#core/base/limits.ts';
@@ -18,7 +18,7 @@ interface Stage {
 
 const shared = sharedServer(test);
 
-/** On the server of all, each with its own names; on one of its own, where a test counts or kills. */
+/** Tests share one server and use separate keys. A test that counts metrics or kills the server passes its own. */
 async function stage(t: ExecutionContext, server = shared()): Promise<Stage> {
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
@@ -35,7 +35,7 @@ async function metric(client: Client, name: string): Promise<number> {
   return servers[0]?.status?.metrics.find((one) => one.name === name)?.value ?? 0;
 }
 
-/** Whatever was sent before, a good client is served. */
+/** Asserts that the server still serves a well-behaved client. */
 async function stillServes(t: ExecutionContext, { client }: Stage): Promise<void> {
   await client.kv.put('still', 'here');
   t.is((await client.kv.get('still'))?.value, 'here');
@@ -59,7 +59,7 @@ test('1 volume: many puts a second, and many in all, and every one is there', as
   t.is(seen, count);
 });
 
-test('2 consistency: the data that was set comes back at once, nothing else, and never the old', async (t) => {
+test('2 consistency: a read returns the latest write at once, and never an older value', async (t) => {
   const { client, server } = await stage(t);
   const other = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => other.close());
@@ -83,7 +83,7 @@ test('3 killing the server: what was acknowledged is there after kill -9', async
   t.is(await client.kv.get('gone'), null);
 });
 
-test('4.1–4.4 keys and values that are too long or of wrong characters: refused by name, nothing is set', async (t) => {
+test('4.1–4.4 keys and values that are too long or have wrong characters: refused with a reason, nothing is set', async (t) => {
   const scene = await stage(t);
   const { client, raw } = scene;
   const longest = '漢'.repeat(KEY_CHARACTERS_MAX);
@@ -147,7 +147,7 @@ test('4.4–4.10 requests with parts that are missing, doubled or no text: refus
   await stillServes(t, scene);
 });
 
-test('4.11 requests that begin in one packet and are never completed: bounded, given up, and no other client waits', async (t) => {
+test('4.11 requests that begin in one packet and are never completed: memory stays bounded, and other clients are served', async (t) => {
   const scene = await stage(t, await startServer(t));
   const { server } = scene;
   // Many senders, each of which begins messages of 1 MiB and vanishes in the middle of them.
@@ -175,7 +175,7 @@ test('5 random keys: those that are not there are absent, and all keys come in o
   t.deepEqual(listed, [...keys].sort());
 });
 
-test('6 more packets than answers are waited for: a flood from one client leaves the others served', async (t) => {
+test('6 more packets than answers are waited for: the server serves other clients while one floods it', async (t) => {
   const scene = await stage(t);
   const { raw } = scene;
   const session = await raw.openSession();
@@ -207,7 +207,7 @@ test('8 misordered requests: all of a window are executed, each once, in the ord
   t.like(above, { type: 'refused', code: 4, reason: 'above-window' });
 });
 
-test('9 mistimed requests: repeated late they get the first answer, below the window nothing, in an ended session code 7', async (t) => {
+test('9 mistimed requests: a late repeat gets the first answer, one below the window gets none, and an ended session gets code 7', async (t) => {
   const { client, raw } = await stage(t, await startServer(t));
   const session = await raw.openSession();
   const first = await raw.ask(put('mistimed', 'first'), { session, sequence: 1 });
@@ -237,7 +237,7 @@ test('10 a server of the list that is not there: the client goes on with the nex
   t.is((await client.kv.get('there'))?.value, 'yes');
 });
 
-test('watch: every change in order, deletions as null', async (t) => {
+test('watch: reports every change in order, and a deletion as null', async (t) => {
   const { client } = await stage(t);
   const { revision } = await client.kv.put('w/0', 'start');
   const seen: (string | null)[] = [];

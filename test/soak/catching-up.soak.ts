@@ -1,4 +1,4 @@
-// 200 MB of records, 80 of them appended while one server was away: more than the others keep in their logs.
+// 200 MB of records. 80 MB are appended while one server is away, which is more than the others keep in their logs.
 
 import test from 'ava';
 import { catchingUp } from '../support/catching-up.ts';

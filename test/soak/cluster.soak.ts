@@ -1,4 +1,4 @@
-// Clusters of real server processes: leaders that are killed, stopped and wiped, members that come and go, under work.
+// Clusters of real server processes under load: servers are killed, stopped and wiped, and members come and go.
 
 import test from 'ava';
 import type { ClusterStatus } from '#core/index.ts';
@@ -6,7 +6,7 @@ import { Cluster, type Member, startWorkload } from '../support/cluster.ts';
 import { eventually } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 
-test.serial('three servers: leaders killed with -9 under work lose and repeat nothing', async (t) => {
+test.serial('three servers: kill -9 of leaders under load loses and repeats nothing', async (t) => {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   await cluster.leader(client);
@@ -49,7 +49,7 @@ test.serial('three servers: a rolling restart by SIGTERM fails no request', asyn
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
 });
 
-test.serial('members: one server becomes three, five and three again, under work', async (t) => {
+test.serial('members: one server becomes three, five and three again, under load', async (t) => {
   const cluster = await Cluster.start(t, 1);
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);
@@ -60,7 +60,7 @@ test.serial('members: one server becomes three, five and three again, under work
     if (id === 'n3') await cluster.until(client, 'three vote', (status) => votersIn(status) === 3);
   }
   await cluster.until(client, 'five vote', (status) => votersIn(status) === 5);
-  // The first one is all that the clients were told of; it goes too, and it may lead.
+  // The clients were given only the first server. It is removed too, even if it leads.
   const gone = [cluster.member('n1'), cluster.member('n4')];
   const watcher = await cluster.connect();
   for (const member of gone) {
@@ -76,7 +76,7 @@ test.serial('members: one server becomes three, five and three again, under work
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
 });
 
-test.serial('members: a wiped server comes back as a new disk, under work', async (t) => {
+test.serial('members: a wiped server comes back as a new disk, under load', async (t) => {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);

@@ -1,5 +1,5 @@
-// Many flipped bits in a real directory, each met by a start of the program; and the same behind a full segment, where
-// what follows stands in another file.
+// The server starts on a real directory after each of many bit flips. The tests also damage the end of a full segment,
+// where the next record is in another file.
 
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ test('server: a flipped bit with a valid record behind it is refused wherever it
   await refusesFlips(t, await writeLog(t, 'SIGTERM'), { flips: scale(40), prng: new Prng(12) });
 });
 
-test('server: the end of a segment is below a proved offset once another follows', async (t) => {
+test('server: refuses a damaged or truncated end of a segment once another segment follows', async (t) => {
   t.timeout(600_000);
   const server = await startServer(t, { dataDir: join(temporaryFolder(t), 'data') });
   const client = await connect({ servers: [server.address], insecure: true });

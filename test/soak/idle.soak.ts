@@ -1,4 +1,4 @@
-// Servers with held locks for a minute: 120 renewals each. Side by side, since they have nothing to do.
+// Clients hold locks for a minute, with 120 renewals each. The tests run in parallel, since the servers are idle.
 
 import test from 'ava';
 import { idle, idleCluster } from '../support/idle.ts';

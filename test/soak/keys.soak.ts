@@ -1,5 +1,5 @@
-// A cluster gets a new key in three steps, as ansible/rotate-keys.yml does it, while programs with the old and then the new
-// one work on.
+// A cluster gets a new key in three steps, as in ansible/rotate-keys.yml. Meanwhile clients keep working, first with
+// the old key and then with the new one.
 
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ test('three servers: a new key in three steps fails no request of clients that c
       await eventually(isWhole, `${id} is back`);
     }
   };
-  /** Writes one value after the other until told to stop; what failed. */
+  /** Writes one value after the other. The returned function stops the writes and returns their errors. */
   const work = (client: Awaited<ReturnType<typeof open>>, name: string) => {
     let over = false;
     const failed: string[] = [];

@@ -1,4 +1,4 @@
-// From one cluster version to the next, with the way back.
+// An upgrade from one cluster version to the next, and its rollback.
 
 import test from 'ava';
 import { upgrade } from '../support/upgrade.ts';

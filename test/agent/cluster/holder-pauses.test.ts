@@ -1,4 +1,4 @@
-// A person's wish to pause a lock's holder, on its way to the lab.
+// How a request to pause a lock's holder reaches the lab.
 
 import test from 'ava';
 import type { ScenarioView } from '../../../agent/api.ts';
@@ -15,7 +15,7 @@ const lab: ScenarioView = {
   pausable: ['files'],
 };
 
-test('HolderPauses: the lab is told once, in time, and only of locks that it offers', async (t) => {
+test('HolderPauses: the lab gets a request once, only while it is fresh, and only for a lock that it offers', async (t) => {
   const clock = new ManualClock();
   const pauses = new HolderPauses({ clock, secret: null, own: () => lab, others: () => [] });
   t.is(pauses.take(), null);

@@ -1,4 +1,4 @@
-// An agent gathers the records of the others, whatever they answer, and a crowd of readers costs it one answer.
+// An agent gathers the recordings of the other agents, whatever they answer. Concurrent readers share one answer.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -9,7 +9,7 @@ import type { NodeReport, Recording } from '../../../agent/api.ts';
 import { Recordings } from '../../../agent/cluster/recordings.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
 
-test('Recordings: leaves out older agents and nonsense, moves other clocks, and answers a crowd at once', async (t) => {
+test('Recordings: skips older agents and bad answers, converts clocks, and asks each agent once for many readers', async (t) => {
   const [own, other, , , last] = recordedElection().servers;
   const answers: Record<string, unknown> = {
     n2: { servers: [other] },

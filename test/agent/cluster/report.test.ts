@@ -3,7 +3,7 @@ import type { ServerStatus } from 'bramble';
 import { nodeReport } from '../../../agent/cluster/report.ts';
 import { RecentNumbers } from '../../../agent/collectors/numbers.ts';
 
-test('nodeReport: what was lost in a cut is no loss of the link that works again; what is lost on it is', (t) => {
+test('nodeReport: the loss of a link that works again leaves out the datagrams lost while it was cut', (t) => {
   const recent = new RecentNumbers(5_000);
   const lossAt = (
     at: number,
@@ -42,7 +42,7 @@ test('nodeReport: what was lost in a cut is no loss of the link that works again
   t.is(lossAt(35_000, 10, 335, 255), 0.25);
 });
 
-test('nodeReport: of a silent server there is no role, no leader and no way to a peer, whatever it last said', (t) => {
+test('nodeReport: a silent server has no role, no leader and no working link, whatever it last said', (t) => {
   const recent = new RecentNumbers(5_000);
   const metrics = [{ name: 'peer_silent_ms.n2', value: 10 }];
   const members = [{ id: 'n1', role: 'leader' }, { id: 'n2' }];

@@ -1,9 +1,9 @@
-// What an agent keeps of the past for a page that is opened late.
+// Which past events an agent keeps for a page that is opened late.
 
 import test from 'ava';
 import { type News, Timeline } from '../../../agent/cluster/happenings.ts';
 
-test('Timeline: after an hour with a client in a loop, a new page still hears of the first leader', (t) => {
+test('Timeline: after an hour of refused writes, a new page still gets the event of the first leader', (t) => {
   let nowMs = 0;
   const timeline = new Timeline(() => nowMs);
   const news = (kind: News['kind'], text: string): News => ({ kind, node: 'n1', text });

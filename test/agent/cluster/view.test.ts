@@ -1,4 +1,4 @@
-// What an agent makes of its own server and of what the other agents say.
+// How an agent builds its view of the cluster from its own server and from the other agents' reports.
 
 import test from 'ava';
 import type { FaultView, IncidentView, NodeReport, NodeView, ScenarioView } from '../../../agent/api.ts';
@@ -54,7 +54,7 @@ function report(id: string, change: Partial<NodeReport> = {}, node: Partial<Node
 
 const heard = (...reports: NodeReport[]) => reports.map((one) => ({ report: one, msAgo: 50 }));
 
-test('clusterView: all agents answer', (t) => {
+test('clusterView: shows every server and link when all agents answer', (t) => {
   const view = clusterView(report('n2'), heard(report('n3'), report('n1')));
   t.like(view, { node: 'n2', leader: 'n1', term: 5, cluster: 'c' });
   t.deepEqual(
@@ -64,7 +64,7 @@ test('clusterView: all agents answer', (t) => {
   t.is(view.links.length, 6);
 });
 
-test('clusterView: what is left of a fault is counted from when it was told, and never makes it overdue', (t) => {
+test('clusterView: a fault’s remaining time shrinks by the age of its report, but not below 0', (t) => {
   const faults = [8_000, 40, -500].map((expiresInMs) => faultView({ expiresInMs }));
   const view = clusterView(report('n1'), [{ report: report('n2', { faults }), msAgo: 1_000 }]);
   t.deepEqual(
@@ -73,7 +73,7 @@ test('clusterView: what is left of a fault is counted from when it was told, and
   );
 });
 
-test('clusterView: a fault whose agent is silent stands until its time is over', (t) => {
+test('clusterView: the fault of a silent agent stays in the view until its time is over', (t) => {
   const faults = [20_000, 9_000, -500].map((expiresInMs) => faultView({ expiresInMs }));
   const view = clusterView(report('n1'), [{ report: report('n2', { faults }), msAgo: 10_000 }]);
   t.deepEqual(
@@ -82,7 +82,7 @@ test('clusterView: a fault whose agent is silent stands until its time is over',
   );
 });
 
-test('clusterView: the newest term counts, and a deposed leader that has not noticed does not', (t) => {
+test('clusterView: the leader of the newest term wins over a deposed leader that has not noticed', (t) => {
   const old = report('n1', { term: 5 });
   const now = report('n2', { term: 6, leader: 'n2' }, { role: 'leader', term: 6 });
   t.like(clusterView(old, heard(now)), { leader: 'n2', term: 6 });
@@ -101,7 +101,7 @@ test('clusterView: a node without an agent is shown as the others see it', (t) =
   );
 });
 
-test('clusterView: one agent beside a follower claims nothing of the other followers', (t) => {
+test('clusterView: a follower’s agent that hears no other agent claims nothing about other followers', (t) => {
   const members = report('n2').members.map((member) => ({
     ...member,
     commitIndex: member.id === 'n2' ? 9 : 0,
@@ -115,19 +115,19 @@ test('clusterView: one agent beside a follower claims nothing of the other follo
   );
 });
 
-test('clusterView: an agent that fell silent leaves its node with what was last known, and since when', (t) => {
+test('clusterView: when an agent falls silent, its node stays in the view with the time since it was heard', (t) => {
   const silent = [{ report: report('n2'), msAgo: 4_000 }];
   const { nodes } = clusterView(report('n1', { links: [] }), silent);
   t.like(nodes[1], { id: 'n2', role: 'unknown', health: 'its agent is silent', heardMsAgo: 4_100 });
 });
 
-test('clusterView: a server that another one hears is not lost with its agent', (t) => {
+test('clusterView: a server whose agent is silent is not lost while another server hears it', (t) => {
   const seen = (msAgo: number) => clusterView(report('n2'), [{ report: report('n1'), msAgo }]);
   for (const msAgo of [2_900, 4_000, 60_000]) t.is(seen(msAgo).nodes[0]?.heardMsAgo, 100);
   t.like(seen(60_000), { leader: 'n1', nodes: [{ health: 'its agent is silent' }] });
 });
 
-test('clusterView: a scenario outlives the agent that it reported to until another one has it', (t) => {
+test('clusterView: a silent agent’s scenario stays for a while, or until another agent reports it', (t) => {
   const scenario = (state: 'running' | 'passed') => ({
     name: 'lab',
     state,
@@ -145,7 +145,7 @@ test('clusterView: a scenario outlives the agent that it reported to until anoth
   t.is(clusterView(report('n2'), [silent(20_000)]).scenario, null);
 });
 
-test('clusterView: what is lost on a link is told by its end; all is, where nothing is heard', (t) => {
+test('clusterView: the receiver reports a link’s loss, which is 100 % if it hears nothing', (t) => {
   const links = (peer: string, lossInward: number | null, hears: boolean) => [
     { peer, roundTripMs: null, sentPerSecond: 4, lossInward, hears },
   ];
@@ -156,7 +156,6 @@ test('clusterView: what is lost on a link is told by its end; all is, where noth
   t.is(loss(report('n2', { links: [] })), null);
 });
 
-/** What the time line says when the cluster goes from one state to another. */
 function lookOf([own, ...others]: readonly NodeReport[]) {
   const reports = [own as NodeReport, ...others];
   return { view: clusterView(own as NodeReport, heard(...others)), reports };
@@ -166,7 +165,7 @@ function told(before: readonly NodeReport[], after: readonly NodeReport[]): stri
   return newsBetween(lookOf(before), lookOf(after)).map(({ kind, text }) => `${kind}: ${text}`);
 }
 
-test('newsBetween: a leader lost and found, a silent node, a lease that ran out, a late append', (t) => {
+test('newsBetween: reports a lost and a new leader, a silent node, an expired lease and a late append', (t) => {
   const calm = [report('n1'), report('n2'), report('n3')];
   t.deepEqual(told(calm, calm), []);
   const leaderless = IDS.map((id) => report(id, { leader: null }));
@@ -183,7 +182,7 @@ test('newsBetween: a leader lost and found, a silent node, a lease that ran out,
   t.deepEqual(told(busy, calm), [], 'a server that started again counts from 0');
 });
 
-test('newsBetween: a server that knows who was late tells it by name, and each client once', (t) => {
+test('newsBetween: names the late client if the server knows it, and reports each client once', (t) => {
   const incident = { lock: 'files', token: 7, client: 'backup.sh', currentToken: 8, currentClient: 'alice' };
   const after = (...numbers: number[]) =>
     IDS.map((id) =>
@@ -208,7 +207,7 @@ test('newsBetween: a server that knows who was late tells it by name, and each c
   t.is(told(after(5, 6), after(1)).length, 1, 'a server that started again counts from 1');
 });
 
-test('clusterView: the leader alone tells how fast entries are committed; without one none are', (t) => {
+test('clusterView: the commit rate comes from the leader alone, and is 0 without a leader', (t) => {
   const rates = (leader: string | null) =>
     clusterView(
       report('n2', { leader, committedPerSecond: null }),
@@ -219,7 +218,7 @@ test('clusterView: the leader alone tells how fast entries are committed; withou
   t.is(rates(null), 0);
 });
 
-test('newsBetween: what was done to a leader is told before the next one leads, and with it', (t) => {
+test('newsBetween: reports a leader’s fault before the next leader, and names it as the cause', (t) => {
   const calm = IDS.map((id) => report(id));
   const cut = faultView({ kind: 'kill', node: 'n1', peer: null });
   const elsewhere = faultView({ id: 'n3-a', kind: 'pause', node: 'n3', peer: null });
@@ -263,7 +262,7 @@ test('newsBetween: tells why there is no leader, also when no fault was injected
   ]);
 });
 
-test('newsBetween: a leader that was only late is told to be followed for that, or by its own wish', (t) => {
+test('newsBetween: blames a change of leader on a recent fault, or else on a delay or a handover', (t) => {
   const calm = IDS.map((id) => report(id));
   const after = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, { role: 'follower' }));
   t.deepEqual(told(calm, after), ['leader: n2 leads, term 6 (n1 was not heard in time, or handed over)']);
@@ -271,7 +270,7 @@ test('newsBetween: a leader that was only late is told to be followed for that, 
   t.deepEqual(told(hurt, after), ['healed: over: n1 paused', 'leader: n2 leads, term 6 (n1 paused)']);
 });
 
-test('newsBetween: a fault and its end, and a scenario with its verdict', (t) => {
+test('newsBetween: reports a fault and its end, and a scenario and its verdict', (t) => {
   const fault = faultView({ kind: 'delay', direction: 'out', delayMs: 40, jitterMs: 5 });
   const scenario = (state: 'running' | 'passed', text: string) =>
     ({
@@ -294,7 +293,7 @@ test('newsBetween: a fault and its end, and a scenario with its verdict', (t) =>
   t.deepEqual(told(over, [report('n1', { scenario: more })]), []);
 });
 
-test('Timeline: a reader that comes back gets what it missed, and after a restart everything', (t) => {
+test('Timeline: a reader that reconnects gets what it missed, or everything if the agent has restarted', (t) => {
   let now = 0;
   const timeline = new Timeline(() => now);
   const news = (text: string): News => ({ kind: 'leader', node: 'n1', text });
@@ -310,7 +309,7 @@ test('Timeline: a reader that comes back gets what it missed, and after a restar
   t.is(timeline.after(0).length, 500);
 });
 
-test('clusterView, newsBetween: a holder that the lab has paused is marked, and told at both ends', (t) => {
+test('clusterView, newsBetween: mark a holder that the lab has paused, and report the pause and its end', (t) => {
   const holder = { session: 1, token: 12, remainingMs: 900, client: 'lab client 7' };
   const locks = ['files', 'mine'].map((name) => ({
     name,

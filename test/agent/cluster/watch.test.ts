@@ -1,4 +1,4 @@
-// What an agent keeps of what it was told.
+// What an agent remembers of the reports that it gets.
 
 import test from 'ava';
 import type { FaultView, ScenarioView } from '../../../agent/api.ts';
@@ -11,7 +11,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const SILENT = { answers: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
 
-test('Watch: a fault comes nearer to its end also while a silent server holds up the next look', async (t) => {
+test('Watch: a fault’s remaining time runs down even while a silent server delays the next poll', async (t) => {
   const clock = new ManualClock(0);
   const never = new Promise<void>(() => {});
   const watch = new Watch({
@@ -32,7 +32,7 @@ test('Watch: a fault comes nearer to its end also while a silent server holds up
   t.is(watch.view().faults[0]?.expiresInMs, 7_000);
 });
 
-test('Watch: the others’ news are told while the own server is silent', async (t) => {
+test('Watch: a poll finishes even while the agent’s own server does not answer', async (t) => {
   const watch = new Watch({
     node: 'n1',
     clock: new ManualClock(0),
@@ -50,7 +50,7 @@ test('Watch: the others’ news are told while the own server is silent', async 
   t.pass();
 });
 
-test('Watch: a scenario that was stopped is soon forgotten, the verdict of one that ended is not', (t) => {
+test('Watch: soon forgets a running scenario that no longer reports, but keeps a verdict', (t) => {
   const clock = new ManualClock(0);
   const watch = new Watch({
     node: 'n1',
@@ -78,7 +78,7 @@ test('Watch: a scenario that was stopped is soon forgotten, the verdict of one t
   t.is(watch.scenario?.state, 'passed');
 });
 
-test('Watch: faults as they were before a change do not cover those after it', async (t) => {
+test('Watch: an older list of faults that arrives late does not replace a newer one', async (t) => {
   const answers: ((faults: readonly FaultView[]) => void)[] = [];
   const watch = new Watch({
     node: 'n1',

@@ -1,4 +1,4 @@
-// What the agent reads of its machine and of its server's numbers.
+// What the agent reads from its machine and from its server's metrics.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,7 +12,7 @@ import { socketDrops } from '../../../agent/collectors/socket-drops.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 import { raspberryPi } from '../../support/raspberry-pi.ts';
 
-test('Pi: board, media and throttling of a recorded tree', async (t) => {
+test('Pi: reads the board, the media and the throttling from the recorded files of a Pi', async (t) => {
   const pi = new Pi(raspberryPi(t));
   await pi.look();
   t.like(pi.health.info, { boot: 'sd-card', data: 'usb' });
@@ -23,7 +23,7 @@ test('Pi: board, media and throttling of a recorded tree', async (t) => {
   t.deepEqual(on, ['under-voltage 1', 'throttled 1']);
 });
 
-test('Pi: each beginning of a condition counts once, also one between two looks', async (t) => {
+test('Pi: counts each start of a condition once, even if it falls between two polls', async (t) => {
   const root = temporaryFolder(t);
   const path = join(root, 'sys/devices/platform/soc/soc:firmware/get_throttled');
   mkdirSync(dirname(path), { recursive: true });
@@ -37,7 +37,7 @@ test('Pi: each beginning of a condition counts once, also one between two looks'
   t.deepEqual(times, [0, 1, 2, 2, 2, 3]);
 });
 
-test('Pi: an agent that starts again does not count anew what happened before', async (t) => {
+test('Pi: an agent that restarts does not count earlier conditions again', async (t) => {
   const root = temporaryFolder(t);
   const put = (path: string, text: string): void => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -56,7 +56,7 @@ test('Pi: an agent that starts again does not count anew what happened before', 
   t.deepEqual(await timesAt(86_400), [0, 0]);
 });
 
-test('Pi: a Pi 5 keeps the firmware’s word in another place', async (t) => {
+test('Pi: finds the firmware’s throttling flags on a Pi 5, which keeps them in another place', async (t) => {
   const root = temporaryFolder(t);
   const path = join(root, 'sys/devices/platform/soc@107c000000/soc@107c000000:firmware/get_throttled');
   mkdirSync(dirname(path), { recursive: true });
@@ -66,13 +66,13 @@ test('Pi: a Pi 5 keeps the firmware’s word in another place', async (t) => {
   t.true(pi.health.throttled[0]?.now);
 });
 
-test('Pi: on another machine there is nothing to tell', async (t) => {
+test('Pi: reports nothing on a machine that is not a Pi', async (t) => {
   const pi = new Pi(temporaryFolder(t));
   await pi.look();
   t.deepEqual(pi.health, NO_PI);
 });
 
-test('socketDrops: of the sockets on a port, over both versions of IP', async (t) => {
+test('socketDrops: adds up the drops of the IPv4 and IPv6 sockets on a port', async (t) => {
   const root = temporaryFolder(t);
   mkdirSync(join(root, 'proc/net'), { recursive: true });
   const line = (port: string, drops: number): string =>
@@ -84,7 +84,7 @@ test('socketDrops: of the sockets on a port, over both versions of IP', async (t
   t.is(await socketDrops(root, 9), null);
 });
 
-test('RecentNumbers: growth within the window, begun anew by a server that started again', (t) => {
+test('RecentNumbers: measures growth within the window, and starts over when the server restarts', (t) => {
   const recent = new RecentNumbers(5_000);
   const add = (at: number, value: number, uptimeMs = at): void =>
     recent.add({ uptimeMs, metrics: [{ name: 'sent', value }] }, at);
@@ -98,7 +98,7 @@ test('RecentNumbers: growth within the window, begun anew by a server that start
   t.is(recent.perSecond('sent'), 5);
 });
 
-test('OwnServer: a leader is asked for its status and its locks at once, so that its silence costs one wait', async (t) => {
+test('OwnServer: asks a leader for status and locks in parallel, so that a silent leader costs one wait', async (t) => {
   const status = { node: 'n1', leader: 'n1', uptimeMs: 1, metrics: [] } as Partial<ServerStatus>;
   const holder = { session: 1, token: 2, remainingMs: 3, address: '10.0.0.21:54182' };
   let isStopped = false;
@@ -130,7 +130,7 @@ test('OwnServer: a leader is asked for its status and its locks at once, so that
   t.false(server.answers);
 });
 
-test('OwnServer: asks who was late when the server has counted more, and takes the counts of an older one', async (t) => {
+test('OwnServer: fetches incidents when the server’s count grows, and copes with an older server that has none', async (t) => {
   const counted = { expired: 0 };
   const asked: (number | undefined)[] = [];
   let answer = (): unknown => [];
@@ -169,7 +169,7 @@ test('OwnServer: asks who was late when the server has counted more, and takes t
   t.deepEqual(asked, [0, 4]);
 });
 
-test('lockViews: each queue is in order and by name, and all together are bounded', (t) => {
+test('lockViews: lists each queue in order with client names, and limits the total number of waiters listed', (t) => {
   const waiter = (session: number) => ({ session, owner: 1, mode: 'exclusive' as const });
   const crowd = Array.from({ length: 40 }, (_, session) => waiter(session));
   const grant = {

@@ -32,7 +32,7 @@ const REPORT: NodeReport = {
   lateAppendsRefused: 0,
 };
 
-/** Every value in it, one at a time, in the place of another kind of value. */
+/** Yields copies of `value` in which one part at a time is replaced by a value of another type. */
 function* spoilt(value: unknown): Generator<unknown> {
   for (const other of [undefined, null, 7, 'x', true, [], {}, [null], [{}]]) yield other;
   if (typeof value !== 'object' || value === null) return;
@@ -43,7 +43,7 @@ function* spoilt(value: unknown): Generator<unknown> {
   }
 }
 
-test('readReport: whatever answers in the place of an agent, a view can be made of what is let in', async (t) => {
+test('readReport: every malformed report is either refused or safe to build a view from', async (t) => {
   t.deepEqual(await readReport(Response.json(REPORT)), REPORT);
   let refused = 0;
   for (const body of spoilt(REPORT)) {
@@ -59,7 +59,7 @@ test('readReport: whatever answers in the place of an agent, a view can be made 
   t.true(refused > 300, `${refused}`);
 });
 
-test('readReport: what is not known is left out, however deep it is', async (t) => {
+test('readReport: drops unknown fields, however deeply they are nested', async (t) => {
   const deep = `${'['.repeat(400_000)}${']'.repeat(400_000)}`;
   const body = JSON.stringify({ ...REPORT, node: { ...REPORT.node, deep: 0 } }).replace(
     '"deep":0',
@@ -68,7 +68,7 @@ test('readReport: what is not known is left out, however deep it is', async (t) 
   t.deepEqual(await readReport(new Response(body)), REPORT);
 });
 
-test('readReport: an endless answer is not taken in', async (t) => {
+test('readReport: refuses an endless answer', async (t) => {
   let sent = 0;
   const body = new ReadableStream({
     pull(controller) {
@@ -80,7 +80,7 @@ test('readReport: an endless answer is not taken in', async (t) => {
   t.true(sent < 20);
 });
 
-test('OtherAgents: a late answer does not cover that to a later question', async (t) => {
+test('OtherAgents: a late answer does not replace the answer to a later request', async (t) => {
   const waiting: ServerResponse[] = [];
   let bothAsked = (): void => {};
   const asked = new Promise<void>((resolve) => {
@@ -94,7 +94,7 @@ test('OtherAgents: a late answer does not cover that to a later question', async
   const others = new OtherAgents('n1', [`127.0.0.1:${(agent.address() as AddressInfo).port}`]);
   const polls = [others.poll(true), others.poll(false)];
   await asked;
-  // Those who watch were asked for first, whichever connection was quicker.
+  // The poll for watchers was sent first, whichever request arrived first.
   const [early, late] = waiting.sort(
     (a, b) => Number(b.req.url !== '/api/node') - Number(a.req.url !== '/api/node'),
   );

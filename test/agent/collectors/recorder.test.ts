@@ -1,4 +1,4 @@
-// The agent's record of its server: complete across restarts, bounded, and quiet beside a server of an earlier release.
+// The agent's recording of its server survives restarts, has a bounded size, and copes with an older server.
 
 import test from 'ava';
 import { RefusedError } from 'bramble';
@@ -48,7 +48,7 @@ test('Recorder: keeps the last minutes on its own clock, with the state in which
   t.true(states[0]!.atMs <= fromMs && states[1]!.atMs > fromMs);
 });
 
-test('Recorder: what a killed server has noted stays, with its silence and its fault', async (t) => {
+test('Recorder: keeps the notes of a killed server, and records its silence and its fault', async (t) => {
   const { world, recorder, beat, restart } = bench();
   beat(2);
   await recorder.fetch();
@@ -74,7 +74,7 @@ test('Recorder: what a killed server has noted stays, with its silence and its f
   t.deepEqual(silences, [{ fromMs: -950, untilMs: 0 }]);
 });
 
-test('Recorder: if it has missed notes, its record begins behind the hole', async (t) => {
+test('Recorder: after it has missed notes, its recording begins after the gap', async (t) => {
   const { recorder, beat } = bench();
   beat(1);
   await recorder.fetch();
@@ -82,7 +82,7 @@ test('Recorder: if it has missed notes, its record begins behind the hole', asyn
   t.false((await recorder.read()).series[0]?.notes.includes(-50 * (NOTES_MAX + 10)));
 });
 
-test('Recorder: asks a server of an earlier release once, and again when it has started again', async (t) => {
+test('Recorder: asks a server of an earlier release once, and again only after that server restarts', async (t) => {
   const { world, recorder } = bench();
   world.error = new RefusedError('unknown request', 4, 'malformed');
   await recorder.fetch();

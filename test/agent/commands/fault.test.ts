@@ -1,4 +1,4 @@
-// What `bramble fault` makes of an agent's refusal: advice that can be typed as it stands.
+// How `bramble fault` turns an agent's refusal into advice that the user can type.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,7 +9,7 @@ import { readFault } from '../../../agent/faults/plan/request.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { bramble } from '../../support/processes.ts';
 
-test('inFlags: fields become flags, and what has a unit on the command line gets it', (t) => {
+test('inFlags: turns field names into flags, and adds the units that the command line needs', (t) => {
   const said = (body: object): string => {
     const problem = readFault(body, 'n1');
     return (inFlags(new CommandError(String(problem), EXIT.usage)) as CommandError).message;
@@ -21,7 +21,7 @@ test('inFlags: fields become flags, and what has a unit on the command line gets
   t.is(said({ kind: 'loss', percent: 2, peer: 'n1' }), '--peer is n1 itself; a link has two ends');
 });
 
-test('fault clear: what a silent agent has left is not said to be over', async (t) => {
+test('fault clear: does not claim that the fault of a silent agent is over', async (t) => {
   const fault = faultView({ kind: 'pause', node: 'n2', peer: null, expiresInMs: 8_000 });
   const agent = createServer((request, response) => {
     const isHere = request.url?.endsWith('here=1');

@@ -1,4 +1,4 @@
-// The committed page is what its sources make, and the agent lets nothing else run in it.
+// The committed page matches its sources, and the agent lets no other code run in it.
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -7,7 +7,7 @@ import test from 'ava';
 import { buildBundle } from '../../../agent/console/build.ts';
 import { consolePage } from '../../../agent/console/page.ts';
 
-test('bundle.json: is what the sources make; `npm run console` makes it anew', (t) => {
+test('bundle.json: matches its sources; `npm run console` rebuilds it', (t) => {
   const committed = readFileSync(join(import.meta.dirname, '../../../agent/console/bundle.json'), 'utf8');
   t.true(committed === buildBundle(), 'run npm run console and commit bundle.json');
 });

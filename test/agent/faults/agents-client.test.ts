@@ -1,4 +1,4 @@
-// Agents that do not know the name under which they are asked are asked under their address.
+// If an agent does not know the host name in a request, the caller asks again by IP address.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -7,7 +7,7 @@ import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import { AgentsClient } from '../../../agent/faults/agents-client.ts';
 import { eventually } from '../../support/processes.ts';
 
-/** Answers under its address alone; resolves to its name and port. */
+/** Starts a fake agent that answers only to its IP address. Resolves to its host name and port. */
 async function agent(t: ExecutionContext, asked: string[] = []): Promise<string> {
   const server = createServer((request, response) => {
     const host = request.headers.host ?? '';
@@ -29,7 +29,7 @@ test('AgentsClient: finds an agent that does not know its name', async (t) => {
   t.deepEqual(await new AgentsClient([address], null).find(), [{ url, node: 'n2' }]);
 });
 
-test('OtherAgents: goes on asking such an agent under its address', async (t) => {
+test('OtherAgents: keeps using the IP address of an agent that does not know its name', async (t) => {
   const asked: string[] = [];
   const others = new OtherAgents('n1', [await agent(t, asked)]);
   // On a busy machine an answer may come too late to count.

@@ -6,8 +6,8 @@ import { clearLeftovers } from '../../../agent/faults/guard.ts';
 import { bootId, heldForMs, hold, isStopped, whenStopped } from '../../../agent/faults/process.ts';
 import { temporaryFolder } from '../../support/processes.ts';
 
-test('guard: as root, it writes to no file that the agent’s user has put a link to', async (t) => {
-  // So it runs when the package is removed.
+test('guard: does not write through a symbolic link that the agent’s user has planted', async (t) => {
+  // The guard runs as root when the package is removed.
   const folder = temporaryFolder(t);
   const victim = join(folder, 'victim');
   writeFileSync(victim, 'whole');
@@ -21,7 +21,7 @@ test('guard: as root, it writes to no file that the agent’s user has put a lin
   t.is(readFileSync(victim, 'utf8'), 'whole');
 });
 
-test('guard: what was written down before the machine started anew holds nothing, and means other processes', async (t) => {
+test('guard: ignores notes from before a reboot, whose process ids now belong to other processes', async (t) => {
   const folder = temporaryFolder(t);
   const stopped = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void stopped.kill('SIGKILL'));

@@ -1,4 +1,4 @@
-// The agent's end of its guard, with a real guard and a real process to stop.
+// The agent's side of its guard, tested with a real guard and a real process to stop.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { childrenOf } from '../../support/process-table.ts';
 import { ENTRY, eventually, temporaryFolder } from '../../support/processes.ts';
 
-test('GuardedHand: a fault shorter than its guard’s start lasts its time; the next one needs no new guard', async (t) => {
+test('GuardedHand: a fault lasts its time even if the guard starts slowly, and the next fault reuses the guard', async (t) => {
   const directory = temporaryFolder(t);
   const entry = join(directory, 'slow.mjs');
   const starts = join(directory, 'starts');
@@ -39,7 +39,7 @@ test('GuardedHand: a fault shorter than its guard’s start lasts its time; the 
   t.is(readFileSync(starts, 'utf8'), '.', 'one guard served both');
 });
 
-test('GuardedHand: of several faults each ends in its own time, or alone when it is ended', async (t) => {
+test('GuardedHand: each fault expires in its own time, and ending one leaves the others in force', async (t) => {
   const directory = temporaryFolder(t);
   const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
@@ -62,11 +62,11 @@ test('GuardedHand: of several faults each ends in its own time, or alone when it
   t.deepEqual([await isStopped(long), await isStopped(longer)], [false, true]);
 });
 
-test('GuardedHand: a pause is over when its process is, as after a watchdog has killed it; until then its guard stays', async (t) => {
+test('GuardedHand: a pause ends when its process is killed, and the guard stays until then', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
-  // The guard shares its time; the timers are those of this end alone.
+  // The guard needs the real time. Only the agent's timers are manual.
   const clock = Object.assign(new ManualClock(), { now: () => nodeClock.now() });
   const hand = new GuardedHand({ entry: ENTRY, directory, clock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
@@ -80,7 +80,7 @@ test('GuardedHand: a pause is over when its process is, as after a watchdog has 
   t.is(clock.timers, 1, 'it may leave');
 });
 
-test('GuardedHand: a server that was gone already is under no fault, and may start', async (t) => {
+test('GuardedHand: killing a server that is already gone leaves no fault, and the server may start', async (t) => {
   const directory = temporaryFolder(t);
   const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
@@ -91,9 +91,9 @@ test('GuardedHand: a server that was gone already is under no fault, and may sta
   t.is(await heldForMs(directory), 0);
 });
 
-test('GuardedHand: a power cut while a fault was written down costs no later fault', async (t) => {
+test('GuardedHand: a state file that a power cut left empty does not block later faults', async (t) => {
   const directory = temporaryFolder(t);
-  // What a file system has of a new file that was not on the disk yet: the name.
+  // After a power cut, a new file that was not synced has a name but no content.
   writeFileSync(join(directory, 'guard.json'), '');
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
@@ -109,7 +109,7 @@ test('GuardedHand: a power cut while a fault was written down costs no later fau
 test('GuardedHand: a request that lists faults does not wait for a guard that is starting', async (t) => {
   const directory = temporaryFolder(t);
   const entry = join(directory, 'silent.mjs');
-  // A start that never ends while its pipe is open.
+  // This guard never finishes starting, and lives as long as its pipe is open.
   writeFileSync(entry, 'process.stdin.resume();\n');
   const hand = new GuardedHand({ entry, directory, clock: nodeClock, logger: SILENT_LOGGER });
   const request = { id: 'n1-a', kind: 'pause', node: 'n1', peer: null, direction: 'both' } as const;
@@ -120,7 +120,7 @@ test('GuardedHand: a request that lists faults does not wait for a guard that is
   await t.throwsAsync(added, { message: /the guard has ended/ });
 });
 
-test('GuardedHand: what an earlier agent has left is tried until it is gone', async (t) => {
+test('GuardedHand: retries undoing an earlier agent’s fault until it succeeds', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
@@ -142,14 +142,14 @@ test('GuardedHand: what an earlier agent has left is tried until it is gone', as
   t.false(await isStopped(pid));
 });
 
-test('GuardedHand: what cannot be ended early is past its time, and tried until it is gone, also by a guard that ends', async (t) => {
+test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard retries even while it closes', async (t) => {
   const directory = temporaryFolder(t);
   const hold = join(directory, 'hold.json');
   const state = join(directory, 'guard.json');
   const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
   const request = { id: 'n1-a', kind: 'kill', node: 'n1', peer: null, direction: 'both' } as const;
-  /** A server that is held down by a note that cannot be taken away. */
+  /** Kills a server, and makes the note that holds it down impossible to remove. */
   const addStuck = async (): Promise<void> => {
     const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
     const target = { type: 'process', pid: victim.pid as number } as const;
@@ -180,7 +180,7 @@ test('GuardedHand: what cannot be ended early is past its time, and tried until 
   rmSync(state);
 });
 
-test('GuardedHand: a pause ends with its guard, and does not begin where it cannot be written down', async (t) => {
+test('GuardedHand: a pause ends when its guard dies, and does not begin if the guard cannot record it', async (t) => {
   const directory = temporaryFolder(t);
   const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void victim.kill('SIGKILL'));
@@ -198,7 +198,7 @@ test('GuardedHand: a pause ends with its guard, and does not begin where it cann
   t.false(await isStopped(pid));
 });
 
-test('GuardedHand: the next attempt to undo what was left leaves alone what a guard has begun since', async (t) => {
+test('GuardedHand: a retry to undo leftover faults does not touch a fault that began since', async (t) => {
   const directory = temporaryFolder(t);
   const state = join(directory, 'guard.json');
   const left = {
@@ -223,7 +223,7 @@ test('GuardedHand: the next attempt to undo what was left leaves alone what a gu
   };
   await pause('n1-b', victim.pid as number);
   clock.advance(1_000);
-  // A caller that adds a fault waits for what is being undone.
+  // Adding a fault waits until the retry has finished.
   await t.throwsAsync(pause('n1-c', 2 ** 30), { message: /is gone/ });
   t.true(await isStopped(victim.pid as number));
 });

@@ -3,7 +3,7 @@ import test from 'ava';
 import type { ServerStatus } from 'bramble';
 import { kernelWay } from '../../../agent/faults/kernel-way.ts';
 
-test('kernelWay: none between servers on one machine, whose way is the loopback device, and everybody else’s', async (t) => {
+test('kernelWay: returns null for servers on one machine, because all programs share the loopback device', async (t) => {
   const way = (own: string, other: string) => {
     const members = Object.entries({ n1: own, n2: other }).map(([id, address]) => ({ id, address }));
     return kernelWay({ node: 'n1', members } as unknown as ServerStatus, null);

@@ -1,4 +1,4 @@
-// The exact commands by which tc plays faults of the network.
+// The exact tc commands that inject network faults.
 
 import test from 'ava';
 import { SHAPED_DATAGRAMS_MAX } from '#core/base/limits.ts';
@@ -16,7 +16,7 @@ const ROOT = 'qdisc add dev eth0 root handle b7a: prio bands 16 priomap 1 2 2 2 
 const TO_N2 =
   'protocol ip pref 104 u32 match ip dst 10.0.0.2/32 match ip protocol 17 0xff match ip sport 7700 0xffff match ip dport 7700 0xffff';
 
-test('steps: the first fault makes the root, a netem for its peer, and then the way there', (t) => {
+test('steps: the first fault adds the root, then a netem for its peer, then the filter', (t) => {
   const after = leaves([networkFault({ kind: 'delay', delayMs: 40, jitterMs: 10 })]);
   t.deepEqual(commands([], after), [
     ROOT,
@@ -25,7 +25,7 @@ test('steps: the first fault makes the root, a netem for its peer, and then the 
   ]);
 });
 
-test('steps: a second fault on the way makes its netem anew and leaves root and other peers alone', (t) => {
+test('steps: a second fault on a link replaces that link’s netem, and leaves the root and other peers alone', (t) => {
   const delay = networkFault({ kind: 'delay', delayMs: 40, peer: null });
   const loss = networkFault({ kind: 'loss', percent: 2.5 });
   t.deepEqual(commands(leaves([delay]), leaves([delay, loss])), [
@@ -36,13 +36,13 @@ test('steps: a second fault on the way makes its netem anew and leaves root and 
   ]);
 });
 
-test('steps: a narrow line drops what would wait for longer than half a second, as the server’s own does', (t) => {
+test('steps: a rate limit drops datagrams that would wait over half a second, like the server’s own limit', (t) => {
   const [, , filter] = commands([], leaves([networkFault({ kind: 'rate', kilobitsPerSecond: 800 })]));
   t.regex(filter ?? '', / flowid b7a:4 action police rate 800kbit burst 51514 conform-exceed drop\/ok$/);
   t.is(netem.WAITING_DATAGRAMS_MAX, SHAPED_DATAGRAMS_MAX);
 });
 
-test('steps: nothing is done twice', (t) => {
+test('steps: returns no commands if nothing has changed', (t) => {
   const state = leaves([networkFault({ kind: 'rate', kilobitsPerSecond: 500 })]);
   t.deepEqual(commands(state, state), []);
 });
@@ -59,12 +59,12 @@ const netems: readonly (readonly [string, readonly NetworkFault[], string])[] = 
 ];
 
 for (const [kind, faults, expected] of netems) {
-  test(`leaves: ${kind} in netem's words`, (t) => {
+  test(`leaves: translates ${kind} into netem's arguments`, (t) => {
     t.is(leaves(faults)[0]?.netem.join(' '), expected);
   });
 }
 
-test('leaves: a peer that joined while a fault stood has a band of its own', (t) => {
+test('leaves: a peer that joined during a fault gets its own band', (t) => {
   const peers = { ...PEERS, n4: '10.0.0.4:7700' };
   const target = { type: 'network', port: 7_700, peers, devices: devicesTo(peers) } as const;
   const faults = [
@@ -77,7 +77,7 @@ test('leaves: a peer that joined while a fault stood has a band of its own', (t)
   );
 });
 
-test('leaves: whatever is matched is UDP between the two servers’ ports, also over IPv6', (t) => {
+test('leaves: a filter matches only UDP between the two servers’ ports, also over IPv6', (t) => {
   const target = {
     type: 'network',
     port: 7_700,
@@ -91,7 +91,7 @@ test('leaves: whatever is matched is UDP between the two servers’ ports, also 
   );
 });
 
-test('netemProblem: more peers than bands, and duplicates beside another peer’s netem', (t) => {
+test('netemProblem: refuses more peers than bands, and a duplicate fault beside another peer’s netem', (t) => {
   const peers = Object.fromEntries(
     Array.from({ length: 14 }, (_, index) => [`p${index}`, `10.0.1.${index}:7700`]),
   );

@@ -1,11 +1,11 @@
-// The exact script by which nft cuts servers off from each other, and what its listing tells.
+// The exact nft script that cuts servers off from each other, and how the agent reads nft's listing.
 
 import test from 'ava';
 import { NftHand } from '../../../agent/faults/nft.ts';
 import { droppedBy, type NftListing, nftScript } from '../../../agent/faults/plan/nft.ts';
 import { networkFault } from './plan-kit.ts';
 
-test('nftScript: the table as a whole, each peer with what is left of its time', (t) => {
+test('nftScript: replaces the whole table, and gives each peer its remaining time', (t) => {
   const one = networkFault({ kind: 'partition', hand: 'nft', direction: 'out', endsAt: 20_000 });
   const all = networkFault({ kind: 'partition', hand: 'nft', direction: 'in', peer: null, endsAt: 5_500 });
   t.is(
@@ -30,7 +30,7 @@ table inet bramble_faults {
   );
 });
 
-test('nftScript: over IPv6 as well; a cut whose time is over ends with the next second, and does not stay', (t) => {
+test('nftScript: works over IPv6, and gives an expired cut a timeout of one second', (t) => {
   const target = {
     type: 'network',
     port: 7_700,
@@ -45,11 +45,11 @@ test('nftScript: over IPv6 as well; a cut whose time is over ends with the next 
   }
 });
 
-test('nftScript: without faults there is no table, whether there was one or not', (t) => {
+test('nftScript: without faults it removes the table, whether or not one exists', (t) => {
   t.is(nftScript([], 0), 'add table inet bramble_faults\ndelete table inet bramble_faults\n');
 });
 
-test('droppedBy: the datagrams of its own peers and ways; null once the kernel has let them in again', (t) => {
+test('droppedBy: counts the datagrams of the fault’s peers and directions, and is null once the cut has expired', (t) => {
   const element = (host: string, port: number, packets: number) => ({
     elem: { val: { concat: [host, port] }, counter: { packets } },
   });
@@ -69,7 +69,7 @@ test('droppedBy: the datagrams of its own peers and ways; null once the kernel h
   t.is(cut('out', 'n3'), null);
 });
 
-test('nftScript: a server’s address is never more than an address', (t) => {
+test('nftScript: refuses a server’s address that is not a plain IP address', (t) => {
   const fault = networkFault({ kind: 'partition', hand: 'nft', peer: null });
   for (const host of ['10.0.0.2 timeout 1s } }\nflush ruleset\n', '10.0.0.2;flush ruleset', 'n2', '']) {
     const target = { ...fault.target, peers: { n2: `${host}:7700` } };
@@ -77,7 +77,7 @@ test('nftScript: a server’s address is never more than an address', (t) => {
   }
 });
 
-test('NftHand: a cut is over once all rules are flushed; nothing is known if nft does not answer', async (t) => {
+test('NftHand: a cut is over once all rules are flushed, and any other failure of nft throws', async (t) => {
   const cut = networkFault({ kind: 'partition', hand: 'nft' });
   const failing = (why: string) => new NftHand(() => Promise.reject(new Error(why))).packets([cut]);
   t.deepEqual([...(await failing('Error: No such file or directory'))], [[cut.id, null]]);

@@ -1,4 +1,4 @@
-// Which hand a fault gets, and what becomes of one that two agents carry out together.
+// Which hand carries out a fault, and how two agents carry out one fault together.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -74,7 +74,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
   const clock = new ManualClock(0);
   const nodeFaults = new NodeFaults({
     node: 'n1',
-    // Started without leave to be hurt.
+    // By default the server does not allow fault injection.
     server:
       options.server ??
       ({
@@ -94,7 +94,7 @@ async function bench(t: ExecutionContext, options: BenchOptions = {}): Promise<B
   return { nodeFaults, clock, asked, standing };
 }
 
-test('NodeFaults: a delay both ways is one half here and one at the other end, and they end together', async (t) => {
+test('NodeFaults: each end of a link carries out half of a two-way delay, and both halves end together', async (t) => {
   const { nodeFaults, asked, standing } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', peer: 'n2', delayMs: 40, ttlSeconds: 20 });
   t.like(fault, { node: 'n1', peer: 'n2', direction: 'out', hand: 'tc', expiresInMs: 20_000 });
@@ -105,7 +105,7 @@ test('NodeFaults: a delay both ways is one half here and one at the other end, a
   t.is(asked[1], 'DELETE /api/faults/n2-other');
 });
 
-test('NodeFaults: what comes in from all is shaped at all others, and ends there by the one id', async (t) => {
+test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
   const { nodeFaults, asked, standing } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 40 });
   t.deepEqual(standing, [], 'nothing leaves later from here');
@@ -115,7 +115,7 @@ test('NodeFaults: what comes in from all is shaped at all others, and ends there
   t.deepEqual(asked.slice(3).sort(), ['DELETE /api/faults/n2-other', 'DELETE /api/faults/n3-other']);
 });
 
-test('NodeFaults: all faults end here and at every agent that was heard lately, each of which ends its own', async (t) => {
+test('NodeFaults: clearAll ends the local faults, and asks each recently heard agent to end its own', async (t) => {
   const msAgo = { n2: 100, n3: 100, n4: 60_000 };
   const heard = Object.entries(msAgo).map(([id, ms]) => ({ report: { node: { id } }, msAgo: ms }));
   const { nodeFaults, asked, standing } = await bench(t, { heard });
@@ -126,20 +126,20 @@ test('NodeFaults: all faults end here and at every agent that was heard lately, 
   t.deepEqual(asked, ['DELETE /api/faults?here=1', 'DELETE /api/faults?here=1']);
 });
 
-test('NodeFaults: what the other end refuses does not stand here either', async (t) => {
+test('NodeFaults: if the other end refuses its half of a fault, the local half does not stay', async (t) => {
   const { nodeFaults, standing } = await bench(t, { n2Refuses: true });
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 }));
   t.regex(error?.message ?? '', /the kernel would not either: n2 says no/);
   t.deepEqual(standing, []);
 });
 
-test('NodeFaults: a partition is nft’s, in both directions at once', async (t) => {
+test('NodeFaults: nft carries out a partition in both directions at once', async (t) => {
   const { nodeFaults, asked } = await bench(t);
   t.like(await nodeFaults.add({ kind: 'partition', peer: 'n2' }), { hand: 'nft', direction: 'both' });
   t.deepEqual(asked, []);
 });
 
-test('NodeFaults: a fault that its silent server plays is over at once, and the server is told when it answers', async (t) => {
+test('NodeFaults: a fault in a silent server counts as cleared at once, and the server is told when it answers', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
   let standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const faults = {
@@ -161,7 +161,7 @@ test('NodeFaults: a fault that its silent server plays is over at once, and the 
   t.is(standing.length, 0);
 });
 
-test('NodeFaults: the faults of a server that fell silent are over in their time', async (t) => {
+test('NodeFaults: the faults of a silent server still expire on time', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
   const standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const server = { answers: true, client: { faults: { list: async () => standing } } };
@@ -196,7 +196,7 @@ test('NodeFaults: a fault that a silent server may have taken is withdrawn when 
   t.deepEqual(standing, []);
 });
 
-test('NodeFaults: what answers as the server cannot have every process of the machine paused or killed', async (t) => {
+test('NodeFaults: refuses to pause or kill if the server reports an invalid process id, such as -1 or 0', async (t) => {
   for (const pid of [-1, 0, 1.5, Number.NaN]) {
     const metrics = Object.entries({ pid, supervised: 1 }).map(([name, value]) => ({ name, value }));
     const answers = { poll: async () => {}, silenced() {}, answers: true, address: '127.0.0.1:7700' };
@@ -214,7 +214,7 @@ test('NodeFaults: what answers as the server cannot have every process of the ma
   }
 });
 
-test('NodeFaults: no process here is killed for a server elsewhere, and none that would stay down', async (t) => {
+test('NodeFaults: refuses to kill a server on another machine, or one that nothing would restart', async (t) => {
   const whyNot = async (address: string, supervised: number): Promise<string | undefined> => {
     const metrics = [['supervised', supervised] as const, ...ownProcessNumbers()]
       .filter(([name], index) => name !== 'supervised' || index === 0)
@@ -238,7 +238,7 @@ test('NodeFaults: no process here is killed for a server elsewhere, and none tha
   t.is(await whyNot('127.0.0.1:7700', 1), undefined);
 });
 
-test('NodeFaults: datagrams are corrupted by the server, or lost by the kernel and so called', async (t) => {
+test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops them and the fault is called loss', async (t) => {
   const fault = { kind: 'corrupt', peer: 'n2', direction: 'out', percent: 5 };
   const bare = { answers: false, status: { members: [{ id: 'n1' }, { id: 'n2' }] } };
   const refusing = new RefusedError('Cannot inject corrupt', 4, 'faults-not-allowed');
@@ -258,7 +258,7 @@ test('NodeFaults: datagrams are corrupted by the server, or lost by the kernel a
   t.like(await other.nodeFaults.add(fault), { kind: 'corrupt', hand: 'transport' });
 });
 
-test('NodeFaults: where the kernel lacks nft, a partition is tc’s, one half at each end', async (t) => {
+test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half at each end', async (t) => {
   const { nodeFaults, asked } = await bench(t, { kernelLacksNft: true });
   t.like(await nodeFaults.add({ kind: 'partition', peer: 'n2', ttlSeconds: 20 }), {
     kind: 'partition',
@@ -276,7 +276,7 @@ test('NodeFaults: a partition that neither nft nor tc can do is refused with bot
   t.deepEqual(standing, []);
 });
 
-test('NodeFaults: a server that is not there is named, and those that are', async (t) => {
+test('NodeFaults: the error for an unknown server names it, and lists the known servers', async (t) => {
   const { nodeFaults } = await bench(t);
   const message = 'There is no server n7; there are n1, n2, n3';
   for (const where of [{ node: 'n7' }, { node: 'n1', peer: 'n7' }]) {
@@ -303,7 +303,7 @@ test('NodeFaults: a split cuts every link between its sides at once, and ends by
   await t.throwsAsync(nodeFaults.clear(fault.id), { message: `There is no fault ${fault.id}` });
 });
 
-test('NodeFaults: a split has cuts at other nodes, too, and none stands if one is refused', async (t) => {
+test('NodeFaults: a split asks other nodes for their cuts, and leaves no cut if one node refuses', async (t) => {
   const { nodeFaults, asked } = await bench(t);
   const request = { kind: 'partition', sides: [['n1', 'n2'], ['n3']], ttlSeconds: 20 };
   const { split } = await nodeFaults.add(request);
@@ -318,13 +318,17 @@ const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [
   ['one side', { sides: [['n1']] }, /two lists of nodes/],
   ['an empty side', { sides: [['n1'], []] }, /two lists of nodes/],
   ['a node on both sides', { sides: [['n1', 'n2'], ['n2']] }, /n2 can be on one side only/],
-  ['a node that is not there', { sides: [['n1'], ['n7']] }, /There is no server n7/],
-  ['a place besides', { node: 'n1', sides: [['n1'], ['n2']] }, /leave "node" out/],
-  ['another kind', { kind: 'loss', percent: 5, sides: [['n1'], ['n2']] }, /belongs to a partition/],
+  ['an unknown node', { sides: [['n1'], ['n7']] }, /There is no server n7/],
+  ['a "node" field as well', { node: 'n1', sides: [['n1'], ['n2']] }, /leave "node" out/],
+  [
+    'a kind other than partition',
+    { kind: 'loss', percent: 5, sides: [['n1'], ['n2']] },
+    /belongs to a partition/,
+  ],
 ];
 
 for (const [what, body, message] of NOT_SIDES) {
-  test(`NodeFaults: a split with ${what} is refused in words`, async (t) => {
+  test(`NodeFaults: a split with ${what} is refused with a reason`, async (t) => {
     const { nodeFaults, standing } = await bench(t);
     await t.throwsAsync(nodeFaults.add({ kind: 'partition', ...body }), { message });
     t.deepEqual(standing, []);

@@ -1,10 +1,10 @@
-// Faults as the guard has them, for tests of what becomes of them.
+// Builds faults in the form in which the guard keeps them, for tests.
 
 import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
 
 export const PEERS = { n2: '10.0.0.2:7700', n3: '10.0.0.3:7701' };
 
-/** One cable to all of them. */
+/** Routes all peers through one device. */
 export const devicesTo = (peers: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.keys(peers).map((node) => [node, 'eth0']));
 

@@ -1,4 +1,4 @@
-// Faults by tc whose routes change while they stand, with made-up routes and a tc that keeps books.
+// How tc faults follow a change of route. The tests use fake routes and a fake tc that tracks its state.
 
 import test from 'ava';
 import { RoutedHand } from '../../../agent/faults/routed-hand.ts';
@@ -6,12 +6,12 @@ import { ToolError } from '../../../agent/faults/run-tool.ts';
 import type { NetworkFault } from '../../../agent/faults/tc-device.ts';
 import { networkFault, PEERS } from './plan-kit.ts';
 
-/** Cable and Wi-Fi; `routes` has the device towards each peer's address. */
+/** A machine with cable and Wi-Fi. `routes` maps each peer's address to a device. */
 class Machine {
   readonly routes = new Map<string, string>(Object.values(PEERS).map((address) => [address, 'eth0']));
-  /** The devices that have a root of ours. */
+  /** The devices that have bramble's root qdisc. */
   readonly roots = new Set<string>();
-  /** Another program's. */
+  /** The devices that have another program's root qdisc. */
   readonly foreign = new Set<string>();
   written: readonly NetworkFault[] = [];
   isBusy = false;
@@ -55,7 +55,7 @@ async function withDelay(peer: string | null): Promise<Machine> {
   return machine;
 }
 
-test('RoutedHand: the cable is pulled, Wi-Fi takes over, and the fault goes along', async (t) => {
+test('RoutedHand: when Wi-Fi takes over from the cable, the fault moves to the Wi-Fi device', async (t) => {
   const machine = await withDelay(null);
   await machine.follow();
   t.deepEqual([...machine.roots], ['eth0']);
@@ -95,7 +95,7 @@ test('RoutedHand: a new device that belongs to another program is left alone, an
   t.deepEqual([...machine.roots], ['wlan0']);
 });
 
-test('RoutedHand: a fault on a device that a person has named stays there', async (t) => {
+test('RoutedHand: a fault stays on a device that the user has named', async (t) => {
   const machine = new Machine();
   machine.written = [networkFault({ kind: 'delay', delayMs: 40 })];
   await machine.hand.apply(machine.written);
@@ -104,7 +104,7 @@ test('RoutedHand: a fault on a device that a person has named stays there', asyn
   t.deepEqual([...machine.roots], ['eth0']);
 });
 
-test('RoutedHand: a machine that is too busy to tell its routes has not lost them', async (t) => {
+test('RoutedHand: a fault stays in place when the machine is too busy to report its routes', async (t) => {
   const machine = await withDelay(null);
   const before = machine.written;
   machine.isBusy = true;

@@ -1,4 +1,4 @@
-// Whom a fault may stop: the node's server, and no process that only has its number.
+// A fault may stop only the node's server, never another process that has the same id.
 
 import process from 'node:process';
 import test from 'ava';
@@ -6,10 +6,10 @@ import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
 import { Numbers } from '../../../agent/collectors/numbers.ts';
 import { isSame, serverProcess } from '../../../agent/faults/server-process.ts';
 
-// Only Linux tells when a process was started, and has containers that number their own.
+// Only Linux reports when a process started, and has containers with their own process ids.
 const onLinux = process.platform === 'linux' ? test : test.skip;
 
-/** Of a server that is this very process, but for what is told otherwise. */
+/** The metrics of a server that is this process, with the overrides in `other`. */
 function numbers(other: Readonly<Record<string, number | null>> = {}): Numbers {
   const all = { ...Object.fromEntries(ownProcessNumbers()), ...other };
   return new Numbers({
@@ -17,7 +17,7 @@ function numbers(other: Readonly<Record<string, number | null>> = {}): Numbers {
   });
 }
 
-onLinux('serverProcess: the process that the server says it is, by number, start and namespace', (t) => {
+onLinux('serverProcess: identifies the server by process id, start time and namespace', (t) => {
   const target = serverProcess(numbers());
   if (typeof target === 'string') return t.fail(target);
   t.is(target.pid, process.pid);
@@ -28,13 +28,13 @@ onLinux('serverProcess: the process that the server says it is, by number, start
 
 const refusals: readonly (readonly [string, Readonly<Record<string, number | null>>, RegExp])[] = [
   ['in another container', { pid_namespace: 1 }, /runs in another container/],
-  ['whose number a later process has', { process_start_ticks: 1 }, /is not its server/],
+  ['whose process id a later process has taken', { process_start_ticks: 1 }, /is not its server/],
   ['that does not tell when it was started', { process_start_ticks: null }, /of an earlier release/],
-  ['that is the first of its container', { pid: 1 }, /start the container with an init/],
+  ['that is the first process in its container', { pid: 1 }, /start the container with an init/],
 ];
 
 for (const [what, other, words] of refusals) {
-  onLinux(`serverProcess: none for a server ${what}`, (t) => {
+  onLinux(`serverProcess: refuses a server ${what}`, (t) => {
     t.regex(String(serverProcess(numbers(other))), words);
   });
 }

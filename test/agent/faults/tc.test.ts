@@ -1,4 +1,4 @@
-// The hand that plays faults by tc, with a tc that can be told to fail.
+// The hand that injects faults with tc, tested with a fake tc that can fail on demand.
 
 import test from 'ava';
 import { TcHand } from '../../../agent/faults/tc.ts';
@@ -6,7 +6,7 @@ import { networkFault } from './plan-kit.ts';
 
 const DELAY = networkFault({ kind: 'delay', delayMs: 40 });
 
-/** A device that knows whose root stands on it; commands that match `fails` do not get through. */
+/** A fake tc that tracks the owner of its device's root qdisc. Commands that match `fails` fail. */
 class FakeTc {
   hasRoot = false;
   isForeign = false;
@@ -52,7 +52,7 @@ test('TcHand: removes what an earlier agent has left, also when tc does not answ
   t.false(tc.hasRoot);
 });
 
-test('TcHand: another program’s root stays, also one that came while a fault stood', async (t) => {
+test('TcHand: leaves another program’s root qdisc alone, even one that appeared during a fault', async (t) => {
   const tc = Object.assign(new FakeTc(), { hasRoot: true, isForeign: true });
   await t.throwsAsync(new TcHand(tc.run).apply([DELAY]), {
     message: /that bramble did not make, which is left alone/,
@@ -71,7 +71,7 @@ test('TcHand: another program’s root stays, also one that came while a fault s
   t.true(tc.hasRoot);
 });
 
-test('TcHand: each peer’s fault is on the device that leads there, and a peer without a route is told', async (t) => {
+test('TcHand: puts each peer’s fault on the device that leads there, and names a peer without a route', async (t) => {
   const commands: string[] = [];
   const hand = new TcHand(async (_tool, args) => {
     commands.push(args.join(' '));

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import test from 'ava';
 import { isStopped, signal, whenStopped } from '../../../agent/faults/process.ts';
 
-test('whenStopped: a busy process stands still when it resolves', async (t) => {
+test('whenStopped: resolves only when a busy process has stopped', async (t) => {
   const child = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   t.teardown(() => child.kill('SIGKILL'));
   for (let round = 0; round < 20; round += 1) {

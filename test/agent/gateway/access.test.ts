@@ -1,4 +1,4 @@
-// Who may send a request to a gateway.
+// Which requests a gateway admits.
 
 import test from 'ava';
 import { Access, checkReach, reaches } from '../../../agent/gateway/access.ts';
@@ -52,7 +52,7 @@ test('Access: a web page of another origin is refused, with and without a token'
   t.is(open.admit(head({ 'sec-fetch-site': 'none' }), 'read'), ANYBODY);
 });
 
-test('Access: without tokens, a name that is not the gateway’s own leads nowhere', (t) => {
+test('Access: a gateway without tokens refuses a host name that is not its own', (t) => {
   t.is(
     reasonOf(() => open.admit(head({}, 'rebound.example.org'), 'read')),
     'other-host',
@@ -78,7 +78,7 @@ test('Access: a token is needed, must be known, and must allow what is asked for
   t.is(closed.admit(head({}), null), ANYBODY);
 });
 
-test('checkReach: a token reaches the names under its prefixes alone', (t) => {
+test('checkReach: a token reaches only the names under its prefixes', (t) => {
   t.is(
     reasonOf(() => checkReach(sensor, 'home/kitchen')),
     'none',
@@ -93,7 +93,7 @@ test('checkReach: a token reaches the names under its prefixes alone', (t) => {
   t.true(reaches(ANYBODY, ''));
 });
 
-test('parseTokens: what is wrong is named, and no secret is', (t) => {
+test('parseTokens: an error says what is wrong, and never quotes a secret', (t) => {
   const wrong: [string, RegExp][] = [
     ['[]', /one JSON object/],
     ['{', /Cannot read the tokens/],

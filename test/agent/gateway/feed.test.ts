@@ -1,9 +1,9 @@
-// Followers of one source share what is new, and miss nothing.
+// Followers of one source share its new items, and miss none.
 
 import test from 'ava';
 import { Feed, Feeds, type Source } from '../../../agent/gateway/feed.ts';
 
-/** Numbers from 1 on that the test gives out, and how many iterations wait for the next one. */
+/** A source of the numbers from 1 on, which the test releases. It counts the iterators that wait for the next one. */
 class Numbers {
   count = 0;
   waiting = 0;
@@ -40,7 +40,7 @@ const sourceOf = (numbers: Numbers, bytes = 1): Source<number> => ({
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('Feed: every follower gets all numbers in order, and few ask for the next one', async (t) => {
+test('Feed: every follower gets all numbers in order, and only the feed waits at the source', async (t) => {
   const numbers = new Numbers();
   numbers.add(3);
   const feed = new Feed(sourceOf(numbers));
@@ -91,7 +91,7 @@ test('Feed: a follower that is too slow for the feed reads on by itself', async 
   await follower.return();
 });
 
-test('Feeds: one for each name, and a new one where all have left', async (t) => {
+test('Feeds: keeps one feed for each name, and makes a new one after all followers have left', async (t) => {
   const numbers = new Numbers();
   numbers.add();
   const feeds = new Feeds();

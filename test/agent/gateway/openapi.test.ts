@@ -1,4 +1,4 @@
-// The gateway's description of itself: valid, and of every route.
+// The gateway's OpenAPI description is valid and covers every route.
 
 import { Validator } from '@seriousme/openapi-schema-validator';
 import test from 'ava';

@@ -26,7 +26,7 @@ function readersBehind(count: number, pieceBytes: number) {
   return { clock, slow, readers };
 }
 
-test('a reader that is late by seconds stays beside a thousand that take nothing', async (t) => {
+test('the gateway keeps a reader that is seconds late, and cuts off a thousand that read nothing', async (t) => {
   const { clock, slow, readers } = readersBehind(1_001, 30_000);
   const [late, ...deaf] = readers;
   clock.advance(19_000);

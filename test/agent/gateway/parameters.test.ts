@@ -1,4 +1,4 @@
-// What the gateway makes of a request's headers.
+// How the gateway reads a request's headers.
 
 import test from 'ava';
 import { CLIENT, holderOf } from '../../../agent/gateway/parameters.ts';
@@ -6,7 +6,7 @@ import { Call, type Parts, type Route } from '../../../agent/gateway/route.ts';
 import type { Request } from '../../../agent/gateway/server.ts';
 import { ANYBODY, type Holder } from '../../../agent/gateway/tokens.ts';
 
-test('holderOf: a token’s name always shows, a header says more, and else the program is named', (t) => {
+test('holderOf: names the holder by its token and its client header, or else by its user agent', (t) => {
   const thermostat: Holder = { ...ANYBODY, name: 'thermostat', isNamed: true };
   const curl = { 'user-agent': 'curl/8.5.0 (x86_64)' };
   const firefox = { 'user-agent': 'Mozilla/5.0 (X11; Linux aarch64) Firefox/140.0' };

@@ -1,9 +1,9 @@
-// Who goes when there are too many connections.
+// Which connection the server closes when there are too many.
 
 import test from 'ava';
 import { CONNECTIONS_MAX, Connections, type State } from '../../../agent/http/connections.ts';
 
-/** As many as there may be, numbered from 0, all from one address. */
+/** The maximum number of connections, numbered from 0, all from one address. */
 function crowd(state: State): Connections<number> {
   const connections = new Connections<number>();
   for (let number = 0; number < CONNECTIONS_MAX; number++) {
@@ -13,7 +13,7 @@ function crowd(state: State): Connections<number> {
   return connections;
 }
 
-test('Connections: the longest idle one of the largest address goes', (t) => {
+test('Connections: evicts the longest idle connection of the address that has the most', (t) => {
   const connections = crowd('idle');
   t.is(connections.add(-1, '10.0.0.1'), 0);
   connections.remove(0);
@@ -21,20 +21,20 @@ test('Connections: the longest idle one of the largest address goes', (t) => {
   t.is(connections.add(-2, '10.0.0.1'), 2);
 });
 
-test('Connections: one whose reader takes nothing goes before one that is worked on', (t) => {
+test('Connections: evicts a connection that does not read its answer before one that is being served', (t) => {
   const connections = crowd('working');
   connections.turn(7, 'answering');
   t.is(connections.add(-1, '10.0.0.9'), 7);
 });
 
-test('Connections: an address that works on all of its own gets no more, and keeps no other out', (t) => {
+test('Connections: an address whose connections are all busy gets no more, and cannot keep others out', (t) => {
   const connections = crowd('working');
   t.is(connections.add(-1, '10.0.0.9'), -1);
   connections.remove(-1);
   t.is(connections.add(-2, '10.0.0.1'), 0);
 });
 
-test('Connections: a few from one address are safe from a crowd from another', (t) => {
+test('Connections: a crowd from one address does not evict the few connections of another', (t) => {
   const connections = crowd('idle');
   connections.remove(0);
   connections.add(-1, '10.0.0.1');

@@ -7,7 +7,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 const silent = { timeline: { after: () => [] }, view: () => ({}), listen: () => () => {} };
 const QUIET = silent as unknown as Watch;
 
-test('Events: a client with many streams gives way to others, and no other client does', (t) => {
+test('Events: when all streams are taken, only the client with the most loses one to a new reader', (t) => {
   const events = new Events(QUIET, new ManualClock());
   const open = new Map<string, number>();
   const read = (from: string): void => {

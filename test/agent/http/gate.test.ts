@@ -1,4 +1,4 @@
-// Who may change something, and how often they may try.
+// Which requests may change something, and how often a client may try.
 
 import test from 'ava';
 import { Gate } from '../../../agent/http/gate.ts';
@@ -26,7 +26,7 @@ async function nonceOf(gate: Gate): Promise<string> {
   return /nonce="(.*)"/.exec(error?.headers['www-authenticate'] ?? '')?.[1] ?? '';
 }
 
-/** A request as a client with `token` signs it, and as it arrives if something is changed on the way. */
+/** A request that a client has signed with `token`. `changed` alters it after signing. */
 function signed(nonce: string, token = TOKEN, changed: Partial<Request> = {}): Request {
   const [method, target, body] = ['POST', '/api/faults', '{"kind":"pause"}'];
   const proof = hmac(token, `${signedHead(nonce, method, target)}${body}`);
@@ -34,7 +34,7 @@ function signed(nonce: string, token = TOKEN, changed: Partial<Request> = {}): R
   return { headers, from, method, target, bytes: async () => Buffer.from(body), ...changed } as Request;
 }
 
-test('Gate: the right token passes, anything else is told apart', async (t) => {
+test('Gate: the right token passes, and a missing or wrong token gets its own error', async (t) => {
   const gate = new Gate(TOKEN, new ManualClock());
   t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`)), 'passed');
   t.is(await codeOf(gate, ask()), '401 token-required');
@@ -43,7 +43,7 @@ test('Gate: the right token passes, anything else is told apart', async (t) => {
   t.is(await codeOf(new Gate(null, new ManualClock()), ask(`Bearer ${TOKEN}`)), '401 no-token');
 });
 
-test('Gate: of too many tries the rest is refused, whatever their token, until some time has passed', async (t) => {
+test('Gate: after too many tries it refuses an address for a while, even with the right token', async (t) => {
   const clock = new ManualClock();
   const gate = new Gate(TOKEN, clock);
   const tries = async (): Promise<number> => {

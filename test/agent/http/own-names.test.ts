@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import test from 'ava';
 import { ownNames } from '../../../agent/http/own-names.ts';
 
-test('ownNames: addresses, the node’s own names and what was added, under any port; no other name', (t) => {
+test('ownNames: accepts only IP addresses, the node’s own names and added names, on any port', (t) => {
   const isOwn = ownNames({
     node: 'pi1',
     addresses: ['0.0.0.0:7710', '[fd00::1]:7710', 'pi2.example.org:7710'],

@@ -1,4 +1,4 @@
-// How a change is asked for without sending the token, and what a client does before an agent that knows no proof.
+// How a client asks for a change without sending the token, and what it does if the agent does not support proofs.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,7 +9,7 @@ import { hmac } from '../../../agent/token.ts';
 
 const TOKEN = 'sixteen-letters-';
 
-/** What an agent is sent that first answers as `ways` says. */
+/** Returns the Authorization headers that reach an agent whose WWW-Authenticate header is `ways`. */
 async function sentTo(t: ExecutionContext, ways: string, mayBeSent: boolean): Promise<string[]> {
   const sent: string[] = [];
   const server = createServer((request, response) => {

@@ -1,4 +1,4 @@
-// Faults as metrics: there while they stand, 0 for two scrapes afterwards, and counted without ever going back.
+// A fault shows in the metrics while it lasts, and as 0 for two more scrapes. Its counters never decrease.
 
 import test from 'ava';
 import type { FaultView } from '../../../agent/api.ts';
@@ -31,7 +31,7 @@ test('FaultValues: a fault that ended is 0 in two scrapes and then gone', (t) =>
   t.deepEqual([active(), active(), active()], [{ 'delay n2 out tc': 0 }, { 'delay n2 out tc': 0 }, {}]);
 });
 
-test('FaultValues: one that came and went between two scrapes is told once', (t) => {
+test('FaultValues: a fault that began and ended between two scrapes shows as active once', (t) => {
   const values = new FaultValues();
   values.observe([fault()], 0);
   values.observe([], 0);
@@ -47,7 +47,7 @@ test('FaultValues: without scrapes, faults that are over for minutes are forgott
   t.deepEqual(scrape(values, 'bramble_fault_active'), { 'loss n2 out tc': 1 });
 });
 
-test('FaultValues: datagrams hit add up over faults of one kind and way', (t) => {
+test('FaultValues: the count of affected datagrams adds up over faults of the same kind and peer', (t) => {
   const values = new FaultValues();
   for (const packets of [3, 10]) values.observe([fault({ packets })], 0);
   values.observe([], 0);
@@ -55,7 +55,7 @@ test('FaultValues: datagrams hit add up over faults of one kind and way', (t) =>
   t.deepEqual(scrape(values, 'bramble_fault_packets_total'), { 'delay n2': 14 });
 });
 
-test('FaultValues: what faults add up to towards each peer; disks have none', (t) => {
+test('FaultValues: reports the delay and the loss towards each peer, and no peer for a disk fault', (t) => {
   const values = new FaultValues();
   values.observe(
     [
@@ -70,7 +70,7 @@ test('FaultValues: what faults add up to towards each peer; disks have none', (t
   t.true('slow-disk none out disk' in scrape(values, 'bramble_fault_active'));
 });
 
-test('FaultValues: a cut loses all that leaves, and nothing of that is told of what comes in', (t) => {
+test('FaultValues: an outgoing cut shows as total loss, and an incoming cut shows no loss', (t) => {
   const values = new FaultValues();
   const cut = { kind: 'partition', hand: 'nft' } as const;
   values.observe([fault({ ...cut, direction: 'in', peer: 'n3' }), fault({ ...cut, id: 'b' })], 0);
@@ -78,7 +78,7 @@ test('FaultValues: a cut loses all that leaves, and nothing of that is told of w
   t.deepEqual(Object.values(scrape(values, 'bramble_fault_expires_seconds')), [5, 5]);
 });
 
-test('FaultValues: of two alike the one that stands is told', (t) => {
+test('FaultValues: when two faults have the same labels, the one in force is reported', (t) => {
   const values = new FaultValues();
   const active = () => scrape(values, 'bramble_fault_active');
   values.observe([fault()], 0);

@@ -1,4 +1,4 @@
-// From a server's status to metrics: their units, and what is not told because nobody knows it.
+// How a server's status becomes metrics: their units, and which unknown values are left out.
 
 import test from 'ava';
 import type { ServerStatus } from 'bramble';
@@ -24,7 +24,7 @@ const NUMBERS = {
   'peer_round_trip_ms.n3': 4,
 };
 
-/** By name and labels, as Prometheus writes them. */
+/** Returns the metrics by name and labels. */
 function told(change: Partial<ServerStatus> = {}, answers = true): Record<string, number> {
   const member = { address: '', role: 'follower', voter: true, commitIndex: 9, reachable: true };
   const status = {
@@ -53,7 +53,7 @@ function told(change: Partial<ServerStatus> = {}, answers = true): Record<string
   return Object.fromEntries(lines);
 }
 
-test('sampleOf: in seconds and bytes, whatever the server counts in; buckets are passed on as they are', (t) => {
+test('sampleOf: converts the server’s units to seconds, and passes bucket counts on unchanged', (t) => {
   t.like(told(), {
     server_up: 1,
     server_uptime_seconds: 60,
@@ -77,14 +77,14 @@ test('sampleOf: in seconds and bytes, whatever the server counts in; buckets are
   });
 });
 
-test('sampleOf: a way that is cut has no round trip; only a leader knows whom it reaches', (t) => {
+test('sampleOf: a cut link has no round trip, and only a leader reports how many voters it reaches', (t) => {
   const leads = told();
   t.like(leads, { 'peer_reachable n3': 0, voters: 3, voters_reachable: 2 });
   t.false('peer_round_trip_seconds n3' in leads);
   t.false('voters_reachable' in told({ leader: 'n2' }));
 });
 
-test('sampleOf: a silent gateway is told, and a node without one tells nothing', (t) => {
+test('sampleOf: reports a silent gateway as down, and no gateway metrics on a node without one', (t) => {
   const of = (gateway: Numbers | null) => {
     const rest = { numbers: new Numbers(null), socketDrops: null, faults: [], scenario: null, pi: NO_PI };
     const { values } = sampleOf({ answers: false, status: null, ...rest, gateway });
@@ -100,6 +100,6 @@ test('sampleOf: a silent gateway is told, and a node without one tells nothing',
   t.false(Object.keys(told()).some((name) => name.startsWith('gateway')));
 });
 
-test('sampleOf: nothing is told of a server that is silent but its silence', (t) => {
+test('sampleOf: reports nothing about a silent server except that it is down', (t) => {
   t.deepEqual(told({}, false), { server_up: 0, scenario_running: 0 });
 });

@@ -1,4 +1,4 @@
-// Where things stand in the page's pictures.
+// Where the page places things in its pictures.
 
 import test from 'ava';
 import { inRows, windowFor } from '../../../../agent/console/browser/lanes.ts';
@@ -18,18 +18,18 @@ import {
 import { pleasantStep } from '../../../../agent/console/browser/scale.ts';
 import { nodeView } from '../../../support/cluster-view.ts';
 
-test('leftOf: a line parts the servers, whichever way it was drawn', (t) => {
+test('leftOf: a line splits the servers into the same two groups, whichever way it was drawn', (t) => {
   const { centers } = ringOf(600, 5);
   const down = [
     { x: 400, y: 0 },
     { x: 300, y: 400 },
   ] as const;
-  // The first stands at the top, the next ones follow clockwise.
+  // The first server is at the top, and the others follow clockwise.
   t.deepEqual(leftOf(down, centers), [false, true, true, false, false]);
   t.deepEqual(leftOf([down[1], down[0]], centers), [true, false, false, true, true]);
 });
 
-test('ringOf: a given height is filled, and servers stay inside', (t) => {
+test('ringOf: uses the given height, and keeps the servers inside it', (t) => {
   for (const servers of [1, 2, 3, 5, 7, 9]) {
     const { height, radius, centers } = ringOf(480, servers, 360);
     t.is(height, 360);
@@ -37,7 +37,7 @@ test('ringOf: a given height is filled, and servers stay inside', (t) => {
   }
 });
 
-test('ringOf: one to nine servers stand apart and inside, on a phone and on a screen', (t) => {
+test('ringOf: one to nine servers fit in the picture without touching, on a phone and on a large screen', (t) => {
   for (const width of [300, 360, 640, 900]) {
     for (let servers = 1; servers <= 9; servers += 1) {
       const { centers, radius, height } = ringOf(width, servers);
@@ -54,7 +54,7 @@ test('ringOf: one to nine servers stand apart and inside, on a phone and on a sc
   }
 });
 
-test('wordsOf: what is said of a server stands inside the picture, and not on a link', (t) => {
+test('wordsOf: a server’s label lies inside the picture, and not on a link', (t) => {
   for (const width of [300, 360, 640, 900]) {
     for (let servers = 1; servers <= 9; servers += 1) {
       const ring = ringOf(width, servers);
@@ -69,7 +69,7 @@ test('wordsOf: what is said of a server stands inside the picture, and not on a 
   }
 });
 
-test('wayBetween: both ways run side by side, each on its right', (t) => {
+test('wayBetween: the two directions of a link run side by side, each on its right', (t) => {
   const [a, b] = [
     { x: 0, y: 0 },
     { x: 100, y: 0 },
@@ -84,7 +84,7 @@ test('wayBetween: both ways run side by side, each on its right', (t) => {
   ]);
 });
 
-test('dotsAt: dots are lost in proportion, and a lost one is not seen beyond where it vanishes', (t) => {
+test('dotsAt: dots vanish in proportion to the loss, and a lost dot stays invisible', (t) => {
   let arrived = 0;
   let lost = 0;
   for (let travel = 0; travel < 500; travel += 1) {
@@ -117,7 +117,7 @@ test('stretchOf: shows the newest entries, and as many more as the slowest serve
   t.is(cellShare(uneven), null);
 });
 
-test('pleasantStep: whole, not below what is asked, and not much above', (t) => {
+test('pleasantStep: returns a whole number between the minimum and twice the minimum', (t) => {
   for (let least = 1; least < 5_000; least += 7) {
     const step = pleasantStep(least);
     t.true(Number.isInteger(step) && step >= least && step <= least * 2, `${least}: ${step}`);
@@ -125,7 +125,7 @@ test('pleasantStep: whole, not below what is asked, and not much above', (t) => 
   t.deepEqual([1, 11, 65, 140].map(pleasantStep), [1, 15, 75, 150]);
 });
 
-test('inRows: bars that overlap have rows of their own until there are no more', (t) => {
+test('inRows: overlapping bars get separate rows until the rows run out', (t) => {
   const bar = (key: string, fromMs: number, toMs: number) => ({ key, text: key, fromMs, toMs });
   const rows = (max: number): Record<string, number> =>
     Object.fromEntries(
@@ -138,7 +138,7 @@ test('inRows: bars that overlap have rows of their own until there are no more',
   t.deepEqual(rows(1), { a: 0, b: 0, c: 0, d: 0 });
 });
 
-test('inRows: bars from before the page was opened, which its clock counts below 0, need no rows of their own', (t) => {
+test('inRows: bars with negative times, from before the page was opened, need no extra rows', (t) => {
   const bars = [
     { key: 'a', text: 'a', fromMs: -90, toMs: -40 },
     { key: 'b', text: 'b', fromMs: -40, toMs: 10 },
@@ -149,11 +149,11 @@ test('inRows: bars from before the page was opened, which its clock counts below
   );
 });
 
-test('windowFor: grows with what is known, up to two minutes', (t) => {
+test('windowFor: grows with the length of the history, up to two minutes', (t) => {
   t.deepEqual([0, 30_001, 61_000, 9e9].map(windowFor), [30_000, 60_000, 120_000, 120_000]);
 });
 
-test('withRoom: of words that would lie over each other or a server, the first stay', (t) => {
+test('withRoom: drops a label that would cover an earlier label or a server', (t) => {
   const words = (line: string, x: number): Words => ({ lines: [line], x, y: 50, anchor: 'middle' });
   const all = [words('one', 50), words('two', 60), words('three', 200), words('four', 300)];
   const server = { left: 280, right: 320, top: 30, bottom: 70 };

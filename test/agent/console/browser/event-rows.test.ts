@@ -1,4 +1,4 @@
-// What happened, as rows: equal events are counted, and what matters stays.
+// How the page lists events as rows: it counts equal events in one row, and keeps the important ones.
 
 import test from 'ava';
 import type { Happening } from '../../../../agent/api.ts';
@@ -31,7 +31,7 @@ const rowsOf = (events: readonly Timed[]): Rows =>
 const shown = ({ rows }: Rows): string[] =>
   rows.map(({ happening, times }) => `${happening.late?.client ?? happening.text} ${times}`);
 
-test('rows: an hour of a client in a loop is one row, and the first change of leader is still there', (t) => {
+test('rows: an hour of refused writes by one client takes one row, and the first leader is still listed', (t) => {
   const loop = Array.from({ length: 7_200 }, (_, at) => refused(10 + at / 2, 'loop.py'));
   const events = [
     at(1, { text: 'n3 leads, term 1' }),
@@ -53,23 +53,23 @@ test('rows: an hour of a client in a loop is one row, and the first change of le
   t.is(rows.rows[0]?.happening.late?.token, 10 + 7_199 / 2, 'the newest token');
 });
 
-test('rows: two loops at a time keep their places, and each client has its own count', (t) => {
+test('rows: two clients that repeat at the same time keep their rows, each with its own count', (t) => {
   const events = [1, 2, 3, 4].flatMap((second) => [refused(second, 'a'), refused(second + 0.5, 'b')]);
   t.deepEqual(shown(rowsOf(events)), ['b 4', 'a 4']);
 });
 
-test('rows: equal events of another day are another row', (t) => {
+test('rows: an equal event that comes much later gets a new row', (t) => {
   t.deepEqual(shown(rowsOf([refused(1, 'a'), refused(2, 'a'), refused(5_000, 'a')])), ['a 1', 'a 2']);
 });
 
-test('rows: an agent that only gives a number in words is counted, too', (t) => {
+test('rows: counts repeats even if the agent gives their number only in the text', (t) => {
   const write = (seconds: number, text: string) => at(seconds, { kind: 'append-refused', text });
   const rows = rowsOf([write(1, 'a write was refused'), write(2, 'a write was refused (3 times)')]);
   t.is(rows.rows.length, 1);
   t.is(rows.rows[0]?.times, 4);
 });
 
-test('rows: nothing is kept for ever, and what repeats never pushes out what happens once', (t) => {
+test('rows: the number of rows is limited, and repeating events never push out other events', (t) => {
   const leaders = Array.from({ length: 2_100 }, (_, second) => at(second, { text: `leader ${second}` }));
   const loops = Array.from({ length: 600 }, (_, one) => refused(3_000, `client ${one}`));
   const { rows } = rowsOf([...leaders, ...loops]);
@@ -109,7 +109,7 @@ test('eventWords: an end, a silence and a verdict read as sentences', (t) => {
   t.is(words('verdict', 'rolling-crash: passed'), 'Verdict on rolling-crash: passed');
 });
 
-test('sliceOf: of many rows only those in sight are drawn, and the others keep their room', (t) => {
+test('sliceOf: draws only the visible rows, and reserves space for the others', (t) => {
   const heights = Array.from({ length: 2_000 }, () => 30);
   const slice = sliceOf(heights, 30_015, 300);
   t.true(slice.from < 1_000 && slice.to > 1_010 && slice.to - slice.from < 30);

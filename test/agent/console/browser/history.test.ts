@@ -19,7 +19,7 @@ function happening(changes: Partial<Happening>): Happening {
   return { id: 1, kind: 'leader', node: 'n2', text: 'n2 leads', msAgo: 0, ...changes };
 }
 
-test('afterView: a change of leader is noted, and a time without leader is a gap between reigns', (t) => {
+test('afterView: records a change of leader, and a time without a leader as a gap', (t) => {
   let history: History = NO_HISTORY;
   for (const [atMs, leader] of [
     [1_000, 'n1'],
@@ -35,7 +35,7 @@ test('afterView: a change of leader is noted, and a time without leader is a gap
   ]);
 });
 
-test('afterHappening: a change of leader that is told late stands where it happened, and joins what the views showed', (t) => {
+test('afterHappening: places a change of leader that is reported late at its real time, and merges it with the views', (t) => {
   let history = afterView(NO_HISTORY, led('n2'), 10_000);
   history = afterHappening(history, happening({ id: 2, msAgo: 4_000 }), 10_000);
   history = afterHappening(history, happening({ id: 1, node: 'n1', msAgo: 9_000 }), 10_000);
@@ -45,7 +45,7 @@ test('afterHappening: a change of leader that is told late stands where it happe
   ]);
 });
 
-test('afterHappening: what is told again after a reconnection is there once; an agent that started anew counts anew', (t) => {
+test('afterHappening: ignores an event that is resent after a reconnection, but not a new event with the same id', (t) => {
   let history = afterHappening(NO_HISTORY, happening({ text: 'a' }), 1_000);
   history = afterHappening(history, happening({ text: 'a', msAgo: 30_050 }), 31_000);
   t.is(history.events.rows.length, 1);
@@ -69,7 +69,7 @@ test('afterView: a fault has a beginning and, once it is gone, an end', (t) => {
   t.deepEqual(afterView(history, clusterView(), 60_000 + KEPT_MS).faults, []);
 });
 
-test('afterHappening: a fault from before the page was there stands where it was, over or not', (t) => {
+test('afterHappening: places a fault from before the page was opened at its real time, whether it is over or not', (t) => {
   const fault = faultView({ id: 'f' });
   const begun = happening({ kind: 'fault', text: 'cut', fault, msAgo: 50_000 });
   const healed = happening({ kind: 'healed', text: 'over: cut', fault, msAgo: 30_000 });
@@ -80,7 +80,7 @@ test('afterHappening: a fault from before the page was there stands where it was
   t.like(afterHappening(standing, begun, 100_000).faults, { length: 1, 0: { ...span, toMs: null } });
 });
 
-test('afterView: commits are counted a second, at most once a second, with a gap where nothing was heard', (t) => {
+test('afterView: samples the commit rate at most once a second, and leaves a gap where no view arrived', (t) => {
   let history: History = NO_HISTORY;
   for (const [atMs, commitIndex] of [
     [0, 100],
@@ -97,7 +97,7 @@ test('afterView: commits are counted a second, at most once a second, with a gap
   );
 });
 
-test('afterView: a lab that was started again counts from its own beginning, whether it was away for long or not', (t) => {
+test('afterView: the commit rate starts over when the lab restarts, however long it was away', (t) => {
   for (const backAtMs of [4_000, 60_000]) {
     let history = afterView(NO_HISTORY, committed(9_000), 1_000);
     history = afterView(history, committed(40), backAtMs);
@@ -109,12 +109,12 @@ test('afterView: a lab that was started again counts from its own beginning, whe
   }
 });
 
-test('afterView: servers that start again with their old log have not committed it anew', (t) => {
+test('afterView: the old log of restarted servers does not count as new commits', (t) => {
   const view = (commitIndex: number, committedPerSecond: number | null) =>
     clusterView({ committedPerSecond, nodes: [nodeView('n1', { commitIndex, heardMsAgo: 0 })] });
   for (const [isKnown, rates] of [
     [true, [40, 0, 0, 42]],
-    // An agent of an earlier release tells no rate.
+    // An agent of an earlier release reports no rate.
     [false, [null, null, null, 42]],
   ] as const) {
     let history: History = NO_HISTORY;
@@ -133,7 +133,7 @@ test('afterView: servers that start again with their old log have not committed 
   }
 });
 
-test('afterView: the leader of a lab that is gone did not lead until the next one began', (t) => {
+test('afterView: shows no leader between the end of one lab and the start of the next', (t) => {
   const view = (leader: string, commitIndex: number) =>
     clusterView({ leader, nodes: [nodeView('n1', { commitIndex, heardMsAgo: 0 })] });
   let history = afterView(NO_HISTORY, view('n3', 9_000), 1_000);
@@ -145,13 +145,13 @@ test('afterView: the leader of a lab that is gone did not lead until the next on
   ]);
 });
 
-test('afterView: what an agent tells twice while it waits for news is no standstill', (t) => {
+test('afterView: a report that an agent repeats while it waits for news does not count as a standstill', (t) => {
   const told = (commitIndex: number, heardMsAgo: number) =>
     clusterView({ nodes: [nodeView('n1', { commitIndex, heardMsAgo })] });
   let history = afterView(NO_HISTORY, told(100, 0), 0);
   history = afterView(history, told(100, 1_000), 1_000);
   history = afterView(history, told(300, 0), 2_000);
-  // A server that says nothing for longer commits nothing.
+  // After a longer silence, the server counts as committing nothing.
   history = afterView(history, told(300, 5_000), 7_000);
   t.deepEqual(
     history.samples.map(({ committedPerSecond }) => committedPerSecond),
@@ -159,7 +159,7 @@ test('afterView: what an agent tells twice while it waits for news is no standst
   );
 });
 
-test('afterView: nothing is kept for ever, but the leader from before stays the leader', (t) => {
+test('afterView: drops old samples, but still knows a leader that was elected before them', (t) => {
   let history: History = NO_HISTORY;
   for (let atMs = 0; atMs <= 3 * KEPT_MS; atMs += 1_000) history = afterView(history, led('n1'), atMs);
   t.is(history.samples.length, KEPT_MS / 1_000);

@@ -17,7 +17,7 @@ const node = (id: string, index: number, heardMsAgo: number | null): NodeView =>
   heardMsAgo,
 });
 
-test('SameMoment: logs that grow alike are as long, whichever server reported last', (t) => {
+test('SameMoment: logs that grow at the same rate look equally long, whichever server reported last', (t) => {
   const moment = new SameMoment();
   // Both get an entry every 10 ms; b was always asked 800 ms before a.
   const view = (at: number): NodeView[] => [node('a', at / 10, 0), node('b', (at - 800) / 10, 800)];

@@ -1,9 +1,9 @@
-// The page's clock, beside a browser's that stands still while its machine sleeps.
+// The page's clock keeps time although the browser's clock stops while its machine sleeps.
 
 import test from 'ava';
 import { PageClock } from '../../../../agent/console/browser/page-clock.ts';
 
-/** A browser and an agent, `passed` for both of them unless the browser's machine sleeps. */
+/** A browser and an agent. `passed` advances both clocks; `slept` advances only the agent's. */
 function scene() {
   let browserMs = 50;
   let agentMs = 900_000;
@@ -27,7 +27,7 @@ function scene() {
   };
 }
 
-test('PageClock: a sleep of the machine counts once, from the first view after it', (t) => {
+test('PageClock: adds the time that the machine slept once, when the first view after it arrives', (t) => {
   const { clock, passed, slept, view } = scene();
   view({ isFresh: true });
   passed(1_000);
@@ -42,7 +42,7 @@ test('PageClock: a sleep of the machine counts once, from the first view after i
   t.is(clock.now(), 3_602_550);
 });
 
-test('PageClock: views that were held up on their way are no sleep', (t) => {
+test('PageClock: does not mistake delayed views for a sleep of the machine', (t) => {
   const { clock, passed, view } = scene();
   view({ isFresh: true });
   passed(45_000);
@@ -50,7 +50,7 @@ test('PageClock: views that were held up on their way are no sleep', (t) => {
   t.is(clock.now(), 45_050);
 });
 
-test('PageClock: views that waited while the machine slept tell its sleep bit by bit', (t) => {
+test('PageClock: views that queued up while the machine slept advance the clock step by step', (t) => {
   const { clock, slept, view } = scene();
   view({ isFresh: true });
   slept(60_000);
@@ -61,7 +61,7 @@ test('PageClock: views that waited while the machine slept tell its sleep bit by
   t.deepEqual(seen, [350, 650, 30_050, 60_050]);
 });
 
-test('PageClock: after the agent’s machine was started again a sleep is still noticed', (t) => {
+test('PageClock: still notices a sleep after the agent’s machine has rebooted', (t) => {
   const { clock, passed, slept, rebooted, view } = scene();
   view({ isFresh: true });
   rebooted();

@@ -10,7 +10,7 @@ const held = (name: string): LockView => ({
   holders: [{ session: 1, token: 1, remainingMs: 2_000 }],
 });
 
-test('RecentLocks: a lock that was held a moment ago stands in its place as free, and later no more', (t) => {
+test('RecentLocks: a released lock keeps its place as free for a while, and then disappears', (t) => {
   const recent = new RecentLocks();
   const shown = (atMs: number, names: readonly string[]): string[] =>
     recent
@@ -23,7 +23,7 @@ test('RecentLocks: a lock that was held a moment ago stands in its place as free
   t.deepEqual(shown(20_000, []), []);
 });
 
-test('RecentLocks: of more locks than a view tells of, the same stay in the list while they change hands', (t) => {
+test('RecentLocks: when there are more locks than the list holds, it keeps showing the same ones', (t) => {
   const recent = new RecentLocks();
   const shown = (atMs: number, names: readonly string[]): string[] =>
     recent.of(clusterView({ locks: names.map(held) }), atMs, 3).map(({ name }) => name);
@@ -32,7 +32,7 @@ test('RecentLocks: of more locks than a view tells of, the same stay in the list
   t.deepEqual(shown(600, ['a', 'd', 'e']), ['a', 'b', 'c']);
 });
 
-test('RecentLocks: without word from a leader, no lock is shown as free', (t) => {
+test('RecentLocks: shows no lock as free while no leader reports', (t) => {
   for (const changes of [{ leader: null }, { nodes: [nodeView('n1', { role: 'unknown' })] }]) {
     const recent = new RecentLocks();
     recent.of(clusterView({ locks: [held('a')] }), 0, 12);

@@ -1,4 +1,4 @@
-// What the page says: figures, faults, and how the cluster is.
+// The page's wording for figures, faults and the state of the cluster.
 
 import test from 'ava';
 import type { FaultKind } from '../../../../agent/api.ts';
@@ -25,10 +25,10 @@ import { conflict } from '../../../../agent/faults/plan/combine.ts';
 import { faultWords } from '../../../../agent/faults/words.ts';
 import { clusterView, faultView, nodeView } from '../../../support/cluster-view.ts';
 
-/** With the spaces that no line breaks at as plain ones. */
+/** Replaces non-breaking spaces with plain ones. */
 const plain = (text: string): string => text.replaceAll('\u00a0', ' ');
 
-test('format: a figure has the unit in which it is short, and a line never breaks between the two', (t) => {
+test('format: picks the unit that keeps a figure short, and joins the two with a non-breaking space', (t) => {
   t.is(span(42), '42\u00a0ms');
   t.is(unbroken('n1 → n2 delayed by 40 ± 5 ms'), 'n1 → n2 delayed by 40 ± 5\u00a0ms');
   t.deepEqual(
@@ -70,7 +70,7 @@ test('faultWords, orderOf: every kind of fault has words of its own', (t) => {
   t.is(plain(orderOf(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Lose 20 % on n2 → n1');
 });
 
-test('actsOn: a fault is as seen from its node, and one without a peer meets all', (t) => {
+test('actsOn: a fault’s direction is relative to its node, and a fault without a peer affects all its links', (t) => {
   const ways = (fault: Parameters<typeof faultView>[0]): string[] =>
     ['n1 n2', 'n2 n1', 'n1 n3', 'n2 n3'].filter((way) => {
       const [from, to] = way.split(' ') as [string, string];
@@ -83,7 +83,7 @@ test('actsOn: a fault is as seen from its node, and one without a peer meets all
   t.deepEqual(ways({ kind: 'pause' }), []);
 });
 
-test('summarize: the leader, or why there is none', (t) => {
+test('summarize: names the leader, or says why there is none', (t) => {
   const told = (...changes: Parameters<typeof clusterView>): string => {
     const { tone, headline, details } = summarize(clusterView(...changes));
     return plain(`${tone}: ${headline}. ${details}`);
@@ -134,7 +134,7 @@ test('summarize: a server that is cut off hears no leader, though there is one',
   t.regex(details, /^n2: hears no leader · /);
 });
 
-test('detailsOf: a link has a sentence for each way', (t) => {
+test('detailsOf: describes each direction of a link in its own sentence', (t) => {
   const link = { from: 'n1', to: 'n2', roundTripMs: 0.4, loss: 0.2, sentPerSecond: 60, reachable: true };
   const back = { ...link, from: 'n2', to: 'n1', roundTripMs: null, loss: 0, sentPerSecond: 0 };
   t.is(
@@ -143,14 +143,14 @@ test('detailsOf: a link has a sentence for each way', (t) => {
   );
 });
 
-test('gravestFirst: a link that is cut is said to be cut, whatever else was done to it before', (t) => {
+test('gravestFirst: puts a cut or a pause before milder faults, even if those came first', (t) => {
   const kinds = (...all: readonly FaultKind[]) =>
     gravestFirst(all.map((kind) => faultView({ kind }))).map(({ kind }) => kind);
   t.deepEqual(kinds('duplicate', 'reorder', 'partition'), ['partition', 'duplicate', 'reorder']);
   t.deepEqual(kinds('slow-disk', 'pause'), ['pause', 'slow-disk']);
 });
 
-test('withoutIds: a refusal names the fault that is in the way as the page shows it', (t) => {
+test('withoutIds: a refusal names the conflicting fault in the page’s words instead of by its id', (t) => {
   const cut = faultView({ id: 'n1-8k2vq' });
   const refusal = conflict({ ...faultView({ peer: null }), ttlSeconds: 20 }, [cut]) ?? '';
   t.is(

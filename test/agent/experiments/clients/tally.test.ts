@@ -22,7 +22,7 @@ function put(startMs: number, from: number, to: number, code: number | null = 0)
   };
 }
 
-test('Tally: what did not match, or was not there to delete, is an answer; other codes are refusals; no answer is unknown', (t) => {
+test('Tally: counts a mismatch or a missing key as ok, other codes as refused, and no answer as unknown', (t) => {
   const tally = new Tally();
   const startMs = nowMs();
   for (const code of [0, 6, 2, 5, null]) tally.add(put(startMs, 0, 1, code));
@@ -30,9 +30,9 @@ test('Tally: what did not match, or was not there to delete, is an answer; other
   t.deepEqual(tally.counts, { ok: 3, refused: 2, unknown: 1 });
 });
 
-test('Tally: the longest still time is the gap that touches the fault, however far it reaches out of it', (t) => {
+test('Tally: the longest standstill is the whole gap between writes that overlaps the fault', (t) => {
   const tally = new Tally();
-  // The tally's own start, however long this process stood still before or after it.
+  // Use the tally's own start, so that a pause of this process does not shift the times.
   const startMs = -tally.at('0');
   for (const at of [0, 100, 150, 950, 1_000, 3_000]) tally.add(put(startMs, at, at + 10));
   t.is(Math.round(tally.longestStill(200, 300)), 800);
@@ -43,7 +43,7 @@ test('Tally: the longest still time is the gap that touches the fault, however f
   t.is(Math.round(tally.longestStill(3_400, 3_600)), 2_000);
 });
 
-test('Tally: the next write is one that was asked for later', async (t) => {
+test('Tally: nextWrite waits for a write that began after the call', async (t) => {
   const tally = new Tally();
   const before = nowMs();
   const next = tally.nextWrite();

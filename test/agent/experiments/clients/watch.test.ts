@@ -1,4 +1,4 @@
-// Who leads, and who is silent, out of what each server says for itself.
+// How the watcher learns from each server's own status which server leads and which is silent.
 
 import test from 'ava';
 import type { ServerStatus } from '#core/index.ts';
@@ -34,7 +34,7 @@ test('Watcher: the newest term decides, whatever a cut-off leader still believes
   t.deepEqual(told, ['n1 leads, term 2', 'n2 leads, term 3']);
 });
 
-test('Watcher: a server that falls silent is told once, and when it answers again', (t) => {
+test('Watcher: reports once that a server is silent, and once that it is back', (t) => {
   const { watcher, told } = watched();
   watcher.see('a', null, 0);
   watcher.see('a', status('n1', null, 1), 1);
@@ -44,7 +44,7 @@ test('Watcher: a server that falls silent is told once, and when it answers agai
   t.deepEqual(told, ['n1 is silent', 'n1 is back']);
 });
 
-test('Watcher: a server is awaited until it was asked late enough, answered, and follows the leader', (t) => {
+test('Watcher: waits for a server until it answers a recent request and follows the leader', (t) => {
   const { watcher } = watched();
   watcher.see('a', status('n1', 'n1', 2), 10);
   watcher.see('b', status('n2', 'n1', 2), 10);

@@ -1,4 +1,4 @@
-// The lab's own verdict: when it is due, what it says, and that a history is whole while clients are at work.
+// The lab's verdict: when it is due, what it says, and how the history stays complete while clients work.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ function audited(...verdicts: readonly Judgement['verdict'][]): { audit: Audit; 
   return { said, audit: new Audit(next, ({ verdict }) => void said.push(verdict)) };
 }
 
-test('Audit: judges once, a moment after the last fault, and not before there was any', async (t) => {
+test('Audit: judges once, shortly after the last fault ends, and never before the first fault', async (t) => {
   const { audit, said } = audited('linearizable');
   audit.see(CALM, false, 60_000);
   await audit.turn();
@@ -43,7 +43,7 @@ test('Audit: judges once, a moment after the last fault, and not before there wa
   t.like(audit.report('clients'), { state: 'running' }, 'of this one nothing is known yet');
 });
 
-test('Audit: judges also after a server was killed by hand, and once', async (t) => {
+test('Audit: also judges once after a server was killed by hand', async (t) => {
   const { audit, said } = audited('linearizable', 'linearizable');
   const [n1, n2, n3] = CALM.nodes as [NodeView, NodeView, NodeView];
   const nodes = [n1, n2, { ...n3, role: 'unknown' } as const];
@@ -64,7 +64,7 @@ test('Audit: judges also after a server was killed by hand, and once', async (t)
   t.is(said.length, 2);
 });
 
-test('Audit: a broken promise is told when a second look finds it too, and stays', async (t) => {
+test('Audit: reports a violation only if a second check finds it too, and then stays failed', async (t) => {
   const doubt = audited('not-linearizable', 'linearizable');
   const harm = audited('not-linearizable', 'not-linearizable');
   for (const { audit } of [doubt, harm]) {
@@ -91,7 +91,7 @@ test('Audit: waits while there is no leader and while a scenario runs', async (t
   }
 });
 
-test('Audit: judges one thing at a time; a fault meanwhile is judged later, and another leader is not', async (t) => {
+test('Audit: runs one check at a time; a new leader during a check needs no new one, and a failure is final', async (t) => {
   const calm = audited('linearizable');
   const harm = audited('not-linearizable', 'not-linearizable');
   for (const { audit } of [calm, harm]) {
@@ -110,7 +110,7 @@ test('Audit: judges one thing at a time; a fault meanwhile is judged later, and 
   t.deepEqual(harm.said, ['not-linearizable'], 'nothing that comes later takes it back');
 });
 
-test('judgeSoFar: a checker that dies could not tell, unless it was stopped', async (t) => {
+test('judgeSoFar: the verdict is unknown if the checker dies, and there is none if it was stopped', async (t) => {
   const folder = temporaryFolder(t);
   const history = new History(join(folder, 'history.jsonl'));
   const missing = join(folder, 'missing.js');
@@ -119,7 +119,7 @@ test('judgeSoFar: a checker that dies could not tell, unless it was stopped', as
   await history.close();
 });
 
-test('History: so far, a write under way counts for clients that have seen its value', async (t) => {
+test('History: soFar includes an unfinished write, so that a read of its value is linearizable', async (t) => {
   const history = new History(join(temporaryFolder(t), 'history.jsonl'));
   let answer = (): void => {};
   const answered = new Promise<void>((resolve) => {
@@ -158,7 +158,7 @@ test('History: so far, a write under way counts for clients that have seen its v
   );
 });
 
-test('Audit: a lab that ends during a fault gets its verdict all the same, and one that is calm gets none', async (t) => {
+test('Audit: a lab that ends during a fault still gets a verdict, and a lab without faults gets none', async (t) => {
   const { audit, said } = audited('linearizable');
   audit.see(CALM, false, 0);
   await audit.finish();

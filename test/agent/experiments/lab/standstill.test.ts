@@ -2,7 +2,7 @@ import test from 'ava';
 import { Standstill } from '../../../../agent/experiments/lab/standstill.ts';
 import { faultView } from '../../../support/cluster-view.ts';
 
-test('Standstill: the longest pause between writes from a fault’s begin to the first write after it', (t) => {
+test('Standstill: measures the longest gap between writes, from a fault’s start to the first write after its end', (t) => {
   const standstill = new Standstill();
   for (const atMs of [0, 5_000]) standstill.wrote(atMs);
   t.is(standstill.longestMs, null, 'no fault yet');
@@ -20,7 +20,7 @@ test('Standstill: the longest pause between writes from a fault’s begin to the
   t.is(standstill.longestMs, null);
 });
 
-test('Standstill: faults that overlap, or follow without a write between them, are one', (t) => {
+test('Standstill: faults count as one if they overlap or have no write between them', (t) => {
   const standstill = new Standstill();
   standstill.wrote(0);
   standstill.see([faultView({ id: 'a' }), faultView({ id: 'b' })]);

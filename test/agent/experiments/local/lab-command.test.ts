@@ -3,7 +3,7 @@
 import test from 'ava';
 import { commandAgain } from '../../../../agent/experiments/local/lab-command.ts';
 
-test('commandAgain: is what the person typed, by npm or not', (t) => {
+test('commandAgain: returns the command that the user typed, with or without npm', (t) => {
   t.is(commandAgain(['lab'], 'lab'), 'npm run lab');
   t.is(commandAgain(['lab', '--nodes', '5'], 'lab'), 'npm run lab -- --nodes 5');
   t.is(commandAgain(['lab', '--nodes', '5'], 'bramble'), 'npm run -s bramble -- lab --nodes 5');

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Stop } from '../../../../agent/experiments/local/stop.ts';
 
-test('Stop: work whose output is not read any more ends without a verdict', (t) => {
+test('Stop: a run whose output is no longer read ends without a verdict', (t) => {
   const stop = new Stop();
   t.teardown(() => stop.release());
   t.false(stop.signal.aborted);
@@ -10,7 +10,7 @@ test('Stop: work whose output is not read any more ends without a verdict', (t) 
   t.is(stop.exit, 3);
 });
 
-test('Stop: what cannot go on is a failure, whatever comes after it', (t) => {
+test('Stop: a failure stays a failure, even if the output is closed afterwards', (t) => {
   const stop = new Stop();
   t.teardown(() => stop.release());
   stop.fail('the disk is gone');

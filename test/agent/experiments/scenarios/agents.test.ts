@@ -1,4 +1,4 @@
-// The agents as chaos uses them, played by one HTTP server.
+// How chaos uses the agents. One HTTP server stands in for them.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -7,9 +7,9 @@ import test from 'ava';
 import { Agents } from '../../../../agent/experiments/scenarios/agents.ts';
 import { AgentsClient } from '../../../../agent/faults/agents-client.ts';
 
-test('Agents.over: waits for a fault of another node than that of the only agent that is named', async (t) => {
+test('Agents.over: waits for a fault on another node, even if it knows only one agent', async (t) => {
   const fault = { id: 'n2-1', node: 'n2' };
-  // What the agent has heard of the others, look by look.
+  // The other nodes' faults that the agent reports, one list for each request.
   const heard = [[fault], [fault], []];
   const server = createServer(({ url }, response) => {
     const isOwn = url === '/api/faults?here=1';

@@ -1,4 +1,4 @@
-// What a run is said to have come to, in the terminal and in the report: passed, failed with the offending part, or open.
+// How the terminal and the report show the result of a run, and the offending operations if it failed.
 
 import test from 'ava';
 import { checkHistory, readHistory } from '#core/sim/index.ts';
@@ -65,7 +65,7 @@ test('report: a run that kept its promises says so, with its faults and how long
   t.is(summary(result).at(-1), 'PASSED');
 });
 
-test('report: a broken promise comes with the operations that contradict each other, and only those', (t) => {
+test('report: a failed run lists the operations that contradict each other, and only those', (t) => {
   const result = resultOf([...STALE, put(3, 'other', 'z', 20)]);
   const page = report(result);
   t.regex(page, /<title>leader-killed: failed<\/title>/);
@@ -77,7 +77,7 @@ test('report: a broken promise comes with the operations that contradict each ot
   t.regex(lines.join('\n'), /client 2 read "a" from register x/i);
 });
 
-test('summary: what was broken beside the history fails the run too', (t) => {
+test('summary: a problem outside the history also fails the run', (t) => {
   const lines = summary(resultOf(GOOD, ['n1 did not come back']));
   t.is(lines.at(-1), 'FAILED');
   t.true(lines.includes('  n1 did not come back'));

@@ -1,4 +1,4 @@
-// A scenario's faults and the agents' HTTP: what is injected is awaited, and what is left when a run stops is cleared.
+// A scenario injects faults through the agents' HTTP API, waits for their end, and clears the rest when it stops.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -12,7 +12,7 @@ import { Chronicle } from '../../../../agent/experiments/scenarios/chronicle.ts'
 import { Stage, type StageOptions } from '../../../../agent/experiments/scenarios/stage.ts';
 import { AgentsClient } from '../../../../agent/faults/agents-client.ts';
 
-/** An agent of n1 that takes its time to inject, and remembers what it was asked. */
+/** A fake agent of n1 that needs `injectMs` to inject a fault, and records its requests. */
 async function agent(t: ExecutionContext, injectMs: number) {
   const asked: string[] = [];
   const standing = new Set<string>();
@@ -61,7 +61,7 @@ function stageWith(agents: Agents, signal: AbortSignal): { stage: Stage; chronic
     random: new Prng(1),
     say: () => {},
   };
-  // What only clients and servers are needed for is not touched here.
+  // These tests do not use the options for clients and servers.
   return { chronicle, stage: new Stage(options as StageOptions) };
 }
 
@@ -81,7 +81,7 @@ test('Stage: a fault is over when its agent does not see it any more', async (t)
   t.true((chronicle.faults[0]?.toMs ?? 0) > 0);
 });
 
-test('Stage: stopped while a fault is being injected, it clears that one too', async (t) => {
+test('Stage: when it is stopped while it injects a fault, it clears that fault too', async (t) => {
   const { agents, standing, asked } = await agent(t, 100);
   const stop = new AbortController();
   const { stage } = stageWith(agents, stop.signal);
@@ -102,7 +102,7 @@ test('Stage: clearing a fault that has ended by itself is fine', async (t) => {
   await t.notThrowsAsync(stage.clear());
 });
 
-test('Stage: recovered once there is a leader, all answer anew and a later write is acknowledged', async (t) => {
+test('Stage: the cluster has recovered once it has a leader, all servers answer and a later write succeeds', async (t) => {
   const { agents, standing } = await agent(t, 0);
   const told: string[] = [];
   const watcher = new Watcher(() => {});
@@ -138,11 +138,11 @@ test('Stage: recovered once there is a leader, all answer anew and a later write
   t.false(recovered);
   write();
   await waiting;
-  // Also where nobody had to wait: who reads along must not take the fault for one that still stands.
+  // The stage reports the end even if no write had to wait, or a reader would think that the fault goes on.
   t.deepEqual(told, ['n1 killed, for 1 s', 'over; meanwhile writes went on']);
 });
 
-test('Stage: a fault that no agent takes is not told of', async (t) => {
+test('Stage: does not announce a fault that no agent accepts', async (t) => {
   const told: string[] = [];
   const options = {
     agents: new Agents(new AgentsClient([], null)),
@@ -155,7 +155,7 @@ test('Stage: a fault that no agent takes is not told of', async (t) => {
   t.deepEqual(told, []);
 });
 
-test('Stage: others are all but this one, in an order that the seed repeats', (t) => {
+test('Stage: others returns all other nodes, in the same order for the same seed', (t) => {
   const { agents } = { agents: new Agents(new AgentsClient([], null)) };
   const order = (): string[] => stageWith(agents, new AbortController().signal).stage.others('n1');
   t.deepEqual(order(), order());

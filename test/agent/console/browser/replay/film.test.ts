@@ -1,4 +1,4 @@
-// The replay shows what the servers have noted: no more, in the order in which it happened, and slowly enough to be seen.
+// The replay shows only what the servers have noted, in the order in which it happened, and slowly enough to follow.
 
 import test from 'ava';
 import type { Recording } from '../../../../../agent/api.ts';
@@ -20,7 +20,7 @@ import {
 } from '../../../../support/recorded-election.ts';
 
 const film = (recording: Recording = recordedElection()): Film => filmOf(recording, SERVERS)!;
-/** A time of the servers' clock, in the film. */
+/** Converts a time on the servers' clock to a time in the film. */
 const filmed = (ms: number): number => ms - TIMES.frozenMs;
 const ASKED_MS = filmed(TIMES.askedMs);
 
@@ -95,7 +95,7 @@ test('filmOf: a server of an earlier release has no state, but its messages and 
 test('filmOf: a message is lost only if its receiver would have noted it', (t) => {
   const script = new Script();
   script.send(100, 'n2>n1', 2, heartbeat(1), 45);
-  // It arrives within the gap after the first one.
+  // The next heartbeat arrives during the gap in the notes that follows the first one.
   script.send(150, 'n2>n1', 2, heartbeat(2));
   script.tape('n1').observe([faultView({ direction: 'in' })], 190);
   script.send(200, 'n2>n1', 2, heartbeat(3), null);
@@ -127,7 +127,7 @@ test('advanced: slow play shows each vote for more than a second, and still come
   t.true(watchedMs < 30_000, `${watchedMs} ms`);
 });
 
-test('partOf: the steps of an election stop at each vote on its way, and the slider finds each again', (t) => {
+test('partOf: stepping through an election shows each vote in flight, and the slider can reach each step', (t) => {
   const shown = film();
   const part = partOf(shown, shown.elections[0]!);
   const seen = new Set(part.steps.flatMap((ms) => flightsWithin(shown.flights, ms)));
