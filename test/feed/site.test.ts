@@ -131,6 +131,16 @@ test('site: a name can be registered only once, and too many wrong passwords blo
   t.is((await ann.send('/log-in', { name: 'ann', password: 'ann has a long password' })).status, 429);
 });
 
+test('site: the right password logs in, and the password of another account does not', async (t) => {
+  const { url } = await openSite(t);
+  await new Visitor(url).register('bob');
+  const ann = new Visitor(url);
+  await ann.register('ann');
+  await ann.send('/log-out');
+  t.is((await ann.send('/log-in', { name: 'ann', password: 'bob has a long password' })).status, 401);
+  t.regex((await ann.send('/log-in', { name: 'ann', password: 'ann has a long password' })).text, /Log out/);
+});
+
 test('site: new posts come as events, and a new connection resumes after the last event', async (t) => {
   const { url, otherUrl } = await openSite(t);
   const ann = new Visitor(url);

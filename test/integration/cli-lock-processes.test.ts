@@ -67,7 +67,7 @@ test.serial(
 );
 
 test.serial(
-  'the wrapper killed with SIGKILL: CMD that ignores TERM is killed before the lease ends',
+  'the wrapper killed with SIGKILL: CMD that ignores TERM is killed, and the lock becomes free',
   async (t) => {
     const script = `trap "" TERM; ${LONG_JOB}`;
     const wrapper = server().start(['lock', 'ignored', '--', 'sh', '-c', script]);

@@ -227,7 +227,7 @@ test('diss. 3.10: a server that resumes after a pause ignores a transfer that th
   t.deepEqual([stage.raft('b').role, stage.raft('a').role], ['follower', 'leader']);
 });
 
-test('diss. 3.10: a server whose disk stalls or is being replaced does not campaign, even if the leader asks it to', (t) => {
+test('diss. 3.10: a server whose disk stalls does not campaign, even if the leader asks it to', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const disk = { roomy: true, stalledMs: 2_000, syncP99Ms: 0 };

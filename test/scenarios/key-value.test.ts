@@ -41,7 +41,7 @@ async function stillServes(t: ExecutionContext, { client }: Stage): Promise<void
   t.is((await client.kv.get('still'))?.value, 'here');
 }
 
-test('1 volume: many puts a second, and many in all, and every one is there', async (t) => {
+test('1 volume: after many puts at once, every one is there', async (t) => {
   const { client } = await stage(t);
   const count = scale(20_000);
   const startedAt = performance.now();
@@ -253,7 +253,7 @@ test('watch: reports every change in order, and a deletion as null', async (t) =
   t.deepEqual(seen, [...Array.from({ length: 20 }, (_, round) => `${round}`), null]);
 });
 
-test('a thousand blocked acquires: others are served meanwhile, and all get the lock in their order', async (t) => {
+test('a thousand blocked acquires: others are served meanwhile, and each gets the lock with a higher token', async (t) => {
   const scene = await stage(t);
   const { client, server } = scene;
   const held = await client.lock('crowded', { ttlMs: 60_000 });
