@@ -8,22 +8,20 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { isSmall, SLOWEST } from './test/support/scale.ts';
 
 const tier = process.env.BRAMBLE_TEST_TIER ?? 'test';
 const files = `test/**/*.${tier}.ts`;
 
-// What one process has compiled, types taken out, the next ones need not: a third of what short tests take. The program
-// keeps its own there, too.
-// What root leaves in another's checkout, its owner's next npm ci could not remove.
+// The tests and the program share Node's compile cache, which saves a third of a short test's time. Root keeps its cache
+// out of another user's checkout, since that user's next npm ci could not remove it.
 const packages = fileURLToPath(new URL('node_modules', import.meta.url));
 const isOwn = process.getuid === undefined || statSync(packages).uid === process.getuid();
 const environmentVariables = {
   NODE_COMPILE_CACHE: join(isOwn ? packages : tmpdir(), '.cache', 'bramble'),
 };
 
-// In a fresh clone one process compiles all of it first: each that misses a file there loads the compiler for it. Since the
-// last import fails, nothing of them is run.
+// In a fresh clone one process fills the cache first. Otherwise each process that misses a file would load the compiler.
+// The last import fails on purpose, so that Node compiles the files and runs none of them.
 if (!existsSync(environmentVariables.NODE_COMPILE_CACHE)) {
   const sources = globSync([files, 'core/**/*.ts', 'agent/**/*.ts'], {
     exclude: ['agent/console/browser/**'],
@@ -36,8 +34,8 @@ if (!existsSync(environmentVariables.NODE_COMPILE_CACHE)) {
   });
 }
 
-// Longer than all others: they begin, so that none is left to run alone at the end. The first needs both processors most of
-// the time, the one beside it mostly waits.
+// The longest files begin first, so that none runs alone at the end. The first needs both processors most of the time,
+// and the one beside it mostly waits.
 const LONG = [
   'ansible-netem.system.ts',
   'dashboards.system.ts',
@@ -56,7 +54,7 @@ export default {
   cache: isOwn,
   // An array, not an object: Node strips the types itself, so ava needs no loader for .ts.
   extensions: ['ts'],
-  files: [files, ...(isSmall() ? SLOWEST.map((name) => `!**/${name}`) : [])],
+  files: [files],
   // Counted from the last result of any test; ava's own 10 s would cut one that is merely quiet. CI runs the simulator beside
   // the other tiers, where it may get no processor for minutes.
   timeout: { test: '2m', sim: '60m' }[tier] ?? '10m',
@@ -64,7 +62,7 @@ export default {
   // A process for each file: worker threads now and then crash Node where they end.
   workerThreads: false,
   environmentVariables,
-  // Those of the simulator use all processors by themselves. Of the others many wait for a process, a lease or a timer: so
-  // many at a time keep two processors busy.
+  // A file of the simulator uses all processors. Other tests often wait for a process, a lease or a timer, so it takes
+  // several files to keep two processors busy.
   concurrency: { sim: 1, test: 4, soak: 3, system: 2 }[tier] ?? 1,
 };

@@ -12,7 +12,6 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { SLOWEST } from '../test/support/scale.ts';
 
 /** Lines of each failing step that are shown again at the end, where a long log is looked at first. */
 const LINES_AGAIN = 120;
@@ -24,7 +23,7 @@ interface Outcome {
   readonly exitCode: number;
   readonly seconds: number;
   readonly output: string;
-  /** What a failing step said of it. */
+  /** Why the step failed, in its own words. */
   readonly why: string;
 }
 
@@ -44,8 +43,7 @@ function passedIn(output: string): number {
   return summed(output, 'passed') ?? [...output.matchAll(/^\s*[✔√] /gm)].length;
 }
 
-/** What a failing step said of it: the lines of tests that failed, and what follows the rule below ava's tests or, without one, its
- * last lines. */
+/** Returns the lines of the failed tests and ava's report below them. For other steps it returns the last lines. */
 function whyFailed(output: string): string {
   const lines = output.trimEnd().split('\n');
   const rule = lines.findIndex((line) => line.trim() === '─');
@@ -122,7 +120,7 @@ async function step(script: string): Promise<Outcome> {
 }
 
 const isRoot = process.getuid?.() === 0;
-// What this makes, the system tier would else wait for. If it fails, those tests say why.
+// The system tier needs what this builds. If it fails, those tests say why.
 const made = isRoot ? outcomeOf('test:prepare', startBeside('test:prepare'), false) : null;
 await step('lint');
 await step('types');
@@ -149,7 +147,7 @@ for (const { script, why } of red) process.stdout.write(`ci: what ${script} said
 if (red.length > 0) process.stdout.write(`ci: failed: ${red.map((outcome) => outcome.script).join(', ')}\n`);
 if (isSmall)
   process.stdout.write(
-    `ci: this was the small size, for slow machines: soak tests at a tenth, fewer fresh seeds, and not ${SLOWEST.join(', ')}\n`,
+    'ci: this was the small size, for slow machines: soak tests at a tenth, and 100 fresh seeds\n',
   );
 const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0);
 const failed = outcomes.reduce((sum, outcome) => sum + outcome.failed, 0);

@@ -6,7 +6,5 @@ export function scale(full: number): number {
   return process.env.BRAMBLE_TEST_SCALE === 'full' ? full : Math.max(1, Math.floor(full / 10));
 }
 
-/** With BRAMBLE_TEST_SCALE=small, which CI sets on slow machines, these files are left out. */
-export const SLOWEST: readonly string[] = ['ansible-netem.system.ts', 'ansible.system.ts'];
-
+/** CI sets this size on slow machines. */
 export const isSmall = (): boolean => process.env.BRAMBLE_TEST_SCALE === 'small';
