@@ -1,5 +1,5 @@
-// npm's prepare: after npm ci in a checkout, and before npm installs bramble from a git address or a folder. The first needs the
-// pinned Node alone. The others need what a package has in place of sources, too.
+// npm's prepare script. After npm ci in a checkout it links the pinned Node. Before npm installs bramble from a git
+// address or a folder, it also builds the package's files.
 'use strict';
 
 const { execFileSync } = require('node:child_process');

@@ -1,8 +1,11 @@
-// The bramble program's first file: turns on Node's compile cache, which keeps the stripped and compiled sources of a
-// checkout, so that a command starts in a third of the time; then runs the program. The cache lies in node_modules, where
-// only who may change the program itself can write; root leaves none in another's checkout, whose next npm ci could not remove
-// it. This file alone is JavaScript: it is read before the cache is on,
-// and to take types out of one file Node first loads a compiler, which costs as much as all the rest.
+// The first file of the bramble program. It turns on Node's compile cache, with which a command starts from a checkout in
+// a third of the time. Then it runs the program.
+//
+// The cache lies in node_modules, so only users who may change the program can write to it. Root keeps no cache in another
+// user's checkout, since that user's next npm ci could not remove it.
+//
+// This file is JavaScript, because Node reads it before the cache is on. To strip its types, Node would load a compiler,
+// which takes as long as the rest of the start.
 
 import { statSync } from 'node:fs';
 import { enableCompileCache } from 'node:module';

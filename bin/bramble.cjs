@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The command `bramble` where npm has installed it: in a checkout the sources, unbuilt; in a package what deploy/build/npm.ts has
-// built of them, in one file.
+// The command `bramble` that npm installs. In a checkout it runs the sources. In a package it runs the one file that
+// deploy/build/npm.ts has built.
 'use strict';
 
 const { existsSync } = require('node:fs');

@@ -1,10 +1,10 @@
-// Where the code of an entry is: in a checkout its sources, unbuilt; in a package what pack.ts has built of them, in lib.
+// Loads an entry of the library: from its sources in a checkout, and from lib in a package (pack.ts builds lib).
 'use strict';
 
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 
-// No package has pack.ts. A Node that takes no types out of sources needs what was built, in a checkout, too.
+// Only a checkout has pack.ts. A Node that cannot strip types needs lib even there.
 const hasSources = existsSync(join(__dirname, 'pack.ts')) && Boolean(process.features.typescript);
 
 /** `entry`: "index" or "rpc". */

@@ -18,7 +18,7 @@ import { WORKS } from './works.ts';
 import { RESULTS, writeReport } from './write.ts';
 
 const USAGE = `Usage: npm run bench                      the main works, in under two minutes
-       npm run bench -- --full            everything, in about a quarter of an hour; writes test/bench/results
+       npm run bench -- --full            everything, in about twenty minutes; writes test/bench/results
        npm run bench -- --report [FILE]   measures nothing: writes BENCHMARKS.md and its plots from the results, or FILE
 
   --only TEXT     only works with this in their id
