@@ -161,7 +161,7 @@ export const LEASES: readonly Mistake[] = [
   },
   {
     title:
-      'waiting locks that each repeat what nobody has answered, and keep a slow leader from its heartbeats',
+      'waiting locks that each repeat what no server has answered, and keep a slow leader from its heartbeats',
     file: 'core/client/exchange.ts',
     from: 'if (triesMax !== null || this.#silent < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)',
     to: 'if (this.#attempt > 0)',
