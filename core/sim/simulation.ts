@@ -196,6 +196,7 @@ export class Simulation {
     const habits = drawHabits(this.#prng);
     const count = this.#prng.between(2, 5);
     const pool = new Pool();
+    const ends = new Map<string, number>();
     for (let number = 1; number <= count; number++) {
       const client: ClientProcess = new ClientProcess({
         world: this.#world,
@@ -203,6 +204,7 @@ export class Simulation {
         recorder: this.#recorder,
         habits,
         pool,
+        ends,
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),

@@ -74,15 +74,14 @@ test('simulate: a client that slept through its lease, and dies when it hears of
         files: 1,
         log: () => {},
       },
-      ...{
-        host: 'sleeper',
-        servers: cluster.addresses,
-        prng: new Prng(1),
-        rate: 1,
-        recorder,
-        habits: HABITS,
-        pool: new Pool(),
-      },
+      host: 'sleeper',
+      servers: cluster.addresses,
+      prng: new Prng(1),
+      rate: 1,
+      recorder,
+      habits: HABITS,
+      pool: new Pool(),
+      ends: new Map(),
       onGranted: () => {
         if (first.isDone) {
           heard += 1;

@@ -4,15 +4,19 @@
 
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { BrambleError, type Client } from '#core/index.ts';
-import { RecordedClient } from '#core/sim/clients/recorded-client.ts';
+import type { Client } from '#core/index.ts';
+import { logsOf, Prng, Worker } from '#core/sim/index.ts';
 import { History, type HistoryLine } from '../../agent/experiments/clients/history.ts';
 import type { Teardown } from './processes.ts';
 
-const GUARDED = ['file_0', 'file_1', 'file_2'];
 const OPEN = 'open';
-const KEYS = 32;
-export const LOGS = [...GUARDED, OPEN];
+const NAMES = {
+  locks: { files: ['file_0', 'file_1', 'file_2'] },
+  open: [OPEN],
+  keys: Array.from({ length: 32 }, (_, number) => `key-${number}`),
+};
+const MIX = { locks: 4, appends: 3, keys: 3, reads: 0 };
+export const LOGS = logsOf(NAMES);
 
 export interface Append {
   readonly data: string;
@@ -24,6 +28,7 @@ export class RecordedWork {
   readonly appended = new Map<string, Append[]>(LOGS.map((log) => [log, []]));
   readonly counts = { done: 0, refused: 0, unknown: 0 };
   readonly #history: History;
+  readonly #ends = new Map<string, number>();
   readonly #workers: Promise<void>[];
   #stopping = false;
   #writeAwaited: { readonly sinceNs: bigint; resolve(ms: number): void } | null = null;
@@ -70,14 +75,11 @@ export class RecordedWork {
   }
 
   async #work(client: Client): Promise<void> {
-    let recorded = new RecordedClient(client, this.#history);
+    const prng = new Prng(randomInt(2 ** 32));
+    const options = { client, recorder: this.#history, names: NAMES, mix: MIX, ends: this.#ends, prng };
+    let worker = new Worker(options);
     while (!this.#stopping) {
-      try {
-        await round(recorded);
-      } catch (error) {
-        if (!(error instanceof BrambleError)) throw error;
-        if (!error.definite) recorded = recorded.renumbered();
-      }
+      if (!(await worker.act())) worker = new Worker(options);
       await sleep(randomInt(2, 20));
     }
   }
@@ -88,36 +90,4 @@ export class RecordedWork {
     await Promise.all(this.#workers);
     await this.#history.close();
   }
-}
-
-async function round(client: RecordedClient): Promise<void> {
-  const dice = randomInt(10);
-  if (dice < 4) await appendUnderLock(client);
-  else if (dice < 7) await client.append(OPEN, nextRecord(client));
-  else await useKey(client);
-}
-
-function nextRecord(client: RecordedClient): string {
-  return `client ${client.number} record ${client.nextSerial()}\n`;
-}
-
-async function appendUnderLock(client: RecordedClient): Promise<void> {
-  const lock = await client.lock('files');
-  const work = async (): Promise<void> => {
-    for (let left = randomInt(1, 3); left > 0; left--) {
-      await client.append(GUARDED[randomInt(GUARDED.length)] as string, nextRecord(client), { lock });
-    }
-  };
-  await client.hold(lock, () => lock.deadline, work);
-}
-
-async function useKey(client: RecordedClient): Promise<void> {
-  const key = `key-${randomInt(KEYS)}`;
-  const value = client.unique();
-  if (randomInt(2) === 0) {
-    await client.put(key, value);
-    return;
-  }
-  const expect = await client.get(key);
-  if (randomInt(2) === 1) await client.cas(key, expect, value);
 }

@@ -11,10 +11,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError } from 'bramble';
+import type { Names } from 'bramble/sim';
 import type { ScenarioView } from '../../api.ts';
 import { History, outcomeOf, setAside } from '../clients/history.ts';
 import { isWritten } from '../clients/tally.ts';
-import { makeLogs, type Names, removeAll, Workload } from '../clients/workload.ts';
+import { makeLogs, removeAll, Workload } from '../clients/workload.ts';
 import type { Lab } from '../local/with-lab.ts';
 import { Audit, judgeSoFar } from './audit.ts';
 import { HolderPause } from './holder-pause.ts';

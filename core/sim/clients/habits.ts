@@ -1,13 +1,9 @@
 /** How the simulated clients like to work, drawn for each run. */
 
 import type { Prng } from '../../base/prng.ts';
+import type { Mix } from './worker.ts';
 
-/** Relative weights of the things that a client does, and its pauses. */
-export interface Habits {
-  readonly locks: number;
-  readonly appends: number;
-  readonly keys: number;
-  readonly reads: number;
+export interface Habits extends Mix {
   /** The share of lock requests that ask for a shared lock, from 0 to 1. */
   readonly shared: number;
   /** The longest pause between two things that a client does. */

@@ -1,9 +1,8 @@
 /**
- * The work of one simulated client: it takes locks, appends under their tokens, comes too late on purpose, reads, and
- * changes keys. The recorder notes all that it asks and is told.
+ * A simulated client. It does the ordinary work of worker.ts, and now and then something rare or forbidden: it shares a
+ * lock, enters it twice, asks twice, appends with a wrong token, or comes too late on purpose.
  */
 
-import { BrambleError } from '../../base/errors.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Client } from '../../client/client.ts';
 import type { LockHandle } from '../../client/lock.ts';
@@ -11,17 +10,18 @@ import type { DriftingClock } from '../world/clock.ts';
 import type { Habits } from './habits.ts';
 import { useLease } from './lease-user.ts';
 import { type Pool, surelyUntil } from './pool.ts';
-import { isDefinite, RecordedClient } from './recorded-client.ts';
+import { isDefinite } from './recorded-client.ts';
 import type { Recorder } from './recorder.ts';
 import { askTwice, mustBeRefused } from './repeats.ts';
+import { type Ends, type Names, Worker } from './worker.ts';
 import { writeAtOnce } from './write-at-once.ts';
 
-/** The logs that each lock guards. Log `open` needs no lock. */
+/** The logs that each lock guards. */
 export const GUARDED: Readonly<Record<string, readonly string[]>> = {
   files: ['file_0', 'file_1'],
   ledger: ['ledger'],
 };
-const KEYS = ['a', 'b'];
+const NAMES: Names = { locks: GUARDED, open: ['open'], keys: ['a', 'b'] };
 const LARGE_BYTES = 4_000;
 
 export type OnDeadline = (
@@ -37,62 +37,40 @@ export interface Tools {
   readonly recorder: Recorder;
   readonly habits: Habits;
   readonly pool: Pool;
+  readonly ends: Ends;
   readonly prng: Prng;
   readonly onGranted: () => void;
   readonly onDeadline: OnDeadline;
 }
 
-/** Does the work of one client number of the history. */
-export class Person {
+export class Person extends Worker {
   readonly #tools: Tools;
-  readonly #recorded: RecordedClient;
   /** A lock that this client held before. */
   #former: { readonly lock: string; readonly token: number } | null = null;
 
   constructor(tools: Tools) {
+    super({ ...tools, names: NAMES, mix: tools.habits });
     this.#tools = tools;
-    this.#recorded = new RecordedClient(tools.client, tools.recorder);
   }
 
-  /**
-   * Does one thing. Returns false if the outcome is unknown; the history must not use this client number again then.
-   */
-  async act(): Promise<boolean> {
-    const { habits, prng } = this.#tools;
-    const { locks, appends, keys, reads } = habits;
-    let dice = prng.fraction() * (locks + appends + keys + reads);
-    try {
-      if ((dice -= locks) < 0) await this.#locked();
-      else if ((dice -= appends) < 0) await this.#appendFreely();
-      else if ((dice -= keys) < 0) await this.#keys();
-      else await this.#read();
-      return true;
-    } catch (error) {
-      if (error instanceof BrambleError) return error.definite;
-      throw error;
-    }
-  }
-
-  #appendFreely(): Promise<void> {
+  protected override appendFreely(log: string): Promise<void> {
     const { prng } = this.#tools;
-    if (prng.chance(0.15)) return this.#appendOnce();
-    return prng.chance(0.2) ? this.#appendSideBySide('open', null) : this.#append('open', null);
+    if (prng.chance(0.15)) return this.#appendOnce(log);
+    return prng.chance(0.2) ? this.#appendSideBySide(log, null) : super.appendFreely(log);
   }
 
   /** Appends a record by two requests with one idempotency key. */
-  async #appendOnce(): Promise<void> {
+  async #appendOnce(log: string): Promise<void> {
     const { client, another } = this.#tools;
-    const data = this.#recorded.unique();
+    const data = this.recorded.unique();
     const options = { idempotencyKey: `append ${data}` };
-    await this.#recorded.record(
-      { op: 'append', key: 'open', arg: { data } },
-      () => this.#twice((each) => each.append('open', data, options)),
+    await this.recorded.record(
+      { op: 'append', key: log, arg: { data } },
+      () => this.#twice((each) => each.append(log, data, options)),
       ({ offset }) => ({ offset }),
     );
     if (this.#tools.prng.chance(0.2))
-      await mustBeRefused(
-        (this.#tools.prng.chance(0.5) ? client : another()).append('open', 'other', options),
-      );
+      await mustBeRefused((this.#tools.prng.chance(0.5) ? client : another()).append(log, 'other', options));
   }
 
   #twice<T>(ask: (client: Client) => Promise<T>): Promise<T> {
@@ -100,29 +78,30 @@ export class Person {
     return askTwice({ clients: [client, another()], clock, prng }, ask);
   }
 
-  async #locked(): Promise<void> {
+  protected override async useLock(chosen: string): Promise<void> {
     const { clock, habits, pool, prng, onGranted, onDeadline } = this.#tools;
     if (prng.chance(0.2)) return pool.use(this.#tools);
-    const lock = prng.chance(0.75) ? 'files' : 'ledger';
+    // Three times in four the clients want the same lock, so that they have to wait for each other.
+    const lock = prng.chance(0.5) ? 'files' : chosen;
     if (prng.chance(0.1)) return this.#leased(lock);
     const shared = prng.chance(habits.shared);
-    const owner = this.#recorded.unique();
+    const owner = this.recorded.unique();
     const wait = prng.chance(0.1) ? { try: true } : { waitMs: prng.between(200, 6_000) };
     const options = { ...wait, shared, ttlMs: 1_600, autoRenew: prng.chance(0.8) };
-    const handle = await this.#recorded.lock(lock, options, owner);
+    const handle = await this.recorded.lock(lock, options, owner);
     const { token } = handle;
     const heldUntilMs = (): number => surelyUntil(handle, clock);
     // If the machine has slept since the client sent the confirmed attempt, the lock may have passed on. The client
     // still believes in it, and may die before a server can tell.
     const noteSleep = (): void => {
       if (handle.held && heldUntilMs() < clock.toWorld(clock.now()))
-        this.#recorded.lost(handle, heldUntilMs());
+        this.recorded.lost(handle, heldUntilMs());
     };
     noteSleep();
     onDeadline(handle, clock);
     handle.onRenewed(() => onDeadline(handle, clock));
     onGranted();
-    await this.#recorded.hold(handle, heldUntilMs, async () => {
+    await this.recorded.hold(handle, heldUntilMs, async () => {
       try {
         await this.#workUnder(handle, { shared, owner });
       } finally {
@@ -143,13 +122,12 @@ export class Person {
     const { shared } = grant;
     if (prng.chance(0.1)) await this.#enterAgain(handle, grant);
     if (prng.chance(0.1)) await this.#trespass(handle);
-    if (!shared && prng.chance(0.1)) await this.#appendSideBySide(this.#log(lock), handle);
-    for (let left = shared ? 0 : prng.between(0, 4); left > 0; left--)
-      await this.#append(this.#log(lock), handle);
+    if (!shared && prng.chance(0.1)) await this.#appendSideBySide(this.guardedLog(lock), handle);
+    if (!shared && prng.chance(0.75)) await this.appendUnder(handle);
     if (prng.chance(0.3)) await clock.pause(prng.fraction() * habits.holdMs);
-    if (!shared && prng.chance(0.3)) await this.#append(this.#log(lock), handle);
+    if (!shared && prng.chance(0.3)) await this.append(this.guardedLog(lock), handle);
     if (!shared && prng.chance(0.2))
-      await this.#recorded.put(prng.pick(KEYS), this.#recorded.unique(), { lock: handle });
+      await this.recorded.put(prng.pick(NAMES.keys), this.recorded.unique(), { lock: handle });
     if (prng.chance(0.2)) await client.kv.put(`here/${token}`, lock, { lock: handle, bound: true });
   }
 
@@ -159,9 +137,9 @@ export class Person {
       clock,
       prng,
       recorder,
-      number: this.#recorded.number,
+      number: this.recorded.number,
       lock,
-      log: this.#log(lock),
+      log: this.guardedLog(lock),
       either: () => (prng.chance(0.5) ? client : another()),
       onDeadline: (held) => onDeadline(held, clock),
     });
@@ -178,16 +156,12 @@ export class Person {
   async #writeKeyTooLate(token: { readonly lock: string; readonly token: number }): Promise<void> {
     const { client, prng } = this.#tools;
     try {
-      await client.kv.put(prng.pick(KEYS), 'too late', { token });
+      await client.kv.put(prng.pick(NAMES.keys), 'too late', { token });
     } catch (error) {
       if (isDefinite(error)) return;
       throw error;
     }
     throw new Error(`a key was changed under token ${token.token} of lock ${token.lock}, which was released`);
-  }
-
-  #log(lock: string): string {
-    return this.#tools.prng.pick(GUARDED[lock] as readonly string[]);
   }
 
   /** Enters the lock once more and leaves it once. The client still holds the lock after that. */
@@ -196,12 +170,12 @@ export class Person {
     arg: { readonly shared: boolean; readonly owner: string },
   ): Promise<void> {
     const { name: key, token } = handle;
-    await this.#recorded.record(
+    await this.recorded.record(
       { op: 'acquire', key, arg: { ...arg, depth: 2 } },
       () => handle.reenter(),
       () => ({ token }),
     );
-    await this.#recorded.release(handle);
+    await this.recorded.release(handle);
   }
 
   /**
@@ -212,9 +186,9 @@ export class Person {
     const { client, prng } = this.#tools;
     const other = lock === 'files' ? 'ledger' : 'files';
     const [log, options] = prng.pick([
-      [this.#log(lock), {}],
-      [this.#log(other), { token: { lock, token } }],
-      [this.#log(mode === 'shared' ? lock : other), { token: { lock, token } }],
+      [this.guardedLog(lock), {}],
+      [this.guardedLog(other), { token: { lock, token } }],
+      [this.guardedLog(mode === 'shared' ? lock : other), { token: { lock, token } }],
     ] as const);
     try {
       await client.append(log, 'trespass', options);
@@ -232,8 +206,8 @@ export class Person {
   async #appendSideBySide(log: string, handle: LockHandle | null): Promise<void> {
     const { prng } = this.#tools;
     const rows = Array.from({ length: prng.between(2, 5) }, async () => {
-      const row = this.#recorded.renumbered();
-      for (let left = prng.between(1, 4); left > 0; left--) await this.#append(log, handle, row);
+      const row = this.recorded.renumbered();
+      for (let left = prng.between(1, 4); left > 0; left--) await this.append(log, handle, row);
     });
     const failures = (await Promise.allSettled(rows)).flatMap((row) =>
       row.status === 'rejected' ? [row.reason as unknown] : [],
@@ -250,44 +224,38 @@ export class Person {
     const token = this.#former !== null && prng.chance(0.5) ? this.#former : now;
     this.#former = now;
     if (!prng.chance(0.2)) return;
-    await this.#recorded.append(this.#log(token.lock), `${this.#recorded.unique()} late`, { token });
+    await this.recorded.append(this.guardedLog(token.lock), `${this.recorded.unique()} late`, { token });
   }
 
-  async #append(log: string, handle: LockHandle | null, recorded = this.#recorded): Promise<void> {
-    const text = this.#recorded.unique();
-    // Now and then the client appends a record that takes several datagrams.
-    const data = this.#tools.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
-    await recorded.append(log, data, handle === null ? {} : { lock: handle });
+  /** Now and then the record takes several datagrams. */
+  protected override nextRecord(): string {
+    const text = this.recorded.unique();
+    return this.#tools.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
   }
 
-  async #keys(): Promise<void> {
+  protected override useKey(key: string): Promise<void> {
     const { client, clock, prng } = this.#tools;
-    const other = prng.fraction();
-    if (other < 0.3) {
-      const value = this.#recorded.unique();
-      return writeAtOnce(
-        { client, clock, prng, key: prng.pick(KEYS), value },
-        (ask) => this.#twice(ask),
-        (...asked) => this.#recorded.record(...asked),
-      );
-    }
-    const key = prng.pick(KEYS);
-    const value = this.#recorded.unique();
-    const dice = prng.fraction();
-    if (dice < 0.05) {
-      const options = { idempotencyKey: `put ${value}` };
-      await this.#recorded.record({ op: 'put', key, arg: value }, () =>
-        this.#twice((each) => each.kv.put(key, value, options)),
-      );
-    } else if (dice < 0.35) await this.#recorded.put(key, value);
-    else if (dice < 0.5) await this.#recorded.cas(key, await this.#recorded.get(key), value);
-    else if (dice < 0.55) await this.#recorded.delete(key);
-    else await this.#recorded.get(key);
+    if (!prng.chance(0.3)) return prng.chance(0.05) ? this.#putOnce(key) : super.useKey(key);
+    return writeAtOnce(
+      { client, clock, prng, key, value: this.recorded.unique() },
+      (ask) => this.#twice(ask),
+      (...asked) => this.recorded.record(...asked),
+    );
   }
 
-  async #read(): Promise<void> {
+  /** Puts a value by two requests with one idempotency key. */
+  async #putOnce(key: string): Promise<void> {
+    const value = this.recorded.unique();
+    const options = { idempotencyKey: `put ${value}` };
+    await this.recorded.record({ op: 'put', key, arg: value }, () =>
+      this.#twice((each) => each.kv.put(key, value, options)),
+    );
+  }
+
+  /** A simulated log is short, so the client mostly reads nearly all of it. */
+  protected override async read(log: string): Promise<void> {
     const { prng } = this.#tools;
-    const log = prng.pick(['file_0', 'file_1', 'ledger', 'open']);
-    await this.#recorded.read(log, { from: prng.between(0, 4), limit: 1_000 });
+    if (prng.chance(0.25)) await super.read(log);
+    else await this.recorded.read(log, { from: prng.between(0, 4), limit: 1_000 });
   }
 }

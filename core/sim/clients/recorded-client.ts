@@ -1,6 +1,6 @@
 /**
- * A client of the library that writes each call into a history. The workloads of the simulator and of the lab choose
- * what to call. This file alone knows how those calls look in the history.
+ * A client of the library that writes each call into a history. This file alone knows how those calls look in the
+ * history.
  *
  * Invariant: one RecordedClient is one client number. After an unknown outcome, its user must go on with `renumbered()`.
  */

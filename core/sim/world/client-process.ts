@@ -13,6 +13,7 @@ import type { Habits } from '../clients/habits.ts';
 import { type OnDeadline, Person } from '../clients/person.ts';
 import type { Pool } from '../clients/pool.ts';
 import type { Recorder } from '../clients/recorder.ts';
+import type { Ends } from '../clients/worker.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
 import { Life } from './events.ts';
@@ -27,8 +28,9 @@ export interface ClientProcessOptions {
   readonly rate: number;
   readonly recorder: Recorder;
   readonly habits: Habits;
-  /** The same for all clients. */
+  /** All clients share these two. */
   readonly pool: Pool;
+  readonly ends: Ends;
   /** Called when the client has just got a lock. */
   readonly onGranted: () => void;
   /** Called when the client learns until when it holds a lock, on its own clock. */
@@ -111,7 +113,7 @@ export class ClientProcess {
   }
 
   async #work(life: Life): Promise<void> {
-    const { world, recorder, habits, pool, prng, onGranted, onDeadline } = this.#options;
+    const { world, recorder, habits, pool, ends, prng, onGranted, onDeadline } = this.#options;
     while (!this.#stopping) {
       const { client, clock } = this.connect(life);
       let second: Client | null = null;
@@ -119,7 +121,7 @@ export class ClientProcess {
         second ??= this.connect(life).client;
         return second;
       };
-      const tools = { client, another, clock, recorder, habits, pool, prng, onGranted, onDeadline };
+      const tools = { client, another, clock, recorder, habits, pool, ends, prng, onGranted, onDeadline };
       let person = new Person(tools);
       do {
         if (!(await person.act())) person = new Person(tools);
