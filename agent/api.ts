@@ -335,8 +335,8 @@ export interface RecordedState {
 }
 
 /**
- * The messages of one type that a server sent to one peer, or received from it. It has every message of an election.
- * Of heartbeats and entries it has at most one in 40 ms.
+ * The messages of one type that a server sent to one peer, or received from it. It has every message of an election,
+ * and at most one heartbeat or entry in 40 ms.
  */
 export interface RecordedSeries {
   readonly way: 'sent' | 'received';

@@ -33,13 +33,11 @@ function plant({ file, from, to }: PlantedMistake): Plugin {
 
 async function bundle(file: string, plugins: Plugin[] = [], hasShortNames = true): Promise<string> {
   const result = await build({
-    ...{
-      entryPoints: [join(import.meta.dirname, file)],
-      absWorkingDir: ROOT,
-      plugins,
-      bundle: true,
-      write: false,
-    },
+    entryPoints: [join(import.meta.dirname, file)],
+    absWorkingDir: ROOT,
+    plugins,
+    bundle: true,
+    write: false,
     format: 'iife',
     target: TARGET,
     charset: 'utf8',

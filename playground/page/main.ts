@@ -164,15 +164,13 @@ function tellSeed({ seed, faults }: Place): void {
 }
 
 const NOWHERE: Place = {
-  ...{
-    version: VERSION,
-    scene: '',
-    seed: null,
-    faults: null,
-    interventions: [],
-    timeMs: null,
-    isRepaired: false,
-  },
+  version: VERSION,
+  scene: '',
+  seed: null,
+  faults: null,
+  interventions: [],
+  timeMs: null,
+  isRepaired: false,
 };
 
 /** Opens a scene from its beginning. */
@@ -290,7 +288,7 @@ function draw(): void {
       .reverse(),
   );
   const { done = 0, missed = null } = opened.guide?.state ?? {};
-  // With the right line nobody can do what the mistake allows.
+  // With the right line the student cannot do what the mistake allows.
   story?.draw(done, opened.place.isRepaired ? null : missed);
   transport.draw();
 }

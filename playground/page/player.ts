@@ -32,7 +32,7 @@ interface Replay {
   readonly untilMs: number;
   /** What the worker told when the time had come; null before that. */
   told: FromWorker | null;
-  /** What to do then; null: nobody waits for it yet. */
+  /** What to do then; null if no caller waits for it yet. */
   ready: (() => void) | null;
 }
 

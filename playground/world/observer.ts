@@ -31,16 +31,14 @@ const DOWN: ServerView = {
   votedFor: '',
   timerFrom: 0,
   timerUntil: 0,
-  ...{
-    log: NO_LOG,
-    lastIndex: 0,
-    durableIndex: 0,
-    commitIndex: 0,
-    appliedIndex: 0,
-    isDiskFull: false,
-    isDiskSlow: false,
-    fullFollowers: 0,
-  },
+  log: NO_LOG,
+  lastIndex: 0,
+  durableIndex: 0,
+  commitIndex: 0,
+  appliedIndex: 0,
+  isDiskFull: false,
+  isDiskSlow: false,
+  fullFollowers: 0,
 };
 
 export interface Observed {

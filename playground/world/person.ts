@@ -89,11 +89,9 @@ export class Person {
         handle === null
           ? null
           : {
-              ...{
-                lock: handle.name,
-                token: handle.token,
-                isHeld: !handle.signal.aborted && handle.depth > 0,
-              },
+              lock: handle.name,
+              token: handle.token,
+              isHeld: !handle.signal.aborted && handle.depth > 0,
               until: this.#clock.toWorld(handle.deadline),
             },
       asks: Array.from(this.#asks, ({ words }) => words),

@@ -26,7 +26,7 @@ class Track<View> {
   readonly #all: { readonly at: number; readonly view: View }[] = [];
 
   add(at: number, view: View): void {
-    // Of several changes at one time, only the last can be seen.
+    // If several changes happen at one time, the page shows only the last.
     if (this.#all.at(-1)?.at === at) this.#all.pop();
     this.#all.push({ at, view });
   }

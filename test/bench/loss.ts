@@ -20,18 +20,14 @@ export async function loss(
   }
   const settings = {
     init: here('../support/netem-guest.sh'),
-    ...{
-      NODE: process.execPath,
-      GUEST: here('./loss-guest.ts'),
-      MODULES: `${MODULES}/${readdirSync(MODULES)[0]}`,
-    },
-    ...{
-      LOSS_PERCENT: percent,
-      LOSS_SECONDS: seconds,
-      LOSS_PROGRAMS: programs,
-      uml_dir: programs,
-      umid: 'loss',
-    },
+    NODE: process.execPath,
+    GUEST: here('./loss-guest.ts'),
+    MODULES: `${MODULES}/${readdirSync(MODULES)[0]}`,
+    LOSS_PERCENT: percent,
+    LOSS_SECONDS: seconds,
+    LOSS_PROGRAMS: programs,
+    uml_dir: programs,
+    umid: 'loss',
   };
   const kernel = [
     'mem=1536M',

@@ -10,7 +10,16 @@ function count(path: string, text: string): number {
 }
 
 test('sources: nothing banned is in them', (t) => {
-  const sources = typeScriptSources('core', 'agent', 'test', 'deploy', 'dashboards', '.ci');
+  const sources = typeScriptSources(
+    'core',
+    'agent',
+    'playground',
+    'examples',
+    'test',
+    'deploy',
+    'dashboards',
+    '.ci',
+  );
   t.deepEqual(sources.flatMap(banBreaches), []);
 });
 
@@ -18,6 +27,11 @@ test('banBreaches: names file, line, what it found and what to do instead', (t) 
   t.deepEqual(banBreaches({ path: 'core/raft/a.ts', text: '// A.\nconst a = Math.random();' }), [
     'core/raft/a.ts:2: "Math.random" is Math.random, banned here: take an Entropy or the seeded generator',
   ]);
+});
+
+test('banBreaches: refuses an object that is made only to be spread', (t) => {
+  t.is(count('test/a.ts', 'const a = { b, ...{ c, d } };'), 1);
+  t.is(count('test/a.ts', 'const a = { ...b, ...(c ? { d } : {}) };'), 0);
 });
 
 test('banBreaches: pure layers have no async, timer, clock, randomness or process', (t) => {

@@ -96,6 +96,12 @@ const onlyBan: Ban = {
   instead: 'let the others run too',
 };
 
+const packedFields: Ban = {
+  name: 'an object that is made only to be spread',
+  pattern: /\.\.\.\s*\{/g,
+  instead: 'write its fields plainly',
+};
+
 export const hiddenActor: Ban = {
   name: 'a word that hides who acts',
   pattern: new RegExp(`\\b${['who', '(?:m)?ever'].join('')}\\b`, 'gi'),
@@ -121,6 +127,7 @@ export function banBreaches(source: Source): Breach[] {
   const pure = (layer !== null && pureLayers.includes(layer)) || isWithin(path, pureParts);
   const bans = [
     onlyBan,
+    packedFields,
     ...(product ? sourceBans : []),
     ...(pure ? pureBans : []),
     ...(product && !pure && !isWithin(path, edge) ? edgeBans : []),

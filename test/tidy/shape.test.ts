@@ -5,11 +5,20 @@ import { functionBreaches, lengthBreaches, openingBreaches } from './shape.ts';
 import { typeScriptSources } from './source.ts';
 
 test('core, agent and examples: every file opens with a comment that says what it is', (t) => {
-  t.deepEqual(typeScriptSources('core', 'agent', 'examples').flatMap(openingBreaches), []);
+  t.deepEqual(typeScriptSources('core', 'agent', 'playground', 'examples').flatMap(openingBreaches), []);
 });
 
 test('sources: no file is longer than it may be', (t) => {
-  const sources = typeScriptSources('core', 'agent', 'test', 'deploy', 'dashboards', 'examples', '.ci');
+  const sources = typeScriptSources(
+    'core',
+    'agent',
+    'playground',
+    'test',
+    'deploy',
+    'dashboards',
+    'examples',
+    '.ci',
+  );
   t.deepEqual(
     sources.flatMap((source) => lengthBreaches(source)),
     [],
@@ -48,7 +57,9 @@ test('lengthBreaches: 400 lines of code are fine, 401 need a reason, and 801 are
 
 test('core, agent, deploy, dashboards and examples: every function fits a screen', (t) => {
   t.deepEqual(
-    typeScriptSources('core', 'agent', 'deploy', 'dashboards', 'examples').flatMap(functionBreaches),
+    typeScriptSources('core', 'agent', 'playground', 'deploy', 'dashboards', 'examples').flatMap(
+      functionBreaches,
+    ),
     [],
   );
 });

@@ -129,7 +129,9 @@ export class Picture {
     const group = svg(
       'g',
       { class: `link ${to.isClient ? 'outer' : ''}`, role: 'img' },
-      ...[svg('path', { class: 'reach', d: straight }), wire, ...bars],
+      svg('path', { class: 'reach', d: straight }),
+      wire,
+      ...bars,
     );
     const link = { from, to, group, wire, bars };
     this.#links.push(link);
@@ -235,7 +237,8 @@ export class Picture {
       'g',
       { class: isClient ? 'client' : 'server', role: 'img' },
       ...(timer === null ? [] : [svg('circle', { class: 'track', cx: x, cy: y, r: TIMER_RADIUS }), timer]),
-      ...[body, ...lines],
+      body,
+      ...lines,
     );
     setText(lines[0] as SVGTextElement, name);
     this.#offer(group, { type: 'host', name }, 0);

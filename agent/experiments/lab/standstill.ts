@@ -1,6 +1,6 @@
 /**
  * Measures how long the clients' writes stood still around the last faults: the longest time between two
- * acknowledgements. Faults that overlap count as one, since nobody could tell which of them held a write up.
+ * acknowledgements. Faults that overlap count as one, since the history does not show which of them held a write up.
  *
  * This is the measure of the scenarios (clients/tally.ts), taken while the lab runs, which keeps no list of its writes.
  */

@@ -94,13 +94,11 @@ function parse() {
       faults: { type: 'string' },
       jobs: { type: 'string' },
       json: { type: 'boolean' },
-      ...{
-        'no-shrink': { type: 'boolean' },
-        releases: { type: 'boolean' },
-        log: { type: 'boolean' },
-        help: { type: 'boolean', short: 'h' },
-        step: { type: 'string' },
-      },
+      'no-shrink': { type: 'boolean' },
+      releases: { type: 'boolean' },
+      log: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+      step: { type: 'string' },
     },
   });
   return values;
@@ -156,7 +154,10 @@ async function main(): Promise<number> {
   if (jobs === 1) await drain(work({ first, count, step, untilMs, faults, releasesOnly, shrinks, logs }));
   else {
     const shared = [
-      ...['--json', '--step', String(jobs), ...(shrinks ? [] : ['--no-shrink'])],
+      '--json',
+      '--step',
+      String(jobs),
+      ...(shrinks ? [] : ['--no-shrink']),
       ...(values.for === undefined ? [] : ['--for', values.for]),
       ...(releasesOnly ? ['--releases'] : []),
     ];

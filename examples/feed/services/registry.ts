@@ -1,5 +1,5 @@
 /**
- * Who offers which service, and where: the keys `feed/service/NAME/ADDRESS`. Each key ends with a lock that its service
+ * The address of each service, in the keys `feed/service/NAME/ADDRESS`. Each key ends with a lock that its service
  * holds. So the key of a service that was killed goes with its lease, and no one has to tidy up.
  */
 

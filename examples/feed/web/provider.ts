@@ -61,7 +61,7 @@ export class Provider {
     return { to: url.href, way };
   }
 
-  /** Who came back, and the name that the provider suggests. */
+  /** Returns the identity of the person who came back, and the name that the provider suggests. */
   async return(
     query: URLSearchParams,
     way: Way,

@@ -49,13 +49,11 @@ async function install(
     return true;
   };
   const snapshots = new Snapshots({
-    ...{
-      self: { node: 'b', storageId: '2'.repeat(32) },
-      clock,
-      patience: clock,
-      logger: SILENT_LOGGER,
-      raft,
-    },
+    self: { node: 'b', storageId: '2'.repeat(32) },
+    clock,
+    patience: clock,
+    logger: SILENT_LOGGER,
+    raft,
     policy: {
       reportDisk: (_syncMs: number, isFit: boolean) => {
         mayLead = isFit;

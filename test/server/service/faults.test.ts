@@ -10,15 +10,13 @@ import { StoppedClock } from '../../support/stopped-clock.ts';
 
 const member = (node: string) => ({ node, storageId: node, address: `${node}:1`, voter: true });
 const delay: ServerFault = {
-  ...{
-    kind: 'delay',
-    peer: 'n2',
-    direction: 'out',
-    delayMs: 40,
-    jitterMs: 0,
-    percent: 0,
-    kilobitsPerSecond: 0,
-  },
+  kind: 'delay',
+  peer: 'n2',
+  direction: 'out',
+  delayMs: 40,
+  jitterMs: 0,
+  percent: 0,
+  kilobitsPerSecond: 0,
 };
 
 function bench(allowed = true, clock = new ManualClock()) {

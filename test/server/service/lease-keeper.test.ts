@@ -92,13 +92,11 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   let index = 0;
   let looked = 0;
   const keeper = new LeaseKeeper({
-    ...{
-      machine: () => machine,
-      memory,
-      patience,
-      term: () => 1,
-      version: () => version,
-    },
+    machine: () => machine,
+    memory,
+    patience,
+    term: () => 1,
+    version: () => version,
     propose: (command) => index + proposed.push(command),
   });
   const { isSilent } = keeper;
