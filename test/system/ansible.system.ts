@@ -279,9 +279,49 @@ test.serial(
   },
 );
 
+/** By how much longer the way to pi1 is than the way to pi4, in ms, as the node's agent tells. */
+async function detourMs(node: TestNode): Promise<number> {
+  const metrics = await (await fetch(`http://${node.address}:7710/metrics`)).text();
+  const [there, other] = ['pi1', 'pi4'].map((peer) => {
+    const line = new RegExp(`^bramble_peer_round_trip_seconds\\{.*peer="${peer}".*\\} (.*)$`, 'm');
+    return Number(line.exec(metrics)?.[1]);
+  }) as [number, number];
+  return Math.round((there - other) * 1_000);
+}
+
+// The nodes get kernels of their own, which have netem and lack nft.
+test.serial(
+  'faults.yml by netem: linearizable; a delay is felt, and does not outlive its agent',
+  async (t) => {
+    t.timeout(3 * PLAYBOOK_MS_MAX, 'each process starts slowly on these kernels');
+    const { bed, deployment, nodes } = t.context;
+    const [one, two, , four] = nodes;
+    await bed.restartAs([one, two, four], 'uml');
+    t.teardown(() => bed.restartAs([one, two, four], 'container'));
+
+    const shown = await deployment.play('faults.yml', '-e', 'bramble_chaos=8s');
+    t.is(shown.code, 0, words(shown));
+    t.regex(shown.output, / tc +\S+ +\S+ is not heard by the others/, 'the agent says that it is not nft');
+    t.regex(shown.output, /Linearizable: nothing/);
+
+    const agents = { BRAMBLE_AGENTS: `${two.address}:7710`, BRAMBLE_AGENT_TOKEN_FILE: deployment.tokenFile };
+    const way = ['--node', 'pi2', '--peer', 'pi1', '--direction', 'out'];
+    const delay = ['fault', 'add', 'delay', ...way, '--delay', '400ms', '--ttl', '10m'];
+    const { code, stderr } = await deployment.start(delay, { environment: agents }).ended;
+    t.is(code, 0, stderr);
+    await eventually(async () => (await detourMs(two)) > 250, 'the way to pi1 is longer');
+    await bed.on(two, 'systemctl kill --signal=KILL --kill-who=main bramble-agent');
+    await eventually(
+      async () => !(await bed.on(two, '/usr/sbin/tc qdisc show dev eth0')).includes('netem'),
+      'the delay is over',
+    );
+  },
+);
+
 test.serial('reset.yml: leaves nothing of bramble', async (t) => {
   const { bed, deployment, nodes } = t.context;
   const [one, two, , four] = nodes;
+  await untilMembers(t.context, ['pi1', 'pi2', 'pi4']);
   const played = await deployment.play('reset.yml', '-e', 'reset_confirmed=yes');
   t.is(played.code, 0, words(played));
   const left = [

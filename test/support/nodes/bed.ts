@@ -115,6 +115,12 @@ export class Bed {
     this.#running.delete(node.name);
   }
 
+  /** Cuts the power of all these nodes at once, and starts them again as another kind. */
+  async restartAs(nodes: readonly TestNode[], kind: NodeKind): Promise<void> {
+    await Promise.all(nodes.map((node) => this.cutPower(node)));
+    await Promise.all(nodes.map((node) => this.start(node, kind)));
+  }
+
   /** Takes away the disk of a node without power; its next start is the first of a new card. */
   async wipe(node: TestNode): Promise<void> {
     const remove = `umount --recursive --lazy /run/nodes/${node.name}/root && rm -rf /run/nodes/${node.name}`;

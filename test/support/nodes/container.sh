@@ -7,7 +7,7 @@ disk=$1 group=$2 name=$3 address=$4
 
 if ! [ -e "/run/netns/$name" ]; then
   ip netns add "$name"
-  ip link add "$name" type veth peer name eth0 netns "$name"
+  ip link add "$name" type veth peer name eth0 address "$MAC" netns "$name"
   ip link set "$name" master nodes up
   ip -n "$name" link set lo up
   ip -n "$name" address add "$address/24" dev eth0

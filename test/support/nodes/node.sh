@@ -8,6 +8,8 @@ set -eu
 kind=$1 image=$2 group=$3 name=$4 address=$5 key=$6
 disk=/run/nodes/$name
 root=$disk/root
+# A node keeps its hardware address when it comes back as another kind, so that its neighbours reach it at once.
+export MAC="02:00:00:00:00:${address##*.}"
 
 if ! [ -d "$disk" ]; then
   mkdir -p "$disk/upper" "$disk/work" "$root"

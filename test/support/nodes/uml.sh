@@ -1,7 +1,7 @@
 #!/bin/sh
 # A node with a kernel of its own, by user-mode Linux: slower, but it has netem whatever this machine's
-# kernel lacks. (It lacks nft for IP itself.) It may have been a container before; it cannot be one again, since what it
-# writes goes to a disk that only this kernel mounts.
+# kernel lacks. (It lacks nft for IP itself.) It may have been a container before. What it writes goes to a disk that
+# only this kernel mounts, so if it becomes a container again, it has the files that it had as one.
 #
 # uml.sh DISK GROUP NAME ADDRESS: called by node.sh.
 set -eu
@@ -29,9 +29,10 @@ $pin true 2>/dev/null || pin=
 # It keeps its memory in a file, which goes with the world.
 export TMPDIR="$disk"
 echo "pkill -KILL -g $$" >"$disk/cut-power"
-# Without gro=1 much data over TCP crawls. What is masked takes half of the start and does nothing here.
+# Without gro=1 much data over TCP crawls. The masked services would take most of the start, and no test needs them here.
 exec setsid $pin linux.uml mem=768M umid="$name" uml_dir="$disk" con=null con0=null,fd:1 con1=null \
   root=/dev/root rootfstype=hostfs rootflags="$root" ro ubd0="$disk/written" init=/run/init \
-  vec0:transport=tap,ifname="$name-uml",gro=1 ADDRESS="$address" quiet \
+  vec0:transport=tap,ifname="$name-uml",gro=1,mac="$MAC" ADDRESS="$address" quiet \
   systemd.mask=systemd-udevd.service systemd.mask=systemd-udev-trigger.service \
-  systemd.mask=systemd-binfmt.service systemd.mask=e2scrub_reap.service
+  systemd.mask=systemd-binfmt.service systemd.mask=e2scrub_reap.service \
+  systemd.mask=prometheus.service systemd.mask=prometheus-node-exporter.service systemd.mask=bramble-gateway.service

@@ -1,9 +1,12 @@
-"""Lets Python keep what it has compiled of Ansible's modules.
+"""Lets Python start Ansible's modules faster.
 
 For each task Ansible sends a node a new zip file of sources, and Python compiles nearly the same half megabyte again.
 That is most of a task's time. With this file the same code runs, but Python compiles each source only once.
 """
 
+import atexit
+import functools
+import gc
 import marshal
 import os
 import sys
@@ -36,3 +39,9 @@ def with_name(code, pathname):
 
 
 zipimport._compile_source = compile_once
+# An import asks for a module's code twice: once for the file's name, and once to run it.
+zipimport._get_module_code = functools.lru_cache(maxsize=1)(zipimport._get_module_code)
+
+# A task's process lives for a moment, so a search for garbage only costs time, also the one at its end.
+gc.disable()
+atexit.register(gc.freeze)
