@@ -34,18 +34,22 @@ if (!existsSync(environmentVariables.NODE_COMPILE_CACHE)) {
   });
 }
 
-// The longest files begin first, so that none runs alone at the end. The first needs both processors most of the time,
-// and the one beside it mostly waits.
+// The longest files begin first, so that none runs alone at the end.
 const LONG = [
-  'ansible-netem.system.ts',
+  'ansible.system.ts',
   'dashboards.system.ts',
   'faults-netem.system.ts',
-  'ansible.system.ts',
+  'console.system.ts',
+  'ansible-owner.system.ts',
   'playbooks.system.ts',
   'chaos.soak.ts',
+  'flood.soak.ts',
+  'npm.soak.ts',
+  'lossy-link.soak.ts',
+  'cli-lab.soak.ts',
   'cluster.soak.ts',
   'power-cut.soak.ts',
-  'lossy-link.soak.ts',
+  'damaged-log.soak.ts',
   'idle.soak.ts',
 ];
 const place = (file) => (LONG.includes(basename(file)) ? LONG.indexOf(basename(file)) : LONG.length);
@@ -64,5 +68,5 @@ export default {
   environmentVariables,
   // A file of the simulator uses all processors. Other tests often wait for a process, a lease or a timer, so it takes
   // several files to keep two processors busy.
-  concurrency: { sim: 1, test: 4, soak: 3, system: 2 }[tier] ?? 1,
+  concurrency: { sim: 1, test: 4, soak: 4, system: 2 }[tier] ?? 1,
 };

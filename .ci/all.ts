@@ -3,9 +3,6 @@
 // The simulator's tests only compute, and no clock has a say in what they find. So they run beside the other steps, at the
 // lowest priority, in the time that tests leave while they wait for a process, a lease or a timer.
 //
-// On a slow machine all that would take far more than an hour. So if the quick tests take long, the other tiers run at their
-// small size (BRAMBLE_TEST_SCALE=small), and a line says so. `npm run ci -- --full` never does that.
-//
 // A failing step does not stop the others: one run shows all that is wrong. The last line is
 // "N passed, N failed"; a step that failed without a failed test of its own (lint, types, a crashed
 // tier) counts as one, so that a red run never says "0 failed".
@@ -26,9 +23,6 @@ interface Outcome {
   /** Why the step failed, in its own words. */
   readonly why: string;
 }
-
-/** A machine whose quick tests take longer counts as slow. Two cores of a recent server need four minutes. */
-const QUICK_SECONDS_MAX = 330;
 
 /** The count before a word in ava's closing lines ("  12 tests passed"), or null. The last such line
  * counts, since a test may print anything before them. */
@@ -110,13 +104,12 @@ function tellEnd({ script, exitCode, seconds }: Outcome): void {
 
 const outcomes: Outcome[] = [];
 
-async function step(script: string): Promise<Outcome> {
+async function step(script: string): Promise<void> {
   process.stdout.write(`ci: npm run ${script}\n`);
   const child = spawn('npm', ['run', '-s', script], { stdio: ['ignore', 'pipe', 'pipe'] });
   const outcome = await outcomeOf(script, child);
   tellEnd(outcome);
   outcomes.push(outcome);
-  return outcome;
 }
 
 const isRoot = process.getuid?.() === 0;
@@ -124,10 +117,7 @@ const isRoot = process.getuid?.() === 0;
 const made = isRoot ? outcomeOf('test:prepare', startBeside('test:prepare'), false) : null;
 await step('lint');
 await step('types');
-const quick = await step('test');
-if (quick.seconds > QUICK_SECONDS_MAX && !process.argv.includes('--full'))
-  process.env.BRAMBLE_TEST_SCALE = 'small';
-const isSmall = process.env.BRAMBLE_TEST_SCALE === 'small';
+await step('test');
 const simulated = (async () => {
   await made;
   return outcomeOf('test:sim', startBeside('test:sim'), false);
@@ -145,10 +135,6 @@ outcomes.push(simulation);
 const red = outcomes.filter((outcome) => outcome.failed > 0);
 for (const { script, why } of red) process.stdout.write(`ci: what ${script} said again:\n${why}\n`);
 if (red.length > 0) process.stdout.write(`ci: failed: ${red.map((outcome) => outcome.script).join(', ')}\n`);
-if (isSmall)
-  process.stdout.write(
-    'ci: this was the small size, for slow machines: soak tests at a tenth, and 100 fresh seeds\n',
-  );
 const passed = outcomes.reduce((sum, outcome) => sum + outcome.passed, 0);
 const failed = outcomes.reduce((sum, outcome) => sum + outcome.failed, 0);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -5,11 +5,11 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { isSmall } from '../support/scale.ts';
 
 const SIM = fileURLToPath(new URL('../../core/cli/sim/main.ts', import.meta.url));
 
-const SEEDS = isSmall() ? 100 : 1_000;
+/** Two slow cores need three minutes for these. */
+const SEEDS = 500;
 
 test(`simulate: ${SEEDS} fresh seeds violate nothing`, (t) => {
   const args = [SIM, '--seeds', String(SEEDS), '--jobs', String(Math.min(2, availableParallelism()))];

@@ -142,14 +142,16 @@ export async function cutPowerAtBytes(
   for (let cut = durableBytes; cut < log.length - 1; cut += stride) cuts.push(cut);
   let starts = 0;
   for (const cut of cuts) {
-    for (const [which, bytes] of remains(log, cut, prng).entries()) {
+    // A start mostly waits for timers, so the variants of one cut start side by side.
+    const variants = remains(log, cut, prng).map(async (bytes, which) => {
       starts += 1;
       // Unsynced data in other files survives every second time.
       const image = disk.powerCut({ names: 'all', data: starts % 2 === 0 ? 'all' : 'synced' });
       image.put(SEGMENT, bytes);
       const about = `cut at ${cut} of ${durableBytes} to ${log.length}, variant ${which}`;
       t.deepEqual(await stateOn(image, seed + starts), ACKNOWLEDGED, about);
-    }
+    });
+    await Promise.all(variants);
   }
   t.log(
     `${log.length - durableBytes} bytes behind the last sync, ${starts} starts, each with exactly the acknowledged state`,

@@ -5,6 +5,3 @@
 export function scale(full: number): number {
   return process.env.BRAMBLE_TEST_SCALE === 'full' ? full : Math.max(1, Math.floor(full / 10));
 }
-
-/** CI sets this size on slow machines. */
-export const isSmall = (): boolean => process.env.BRAMBLE_TEST_SCALE === 'small';
