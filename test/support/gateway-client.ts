@@ -89,6 +89,7 @@ class GatewayClient {
     },
     put: async (key: string, value: string): Promise<void> =>
       void (await this.#ask('PUT', `/kv/${key}`, value)),
+    delete: async (key: string): Promise<void> => void (await this.#ask('DELETE', `/kv/${key}`)),
     /** Compares the revision of the last `get` instead of the value. Each value is written once, so the two agree. */
     cas: async (key: string, expect: string | null, value: string): Promise<void> => {
       const headers: Record<string, string> =
