@@ -26,3 +26,12 @@ test('simulate: a seed gives the same trace each time, whatever ran before', asy
   t.is(again.trace, first.trace);
   t.deepEqual(again.history, first.history);
 });
+
+test.serial(
+  'simulate: the leader gets time to remove a key that a client binds after its lease is over',
+  async (t) => {
+    // In the first run the client is cut off while it binds the key. In the second its machine sleeps.
+    t.is((await runSeed(3_042_370_464_011, { faults: [0, 3, 4] })).failure, null);
+    t.is((await runSeed(3_042_370_464_150, { faults: [3, 5, 6, 8] })).failure, null);
+  },
+);

@@ -96,6 +96,8 @@ interface Reign {
   readonly entered: Map<number, number>;
   /** By lock: since when there has been a waiting client that the server hears. */
   readonly awaited: Map<string, number>;
+  /** By token: since when keys have been bound to it. A client may bind a key after its lease is over. */
+  bound: Map<number, number>;
 }
 
 type Inside = Server['inside'];
@@ -175,16 +177,28 @@ export class PromisesToClients {
     }
     const goesOn = known?.term === raft.term && now - known.lookedAt <= LOOK_MS_MAX;
     if (goesOn && now - known.lookedAt < LOOK_EVERY_MS) return;
-    const reign = goesOn
+    const reign: Reign = goesOn
       ? known
-      : { term: raft.term, since: now, lookedAt: now, appliedIndex, entered: new Map(), awaited: new Map() };
+      : {
+          term: raft.term,
+          since: now,
+          lookedAt: now,
+          appliedIndex,
+          entered: new Map(),
+          awaited: new Map(),
+          bound: new Map(),
+        };
     reign.lookedAt = now;
     noteEntered(reign, inside);
     this.#reigns.set(node, reign);
-    for (const token of machine.kv.boundTokens()) {
+    reign.bound = new Map(
+      Array.from(machine.kv.boundTokens(), (token) => [token, reign.bound.get(token) ?? now]),
+    );
+    for (const [token, boundSince] of reign.bound) {
       const ttlMs = machine.grant(token)?.ttlMs ?? 0;
       const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
-      if (now - began - ttlMs * (1 + 2 * CLOCK_DRIFT_MAX) >= OVERDUE_MS && endInLog(inside, token) === null)
+      const overAt = began + ttlMs * (1 + 2 * CLOCK_DRIFT_MAX);
+      if (now - Math.max(overAt, boundSince) >= OVERDUE_MS && endInLog(inside, token) === null)
         this.#fail(`${node} leaves the keys of token ${token}, whose lease is over`);
     }
     for (const lock of Object.keys(GUARDED)) {
