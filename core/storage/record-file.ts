@@ -110,7 +110,9 @@ export async function hasRecordFile(handles: HandleCache, shape: Shape): Promise
   const header = new Uint8Array(HEADER_BYTES);
   try {
     await handles.use(dataPath(shape), async () => {});
-    await handles.use(indexPath(shape), (index) => index.read(header, 0));
+    const size = await handles.use(indexPath(shape), (index) => index.read(header, 0));
+    // A power cut may tear off bytes that are zero. The comparison below would not notice that.
+    if (size < HEADER_BYTES) return false;
   } catch (error) {
     if (isMissing(error)) return false;
     throw error;
