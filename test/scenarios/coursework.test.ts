@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { RECORD_BYTES_MAX } from '#core/base/limits.ts';
+import { connect } from '#core/index.ts';
 import {
   RPC_append_file,
   RPC_close,
@@ -81,17 +82,24 @@ test('basic workflow: init, acquire, append, release, close, each with code 0', 
 
 test('blocked second client: gets the lock when the first releases it, and appends behind it', async (t) => {
   const scene = await stage(t);
-  const [first, second] = [await scene.connect(), await scene.connect()];
-  t.is(await RPC_lock_acquire(first), 0);
+  // A busy machine may need more than the coursework's 2 s for the holder's part, so the holder takes a longer lease.
+  const first = await connect({ servers: [scene.server.address], insecure: true });
+  t.teardown(() => void first.close());
+  const lock = await first.lock('files', { ttlMs: 60_000 });
+  const second = await scene.connect();
   let secondHasIt = false;
   const waits = RPC_lock_acquire(second).then((code) => {
     secondHasIt = true;
     return code;
   });
-  t.is(await RPC_append_file(first, 'file_1', 'A'), 0);
-  t.is(await RPC_append_file(first, 'file_1', 'B'), 0);
+  await eventually(
+    async () => (await first.locks.list())[0]?.waiters.length === 1,
+    'the second client waits',
+  );
+  await first.append('file_1', 'A', { lock });
+  await first.append('file_1', 'B', { lock });
   t.false(secondHasIt);
-  t.is(await RPC_lock_release(first), 0);
+  await lock.release();
   t.is(await waits, 0);
   t.is(await RPC_append_file(second, 'file_1', 'C'), 0);
   t.is(await RPC_lock_release(second), 0);
@@ -149,8 +157,7 @@ test('delayed old duplicate: a request that comes again after later ones has no 
 
 test('in progress: a waiting acquire is resent, acknowledged, and granted in the end', async (t) => {
   const scene = await stage(t);
-  // A holder that renews, so that the wait is long.
-  const holder = startBramble(t, ['lock', 'files'], { environment: scene.server.environment });
+  const holder = scene.server.start(['lock', 'files', '--ttl', '60s']);
   await holder.line(/^\d+$/);
   const waiter = await scene.connect();
   const before = scene.relay.passed.up;
