@@ -111,7 +111,7 @@ export async function hasRecordFile(handles: HandleCache, shape: Shape): Promise
   try {
     await handles.use(dataPath(shape), async () => {});
     const size = await handles.use(indexPath(shape), (index) => index.read(header, 0));
-    // A power cut may tear off bytes that are zero. The comparison below would not notice that.
+    // The header ends with zeros, as the fresh buffer does. So the comparison below would accept a torn header.
     if (size < HEADER_BYTES) return false;
   } catch (error) {
     if (isMissing(error)) return false;

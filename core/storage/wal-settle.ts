@@ -19,7 +19,8 @@ export async function settleLog(fileSystem: FileSystem, log: RecoveredLog): Prom
     if (log.hasTail) await file.truncate(present.size);
     const record = new Uint8Array(log.sealed ? 0 : present.size - log.lastRecordAt);
     if (record.length > 0) {
-      await file.read(record, log.lastRecordAt);
+      const size = await file.read(record, log.lastRecordAt);
+      assert(size === record.length, () => `the last record has ${size} of its ${record.length} bytes`);
       await file.write(record, log.lastRecordAt);
     }
     await file.sync();

@@ -35,7 +35,3 @@ test.serial(
     t.is((await runSeed(3_042_370_464_150, { faults: [3, 5, 6, 8] })).failure, null);
   },
 );
-
-test.serial('simulate: a server writes an index anew whose header lost a last byte of zero', async (t) => {
-  t.is((await runSeed(2_033_406_937_452, { faults: [0, 1, 3, 4, 8, 9] })).failure, null);
-});

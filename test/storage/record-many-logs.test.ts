@@ -18,7 +18,7 @@ import {
   TestLogger,
   temporaryDirectory,
 } from '../support/storage-kit.ts';
-import { DIRECTORY, makeLog, save } from './record-kit.ts';
+import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
 
 test('applyFiles: opens the files of many new logs once each, also when it applies them again after a restart', async (t) => {
   const directory = await temporaryDirectory(t);
@@ -148,6 +148,35 @@ test('openStorage: a trimmed log keeps its index although a crash had left one u
   const again = await openTest(DIRECTORY, { fileSystem: disk.reboot(), ...late });
   t.deepEqual((await again.readRecords(1, { from: 1, to: 2, bytesMax: 99 })).map(utf8Text), ['beta']);
   await again.close();
+});
+
+test('openStorage: a log takes over files that a power cut has torn at any byte, and the next start accepts them', async (t) => {
+  const late = { logsCheckedMax: 0, clock: abandonedClock };
+  const { disk, book } = await makeLog(['alpha']);
+  // A header and these records end with zeros, as a fresh buffer does. Log 3 stays empty, so no later write fills its
+  // header up.
+  const texts = ['beta\0', '\0\0'];
+  const news = [book.create(2, 'b'), ...texts.map((text) => book.append(2, text)), book.create(3, 'c')];
+  const before = await openTest(DIRECTORY, { fileSystem: disk, ...late });
+  before.applyFiles(news, 2);
+  await before.filesWritten();
+  await before.close();
+  for (const name of ['2-1.index', '2-1.data', '3-1.index']) {
+    const path = `${DIRECTORY}/store/${name}`;
+    const whole = disk.get(path);
+    for (let size = 0; size < whole.length; size++) {
+      const torn = disk.reboot();
+      torn.put(path, whole.subarray(0, size));
+      const storage = await openTest(DIRECTORY, { fileSystem: torn, ...late });
+      storage.applyFiles(news, 2);
+      await save(storage, book, 2);
+      await storage.close();
+      const again = await open(torn.reboot());
+      const records = await again.readRecords(2, { from: 0, to: 9, bytesMax: 99 });
+      t.deepEqual(records.map(utf8Text), texts, `${path} with ${size} bytes`);
+      await again.close();
+    }
+  }
 });
 
 test('openStorage: after a failed sync a start writes the records again, though the files seem to hold them', async (t) => {
