@@ -25,7 +25,7 @@ export class AgentsClient {
   readonly #addresses: readonly string[];
   readonly #secret: Secret | null;
 
-  /** `secret` null: this client can only look. */
+  /** If `secret` is null, this client can only look. */
   constructor(addresses: readonly string[], secret: Secret | null) {
     this.#addresses = addresses;
     this.#secret = secret;

@@ -27,7 +27,7 @@ export class Gate {
   readonly #tries = new Map<string, { readonly left: number; readonly at: number }>();
   readonly #clock: Clock;
 
-  /** `token` null: no client may change anything. */
+  /** If `token` is null, no client may change anything. */
   constructor(token: string | null, clock: Clock) {
     this.#clock = clock;
     this.#token = token;

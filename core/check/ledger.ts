@@ -45,7 +45,7 @@ export interface LockLedger {
   readonly unknownAcquires: Of<'acquire'>[];
   readonly unknownReleases: Of<'release'>[];
   readonly lost: LostHold[];
-  /** Whether an unknown acquire was taken for the first one of some token, since it fits. Another one might fit too. */
+  /** True if the checker chose an unanswered acquire as the grant of some token. Another choice might fit, too. */
   guessed: boolean;
 }
 

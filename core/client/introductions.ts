@@ -35,7 +35,7 @@ export class Introductions {
   #isOlder = false;
   #again: Timer | null = null;
 
-  /** `name` null: the client has none. */
+  /** `name` is null if the client has none. */
   constructor(channel: Channel, name: string | null) {
     this.#channel = channel;
     this.#name = name;

@@ -51,7 +51,7 @@ export interface Fence {
 export type KeyOperation =
   | { readonly type: 'kv-put'; readonly key: string; readonly value: string }
   | { readonly type: 'kv-delete'; readonly key: string }
-  /** `expect` null: the key must not exist. */
+  /** If `expect` is null, the key must not exist. */
   | { readonly type: 'kv-cas'; readonly key: string; readonly expect: string | null; readonly value: string };
 
 /**
@@ -110,12 +110,12 @@ export type WriteOperation =
 /** A request of an operator: a change of the members, of the leader or of the cluster version. */
 export type ClusterChange =
   /**
-   * Admits a server that has asked to join. The server later becomes a voter without another request. `address` '': the
-   * address that the server itself gave.
+   * Admits a server that has asked to join. The server later becomes a voter without another request. If `address`
+   * is empty, the leader uses the address that the server gave.
    */
   | { readonly type: 'member-add'; readonly node: string; readonly address: string }
   | { readonly type: 'member-remove'; readonly node: string }
-  /** `node` '': the leader chooses its successor. */
+  /** If `node` is empty, the leader chooses its successor. */
   | { readonly type: 'transfer-leader'; readonly node: string }
   /** Raises the cluster version to the highest one that every member supports. */
   | { readonly type: 'raise-version' };

@@ -243,7 +243,10 @@ export class Destinations {
     for (const { onOver } of dropped) onOver?.(false);
   }
 
-  /** Takes an authentic reply, which says which boot is behind an address. `clusterId` null: any cluster may answer. */
+  /**
+   * Takes an authentic reply, which says which boot is behind an address. If `clusterId` is null, any cluster may
+   * answer.
+   */
   answered(address: Address, channel: Channel, clusterId: Uint8Array | null): void {
     const destination = this.#byAddress.get(address);
     if (destination === undefined) return;

@@ -218,7 +218,7 @@ export type ResponseBody =
   | { readonly type: 'released-early'; readonly term: number }
   /** `confirmedAttempt` is the last attempt that came before the leader began the round that confirmed the renewal. */
   | { readonly type: 'renewed'; readonly ttlMs: number; readonly confirmedAttempt: number }
-  /** `token` 0: the lease still waits for the lock. `confirmedAttempt` as for `renewed`. */
+  /** `token` is 0 while the lease waits for the lock. `confirmedAttempt` means the same as in `renewed`. */
   | {
       readonly type: 'leased';
       readonly session: number;

@@ -46,7 +46,7 @@ export class Watcher {
     });
   }
 
-  /** Takes in the answer to a request that was sent at `askedMs`. `status` null: the server did not answer in time. */
+  /** Takes in the answer to a request that was sent at `askedMs`. `status` is null if the answer did not come in time. */
   see(address: string, status: ServerStatus | null, askedMs: number): void {
     const before = this.#views.get(address);
     const id = status?.node ?? before?.id ?? address;

@@ -65,7 +65,7 @@ export class Node {
   }
 }
 
-/** A change of one name that is not durable yet; `node` null: the name was removed. */
+/** A change of one name that is not durable yet. If `node` is null, the name was removed. */
 interface Naming {
   readonly path: string;
   readonly node: Node | null;

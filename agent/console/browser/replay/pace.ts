@@ -58,7 +58,7 @@ function stepsOf({ flights, moments }: Film, fromMs: number, untilMs: number): n
   return [...new Set([fromMs, ...within, untilMs])];
 }
 
-/** `election` null: the whole film. */
+/** Returns the part that shows `election`, or the whole film if `election` is null. */
 export function partOf(film: Film, election: Election | null): Part {
   const { fromMs, untilMs } = film;
   if (election === null) return { election, steps: stepsOf(film, fromMs, untilMs), knots: [fromMs, untilMs] };
