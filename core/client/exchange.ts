@@ -479,10 +479,11 @@ export class Exchange {
     if (this.#pace.triesMax !== null || !TRANSIENT.includes(reason))
       return this.#arm(Math.max(comeBackMs, this.#pace.afterRefusal(this.#refusals)));
     this.#timer?.cancel();
-    const turn = {
-      pauseMs: (asked: number) => Math.max(comeBackMs, this.#pace.afterRefusal(asked)),
-      withinMs: this.#giveUpAt - clock.now(),
-    };
+    // A server that is cut off or removed knows no leader, although the others may have one. So the client asks each
+    // server once before it waits as long as it was told.
+    const pauseMs = (asked: number): number =>
+      Math.max(asked < tracker.knownCount ? 0 : comeBackMs, this.#pace.afterRefusal(asked));
+    const turn = { pauseMs, withinMs: this.#giveUpAt - clock.now() };
     this.#timer = tracker.search.wait(clock, turn, () => this.#wake());
   }
 }

@@ -89,6 +89,11 @@ export class LeaderTracker {
     return Math.floor(this.#silences / this.#known.length);
   }
 
+  /** How many addresses the client asks in turn. */
+  get knownCount(): number {
+    return this.#known.length;
+  }
+
   get current(): Address {
     return this.#current;
   }
