@@ -470,6 +470,7 @@ export class Exchange {
     }
     this.#redirects = 0;
     this.#refusals++;
+    tracker.told(this.#to, comeBackMs, clock.now());
     if (reason === 'no-leader') tracker.leaderless(this.#to);
     if (reason === 'not-leader' && leader !== '') {
       if (!outdated) tracker.follow(leader);
@@ -479,10 +480,8 @@ export class Exchange {
     if (this.#pace.triesMax !== null || !TRANSIENT.includes(reason))
       return this.#arm(Math.max(comeBackMs, this.#pace.afterRefusal(this.#refusals)));
     this.#timer?.cancel();
-    // A server that is cut off or removed knows no leader, although the others may have one. So the client asks each
-    // server once before it waits as long as it was told.
     const pauseMs = (asked: number): number =>
-      Math.max(asked < tracker.knownCount ? 0 : comeBackMs, this.#pace.afterRefusal(asked));
+      Math.max(tracker.comeBackMs(clock.now()), this.#pace.afterRefusal(asked));
     const turn = { pauseMs, withinMs: this.#giveUpAt - clock.now() };
     this.#timer = tracker.search.wait(clock, turn, () => this.#wake());
   }

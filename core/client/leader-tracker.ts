@@ -14,6 +14,7 @@ import { assert } from '../base/assert.ts';
 import { ELECTION_TIMEOUT_FLOOR_MS, SERVERS_MAX } from '../base/limits.ts';
 import { RoundTripEstimate } from '../base/round-trip.ts';
 import type { Address } from '../transport/interface.ts';
+import { ComeBackTimes } from './come-back-times.ts';
 import { LeaderSearch } from './leader-search.ts';
 import { QueuedTogether } from './queued-together.ts';
 
@@ -41,6 +42,7 @@ export class LeaderTracker {
   #silences = 0;
   /** For each silent server, when the client noticed its silence. */
   readonly #silentSince = new Map<Address, number>();
+  readonly #comeBack = new ComeBackTimes();
 
   constructor(servers: readonly ServerAddresses[]) {
     assert(servers.length > 0 && servers.length <= SERVERS_MAX, () => `${servers.length} servers`);
@@ -89,11 +91,6 @@ export class LeaderTracker {
     return Math.floor(this.#silences / this.#known.length);
   }
 
-  /** How many addresses the client asks in turn. */
-  get knownCount(): number {
-    return this.#known.length;
-  }
-
   get current(): Address {
     return this.#current;
   }
@@ -126,6 +123,7 @@ export class LeaderTracker {
   silent(address: Address, now: number): void {
     if (this.#silentSince.size >= 2 * SERVERS_MAX) this.#silentSince.clear();
     this.#silentSince.set(address, now);
+    this.#comeBack.note(address, null, now);
     if (address === this.#current) this.#silences++;
     this.leave(address);
     if (this.tours > 0) this.onVain();
@@ -144,6 +142,7 @@ export class LeaderTracker {
 
   /** A server has begun or done what the client asked for. */
   served(): void {
+    this.#comeBack.clear();
     this.#silences = 0;
   }
 
@@ -183,14 +182,28 @@ export class LeaderTracker {
     this.onStranger(address);
   }
 
+  /** The server at `address` has refused a request, and wants the next one after `waitMs` at the earliest. */
+  told(address: Address, waitMs: number, now: number): void {
+    this.#comeBack.note(address, waitMs, now);
+  }
+
+  /** How long the servers want the client to pause before it asks for the leader again. */
+  comeBackMs(now: number): number {
+    return this.#comeBack.shortestMs(this.#known, now);
+  }
+
   /**
-   * The server at `address` has answered that it cannot help now, as during an election. The client turns to the next one,
-   * but passes over servers that have just fallen silent: it would wait there while the others elect a leader.
+   * The server at `address` has answered that it cannot help now, as during an election. The client turns to the next one.
+   * It passes over servers that want a longer pause. It also passes over those that have just fallen silent: it would wait
+   * there while the others elect a leader.
    */
   refused(address: Address, now: number): void {
     if (address !== this.#current) return;
     this.leave(address);
-    for (let left = this.#known.length; left > 0 && this.isSilent(this.#current, now); left--)
+    const askAt = now + this.comeBackMs(now);
+    const isPassedOver = (next: Address) =>
+      this.isSilent(next, askAt) || this.#comeBack.isTooEarly(next, askAt);
+    for (let left = this.#known.length; left > 0 && isPassedOver(this.#current); left--)
       this.leave(this.#current);
   }
 

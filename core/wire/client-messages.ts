@@ -283,8 +283,8 @@ export type ResponseBody =
    * The request was not executed. Code 5 is used only if it was never appended to the log.
    *
    * `leader` is the leader's address, or '' if unknown. With the reason not-leader, a client tries there at once.
-   * `comeBackMs` is how long the client must wait before it asks again, once it has tried every server. If it is 0 or
-   * absent, the client chooses the time.
+   * `comeBackMs` is how long the client must wait before it asks this server again. If it is 0 or absent, the client
+   * chooses the time.
    */
   | {
       readonly type: 'refused';

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { LeaderSearch } from '#core/client/leader-search.ts';
-import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
+import { A, pass, refused, scene, willing } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 test('LeaderSearch: hundreds of waiting requests ask no more often than one would, and all finish once a server leads', async (t) => {
@@ -23,41 +23,6 @@ test('LeaderSearch: hundreds of waiting requests ask no more often than one woul
   leads = true;
   await pass(clock, 250);
   t.is(answered, 300);
-});
-
-test('LeaderSearch: when a server says when to come back, the client does not ask it sooner', async (t) => {
-  const away = { ...refused(5, 'no-leader'), comeBackMs: 1_500 } as const;
-  const { clock, servers, client } = scene({ [A]: willing({ 'kv-get': (_request, reply) => reply(away) }) });
-  for (let count = 0; count < 20; count++) client.kv.get('key').catch(() => {});
-  await pass(clock, 4_000);
-  t.is(servers.of('kv-get').length, 20 + 2);
-});
-
-test('LeaderSearch: a server without a leader cannot keep the client from asking the others', async (t) => {
-  const away = { ...refused(5, 'no-leader'), comeBackMs: 2_000 } as const;
-  const cutOff = willing({ 'kv-get': (_request, reply) => reply(away) });
-  const leader = willing({
-    'kv-get': (_request, reply) => reply({ type: 'kv-value', entry: null, revision: 1 }),
-  });
-  const { clock, client } = scene(
-    { [A]: cutOff, [B]: cutOff, [C]: leader },
-    { servers: [A, B, C], timeoutMs: 1_000 },
-  );
-  t.is(await settled(clock, client.kv.get('key')), null);
-});
-
-test('LeaderSearch: when it has asked every server once, the client comes back no sooner than it was told', async (t) => {
-  const away = { ...refused(5, 'no-leader'), comeBackMs: 1_500 } as const;
-  const leaderless = willing({ 'kv-get': (_request, reply) => reply(away) });
-  const { clock, servers, client } = scene(
-    { [A]: leaderless, [B]: leaderless, [C]: leaderless },
-    { servers: [A, B, C] },
-  );
-  client.kv.get('key').catch(() => {});
-  await pass(clock, 1_400);
-  t.is(servers.of('kv-get').length, 3);
-  await pass(clock, 2_600);
-  t.is(servers.of('kv-get').length, 3 + 2);
 });
 
 /** A search whose waiting requests have names. `asked` lists the names of those that have asked. */

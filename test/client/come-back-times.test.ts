@@ -1,0 +1,103 @@
+// Servers without a leader tell the client when to come back.
+
+import test from 'ava';
+import type { ResponseBody } from '#core/wire/client-messages.ts';
+import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
+
+const VALUE = { type: 'kv-value', entry: null, revision: 1 } as const;
+const later = (comeBackMs: number) => ({ ...refused(5, 'no-leader'), comeBackMs });
+
+/** A client that knows the servers in `says`. A server that says null stays silent. */
+function cluster(says: Record<string, () => ResponseBody | null>, timeoutMs = 60_000) {
+  const handlers = Object.entries(says).map(([address, say]) => {
+    const handler = willing({
+      'kv-get': (_request, reply) => {
+        const body = say();
+        if (body !== null) reply(body);
+      },
+    });
+    return [address, handler] as const;
+  });
+  const { clock, servers, client } = scene(Object.fromEntries(handlers), {
+    servers: Object.keys(says),
+    timeoutMs,
+  });
+  const get = () => client.kv.get('key');
+  const ask = (count: number): void => {
+    for (let left = count; left > 0; left--) get().catch(() => {});
+  };
+  const asked = (address?: string) => servers.of('kv-get').filter(({ to }) => to === (address ?? to)).length;
+  return { clock, get, ask, asked };
+}
+
+test('come back: the client does not ask its only server sooner than it was told', async (t) => {
+  const { clock, ask, asked } = cluster({ [A]: () => later(1_500) });
+  ask(20);
+  await pass(clock, 4_000);
+  t.is(asked(), 20 + 2);
+});
+
+test('come back: servers without a leader do not keep the client from the one that leads', async (t) => {
+  const { clock, get } = cluster(
+    { [A]: () => later(2_000), [B]: () => later(2_000), [C]: () => VALUE },
+    1_000,
+  );
+  t.is(await settled(clock, get()), null);
+});
+
+test('come back: if all servers are overloaded, the client asks each once, and then one after each pause', async (t) => {
+  const say = () => later(1_500);
+  const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
+  ask(1);
+  await pass(clock, 1_400);
+  t.is(asked(), 3);
+  await pass(clock, 2_600);
+  t.is(asked(), 3 + 2);
+});
+
+test('come back: a dead server is no reason to ask the overloaded ones more often', async (t) => {
+  const say = () => later(1_500);
+  const { clock, ask, asked } = cluster({ [A]: () => null, [B]: say, [C]: say });
+  ask(1);
+  await pass(clock, 30_000);
+  t.true(asked(B) + asked(C) <= 2 + 30_000 / 1_500, `${asked(B)} and ${asked(C)} questions`);
+});
+
+for (const requests of [1, 2, 20]) {
+  test(`come back, ${requests} waiting: a removed server does not delay the client after an election`, async (t) => {
+    let isElected = false;
+    const voter = () => (isElected ? VALUE : later(0));
+    const { clock, get, asked } = cluster({ [A]: () => later(2_000), [B]: voter, [C]: voter }, 1_000);
+    const all = Promise.all(Array.from({ length: requests }, get));
+    await pass(clock, 300);
+    isElected = true;
+    await t.notThrowsAsync(settled(clock, all));
+    t.is(asked(A), requests);
+  });
+
+  test(`come back, ${requests} waiting: the client obeys servers that become overloaded during an election`, async (t) => {
+    let waitMs = 0;
+    const say = () => later(waitMs);
+    const { clock, ask, asked } = cluster({ [A]: say, [B]: say, [C]: say });
+    ask(requests);
+    await pass(clock, 100);
+    waitMs = 2_000;
+    await pass(clock, 500);
+    const before = asked();
+    await pass(clock, 10_000);
+    t.is(asked() - before, 5);
+  });
+}
+
+test('come back: what a server said in an earlier outage does not delay a later request', async (t) => {
+  let leads = false;
+  const { clock, get, ask, asked } = cluster(
+    { [A]: () => later(2_000), [B]: () => (leads ? VALUE : later(2_000)) },
+    1_000,
+  );
+  ask(1);
+  await pass(clock, 60_000, 10);
+  leads = true;
+  t.is(await settled(clock, get()), null);
+  t.deepEqual([asked(A), asked(B)], [2, 2]);
+});
