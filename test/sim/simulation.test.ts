@@ -35,3 +35,10 @@ test.serial(
     t.is((await runSeed(3_042_370_464_150, { faults: [3, 5, 6, 8] })).failure, null);
   },
 );
+
+test.serial(
+  'simulate: the leader may repeat its answer to a late copy of a change that has been undone since',
+  async (t) => {
+    t.is((await runSeed(7_200_000_000_449, { faults: [0, 1, 3, 4, 5, 7, 9] })).failure, null);
+  },
+);

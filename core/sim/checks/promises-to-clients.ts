@@ -67,7 +67,10 @@ interface Asked {
   readonly never: readonly Reason[];
   /** The node that is to be a member, or is to be none; null: the request asks for no such change. */
   readonly change: { readonly node: string; readonly isMember: boolean } | null;
-  /** How far the log was committed when the request arrived. */
+  /**
+   * How far the log was committed when the request arrived. For a numbered change it is when the first copy arrived, since
+   * the leader repeats its first answer to a late one.
+   */
   readonly committed: number;
 }
 
@@ -268,23 +271,25 @@ export class PromisesToClients {
     const onMessage = endpoint.onMessage.bind(endpoint);
     const reply = endpoint.reply.bind(endpoint);
     const requests = new Map<string, Asked>();
+    const firstCopies = new Map<string, Asked>();
     endpoint.onMessage = (handler) =>
       onMessage((from, message) => {
         const request = message[0] === MESSAGE_FAMILIES.clientRequest ? decodeRequest(message) : null;
         if (request?.ok === true) {
           const { request: id, attempt, session, sequence, body } = request.value;
           const token = body.type === 'renew' ? body.token : null;
-          const { latestTerm: term, committed } = this.#invariants;
+          const number = `${session} ${sequence}`;
           const asked = {
             session,
             sequence,
             slot: body.type === 'operation' ? body.slot : undefined,
             token,
-            term,
+            term: this.#invariants.latestTerm,
             never: neverRefused(body),
             change: changeOf(body),
-            committed,
+            committed: firstCopies.get(number)?.committed ?? this.#invariants.committed,
           };
+          if (asked.change !== null && sequence > 0) firstCopies.set(number, asked);
           const transmission = `${from.boot} ${id} ${attempt}`;
           // A large request may come twice, in the parts of two messages.
           if (requests.has(transmission) && message.length < SMALL_BYTES)
