@@ -42,3 +42,10 @@ test.serial(
     t.is((await runSeed(7_200_000_000_449, { faults: [0, 1, 3, 4, 5, 7, 9] })).failure, null);
   },
 );
+
+test.serial(
+  'simulate: the leader may wait for a release in its log before it ends a lock that was entered twice',
+  async (t) => {
+    t.is((await runSeed(2_505_103_346_385, { faults: [0, 1, 2, 6, 10, 11] })).failure, null);
+  },
+);

@@ -101,6 +101,8 @@ interface Reign {
   readonly awaited: Map<string, number>;
   /** By token: since when keys have been bound to it. A client may bind a key after its lease is over. */
   bound: Map<number, number>;
+  /** By token: when the log last held a release or an end of it that was not applied yet. */
+  readonly leaving: Map<number, number>;
 }
 
 type Inside = Server['inside'];
@@ -190,6 +192,7 @@ export class PromisesToClients {
           entered: new Map(),
           awaited: new Map(),
           bound: new Map(),
+          leaving: new Map(),
         };
     reign.lookedAt = now;
     noteEntered(reign, inside);
@@ -198,10 +201,7 @@ export class PromisesToClients {
       Array.from(machine.kv.boundTokens(), (token) => [token, reign.bound.get(token) ?? now]),
     );
     for (const [token, boundSince] of reign.bound) {
-      const ttlMs = machine.grant(token)?.ttlMs ?? 0;
-      const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
-      const overAt = began + ttlMs * (1 + 2 * CLOCK_DRIFT_MAX);
-      if (now - Math.max(overAt, boundSince) >= OVERDUE_MS && endInLog(inside, token) === null)
+      if (this.#isOverdue(reign, inside, token, boundSince))
         this.#fail(`${node} leaves the keys of token ${token}, whose lease is over`);
     }
     for (const lock of Object.keys(GUARDED)) {
@@ -215,16 +215,25 @@ export class PromisesToClients {
       }
       const awaitedSince = reign.awaited.get(lock) ?? now;
       reign.awaited.set(lock, awaitedSince);
-      for (const { token, ttlMs } of machine.grants(lock)) {
-        const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
-        const overAt = began + ttlMs * (1 + 2 * CLOCK_DRIFT_MAX);
-        if (now - Math.max(overAt, awaitedSince) < OVERDUE_MS) continue;
-        if (endInLog(inside, token) === null)
+      for (const { token } of machine.grants(lock)) {
+        if (this.#isOverdue(reign, inside, token, awaitedSince))
           this.#fail(
             `${node} leaves lock ${lock} to token ${token}, whose lease is over, and a client waits`,
           );
       }
     }
+  }
+
+  /** Whether the leader should have ended a grant by now. It has had a reason to do so since `wantedSince`. */
+  #isOverdue(reign: Reign, inside: Inside, token: number, wantedSince: number): boolean {
+    const { now } = this.#events;
+    const grant = inside.machine.grant(token);
+    const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
+    const overAt = began + (grant?.ttlMs ?? 0) * (1 + 2 * CLOCK_DRIFT_MAX);
+    if (now < overAt) return false;
+    // The leader first applies a release that is in its log, even if the holder has entered the lock twice.
+    if (endInLog(inside, token, 1) !== null) reign.leaving.set(token, now);
+    return now - Math.max(overAt, wantedSince, reign.leaving.get(token) ?? 0) >= OVERDUE_MS;
   }
 
   /** Called when a client believes that it holds a lock until `deadline`, on its own clock. */
@@ -397,12 +406,12 @@ function neverRefused(body: RequestBody): readonly Reason[] {
 
 /**
  * Returns the entry that will end a grant whatever else happens. It is in the log, but not applied yet. Returns null if
- * there is none.
+ * there is none. `entered` says how many releases that takes, if not the grant's depth.
  */
-function endInLog({ raft, machine, appliedIndex }: Inside, token: number): number | null {
+function endInLog({ raft, machine, appliedIndex }: Inside, token: number, entered?: number): number | null {
   const { log } = raft;
   const grant = machine.grant(token);
-  let depth = grant?.depth ?? 1;
+  let depth = entered ?? grant?.depth ?? 1;
   for (const { index, type, data } of log.slice(appliedIndex + 1, log.lastIndex + 1)) {
     const decoded = type === 'command' ? decodeCommand(data) : null;
     if (decoded?.ok === true) depth -= stepsBack(decoded.value, token, grant);
