@@ -1,14 +1,10 @@
 // With many logs, the storage limits how many files it opens, and checks the files only after the start.
 
-import { readFile } from 'node:fs/promises';
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
 import { LOGS_CHECKED_AT_OPEN_MAX, OPEN_FILES_MAX } from '#core/base/limits.ts';
-import type { FileSystem } from '#core/storage/file-system.ts';
 import { DamageError } from '#core/storage/interface.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
-import { eventually } from '../support/processes.ts';
 import {
   abandonedClock,
   DurableWatch,
@@ -16,31 +12,39 @@ import {
   LogBook,
   openTest,
   TestLogger,
-  temporaryDirectory,
 } from '../support/storage-kit.ts';
 import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
 
-test('applyFiles: opens the files of many new logs once each, also when it applies them again after a restart', async (t) => {
-  const directory = await temporaryDirectory(t);
-  let opened = 0;
-  const countingOpen: FileSystem['open'] = (path, mode) => {
-    if (path.includes('/store/')) opened += 1;
-    return realFileSystem.open(path, mode);
+/** Counts what a storage does to the logs' files. */
+function counting(fileSystem: FaultyFileSystem): { opened: number; written: number } {
+  const counts = { opened: 0, written: 0 };
+  const open = fileSystem.open.bind(fileSystem);
+  fileSystem.open = (path, mode) => {
+    if (path.includes('/store/')) counts.opened += 1;
+    return open(path, mode);
   };
-  const fileSystem = { ...realFileSystem, open: countingOpen };
+  fileSystem.intercept = ({ operation, path }) => {
+    if (operation !== 'open' && operation !== 'sync' && path.includes('/store/')) counts.written += 1;
+  };
+  return counts;
+}
+
+test('applyFiles: opens the files of many new logs once each, also when it applies them again after a restart', async (t) => {
+  // On a real disk one call may be so late that the other logs push its files out of the cache.
+  const disk = new FaultyFileSystem();
+  const counts = counting(disk);
   const logs = 2 * OPEN_FILES_MAX;
   const book = new LogBook();
   const effects = Array.from({ length: logs }, (_, id) => book.create(id + 1, `log-${id}`));
   for (let id = 1; id <= logs; id++) effects.push(book.append(id, 'record'));
   for (const round of ['new', 'applied again']) {
-    opened = 0;
-    const storage = await openTest(directory, { fileSystem });
+    counts.opened = 0;
+    const storage = await openTest(DIRECTORY, { fileSystem: disk });
     storage.applyFiles(effects);
-    // A stop gives the files one second, which a busy machine needs for some of them.
-    await eventually(() => opened >= 2 * logs, 'all files are opened');
+    await storage.filesWritten();
     await storage.close();
-    t.is(opened, 2 * logs, round);
-    t.is(await readFile(`${directory}/files/log-${logs - 1}`, 'utf8'), 'record');
+    t.is(counts.opened, 2 * logs, round);
+    t.is(disk.get(`${DIRECTORY}/files/log-${logs - 1}`).toString(), 'record');
   }
 });
 
@@ -67,20 +71,6 @@ test('HandleCache: with 100 logs the open files stay within their limit', async 
   await storage.close();
   t.is(fileSystem.openFiles, 0);
 });
-
-/** Counts what a storage does to the logs' files. */
-function counting(fileSystem: FaultyFileSystem): { opened: number; written: number } {
-  const counts = { opened: 0, written: 0 };
-  const open = fileSystem.open.bind(fileSystem);
-  fileSystem.open = (path, mode) => {
-    if (path.includes('/store/')) counts.opened += 1;
-    return open(path, mode);
-  };
-  fileSystem.intercept = ({ operation, path }) => {
-    if (operation !== 'open' && operation !== 'sync' && path.includes('/store/')) counts.written += 1;
-  };
-  return counts;
-}
 
 test('openStorage: with many logs, a start opens none of their files, and a stop does not write to unchanged ones', async (t) => {
   const logs = LOGS_CHECKED_AT_OPEN_MAX + 1;
