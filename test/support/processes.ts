@@ -34,13 +34,14 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
     if (!/^(BRAMBLE_|npm_|INIT_CWD$|NO_COLOR$|FORCE_COLOR$|NODE_OPTIONS$|NODE_COMPILE_CACHE$)/.test(name))
       environment[name] = value;
   }
-  return { ...environment, ...onMac(), ...extra };
+  return { ...environment, ...preloaded(), ...extra };
 }
 
-/** What makes the programs that a test starts see a Mac, too (test/support/mac). */
-function onMac(): NodeJS.ProcessEnv {
-  const { BRAMBLE_TEST_MAC: preload } = process.env;
-  return preload === undefined ? {} : { BRAMBLE_TEST_MAC: preload, NODE_OPTIONS: `--require "${preload}"` };
+/** The programs that a test starts see the same played machine as the test (test/support/mac, test/support/busy). */
+function preloaded(): NodeJS.ProcessEnv {
+  const { BRAMBLE_TEST_PRELOAD: preload } = process.env;
+  if (preload === undefined) return {};
+  return { BRAMBLE_TEST_PRELOAD: preload, NODE_OPTIONS: `--require "${preload}"` };
 }
 
 export interface RunOptions {
