@@ -39,9 +39,9 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
 
 /** The programs that a test starts see the same played machine as the test (test/support/mac, test/support/busy). */
 function preloaded(): NodeJS.ProcessEnv {
-  const { BRAMBLE_TEST_PRELOAD: preload } = process.env;
+  const { BRAMBLE_TEST_PRELOAD: preload, BRAMBLE_TEST_STALL_MS } = process.env;
   if (preload === undefined) return {};
-  return { BRAMBLE_TEST_PRELOAD: preload, NODE_OPTIONS: `--require "${preload}"` };
+  return { BRAMBLE_TEST_PRELOAD: preload, BRAMBLE_TEST_STALL_MS, NODE_OPTIONS: `--require "${preload}"` };
 }
 
 export interface RunOptions {

@@ -8,8 +8,7 @@ const { syncBuiltinESMExports } = require('node:module');
 const STALL_MS_MAX = Number(process.env.BRAMBLE_TEST_STALL_MS ?? 300);
 const LATE_CALLS = 1 / 100;
 
-/** Short stalls are common, and long ones are rare. */
-const stallMs = () => STALL_MS_MAX ** Math.random();
+const stallMs = () => STALL_MS_MAX * Math.random();
 
 const standStill = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 
