@@ -1,7 +1,7 @@
 // Three shipped servers on the simulated network, and clients of them: for measurements in simulated time, which do not
 // depend on the machine or its load.
 
-import { SEGMENT_BYTES } from '#core/base/limits.ts';
+import { CLIENT_BOOTS_MAX, SEGMENT_BYTES } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import { settle } from '#core/cli/sim/run-seed.ts';
@@ -45,6 +45,7 @@ export class Cluster {
       network: this.network,
       key: this.key,
       files: 1,
+      bootsMax: CLIENT_BOOTS_MAX,
       log,
       segmentBytes: SEGMENT_BYTES,
       snapshotAfterEntries,

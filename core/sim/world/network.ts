@@ -30,6 +30,8 @@ interface Socket {
   readonly host: string;
   readonly life: Life;
   handler: ((datagram: Uint8Array, from: Address) => void) | null;
+  /** The datagrams that a slow process has not read yet, the oldest first. */
+  readonly unread: (() => void)[];
 }
 
 export class Network {
@@ -65,7 +67,7 @@ export class Network {
   bind(address: Address, host: string, life: Life): DatagramSocket {
     const known = this.#sockets.get(address);
     if (known !== undefined && !known.life.dead) throw new Error(`${address} is taken`);
-    const socket: Socket = { address, host, life, handler: null };
+    const socket: Socket = { address, host, life, handler: null, unread: [] };
     this.#sockets.set(address, socket);
     return {
       get address() {
@@ -151,11 +153,20 @@ export class Network {
       if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
       // The end of the seal stands for the whole content.
       this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
-      const { life } = socket;
-      this.#events.soon(life, () => {
-        if (life.datagramMs > 0) life.busyUntil = this.#events.now + life.datagramMs;
-        socket.handler?.(datagram, from);
-      });
+      const { life, unread } = socket;
+      const handOver = (): void => socket.handler?.(datagram, from);
+      if (life.datagramMs === 0 && unread.length === 0) this.#events.soon(life, handOver);
+      else if (unread.push(handOver) === 1) this.#readSlowly(socket);
+    });
+  }
+
+  /** As in Node, the process's timers and other work go on between the datagrams, however many wait. */
+  #readSlowly(socket: Socket): void {
+    const { life, unread } = socket;
+    this.#events.soon(life, () => {
+      life.busyUntil = this.#events.now + life.datagramMs;
+      unread.shift()?.();
+      if (unread.length > 0) this.#readSlowly(socket);
     });
   }
 }

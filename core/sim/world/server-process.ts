@@ -40,6 +40,8 @@ export interface World {
   readonly segmentBytes: number;
   /** How many files the founding of the cluster creates. */
   readonly files: number;
+  /** How many clients' boots a server remembers; BOOTS_MAX unless given. */
+  readonly bootsMax?: number;
   readonly log: (who: string, message: string) => void;
 }
 
@@ -244,7 +246,7 @@ export class ServerProcess {
       keys: this.#keys,
       role: 'server' as const,
       socket: world.network.bind(this.address, node, life),
-      bootsMax: { others: BOOTS_MAX },
+      bootsMax: { others: world.bootsMax ?? BOOTS_MAX },
       clusterId: clusterId === null ? null : unhex(clusterId),
     });
   }
