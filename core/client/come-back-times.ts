@@ -6,8 +6,18 @@
  * are overloaded, the client still asks only one of them after each pause.
  */
 
-import { RESEND_CEILING_MS, SERVERS_MAX } from '../base/limits.ts';
+import { NO_LEADER_PAUSE_MS, RESEND_CEILING_MS, SERVERS_MAX } from '../base/limits.ts';
 import type { Address } from '../transport/interface.ts';
+
+const LATE_PAUSE_MS_MAX = 500;
+
+/**
+ * Returns how long the client leaves a server alone whose refusal took `tookMs`. Datagrams pile up at a server that
+ * answers late. It cannot see that pile, and so it cannot ask for a pause itself.
+ */
+export function pauseAfterLate(tookMs: number): number {
+  return tookMs > NO_LEADER_PAUSE_MS ? Math.min(2 * tookMs, LATE_PAUSE_MS_MAX) : 0;
+}
 
 interface Told {
   readonly at: number;

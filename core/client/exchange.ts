@@ -32,11 +32,14 @@ import type { ClientResponse, RequestBody, ResponseBody } from '../wire/client-m
 import { ANSWER_OF, answersAtOnce, BUSY, needsLeader, TRANSIENT } from './answers.ts';
 import { Arrival } from './arrival.ts';
 import type { Pace } from './backoff.ts';
+import { pauseAfterLate } from './come-back-times.ts';
 import type { LeaderTracker } from './leader-tracker.ts';
 import { hintOf, type Outcome } from './outcome.ts';
 import { type Transmission, Transmissions } from './transmissions.ts';
 
 export type { Outcome } from './outcome.ts';
+
+type Refused = Extract<ResponseBody, { type: 'refused' }>;
 
 export interface ExchangeOptions {
   readonly body: RequestBody;
@@ -204,8 +207,8 @@ export class Exchange {
     const { body, session = 0, sequence = 0, answeredBelow } = this.#options;
     if (to !== this.#to) this.#silentHere = 0;
     // This server may have restarted since the client last asked it. After an outage the pauses are too long to find
-    // that out by silence.
-    if (to !== this.#to) endpoint.suspect(to);
+    // that out by silence. But in an election the client turns all the time, and hellos would double the servers' work.
+    if (to !== this.#to && !tracker.isAlive(to, clock.now())) endpoint.suspect(to);
     this.#to = to;
     const attempt = ++this.#attempt;
     this.#silent++;
@@ -225,8 +228,9 @@ export class Exchange {
     const transmission = { at: clock.now(), to, small, first, isDelivered: small, isRefused: false };
     this.#sent.add(transmission);
     // The silence of one server says nothing about the next one, so each begins with a short pause. Only when all
-    // servers were asked in vain do the pauses grow.
-    const silent = tracker.tours > 0 ? tracker.tours + SUSPECT_AFTER_SILENT : this.#silentHere;
+    // servers were asked in vain do the pauses grow. A pinned request makes no tours, so its own silences count, too.
+    const toured = tracker.tours > 0 ? tracker.tours + SUSPECT_AFTER_SILENT : this.#silentHere;
+    const silent = this.#options.pinned === undefined ? toured : Math.max(toured, this.#silentHere);
     const pauseMs = (): number => this.#pace.afterSilence(silent, tracker.timeoutMs(to));
     const sent = endpoint.send(to, message, (isDelivered) => {
       if (transmission.isDelivered || !isDelivered) return;
@@ -347,7 +351,7 @@ export class Exchange {
     const sent = this.#sent.get(attempt);
     if (this.#settled || sent === undefined || !this.#arrival.begin(message, sent.to)) return false;
     this.#measure(attempt);
-    this.#ports.tracker.heard(sent.to);
+    this.#ports.tracker.heard(sent.to, this.#ports.clock.now());
     this.#silent = 0;
     this.#silentHere = 0;
     this.#arm(ANSWER_SILENT_MS);
@@ -365,7 +369,7 @@ export class Exchange {
     if (isAboutRequest || answersAtOnce(this.#options.body)) this.#measure(attempt);
     const { tracker } = this.#ports;
     const from = this.#sent.get(attempt)?.to;
-    if (from !== undefined) tracker.heard(from);
+    if (from !== undefined) tracker.heard(from, this.#ports.clock.now());
     tracker.unanswered.found();
     this.#silent = 0;
     this.#silentHere = 0;
@@ -427,8 +431,8 @@ export class Exchange {
     this.#options.onEarly?.(term);
   }
 
-  #onRefused(attempt: number, body: Extract<ResponseBody, { type: 'refused' }>): void {
-    const { code, reason, leader, comeBackMs = 0 } = body;
+  #onRefused(attempt: number, body: Refused): void {
+    const { code, reason } = body;
     this.#refusal = reason;
     const refused = this.#sent.get(attempt);
     if (refused !== undefined) refused.isRefused = true;
@@ -444,7 +448,7 @@ export class Exchange {
     // The refusal of an older attempt says nothing about the server that has the newest one. It counts only if no
     // server has answered for long.
     if (attempt < this.#attempt && this.#ports.tracker.tours === 0) return;
-    this.#turn(reason, leader, comeBackMs);
+    this.#turn(body, refused);
   }
 
   /**
@@ -454,7 +458,7 @@ export class Exchange {
    * n2 may name n1 as the leader although n1 has just fallen silent. n2 will soon name the next leader, so the client
    * asks n2 again after a pause. It also sends n1 one more datagram, because n1 may still live.
    */
-  #turn(reason: Reason, leader: Address, comeBackMs: number): void {
+  #turn({ reason, leader, comeBackMs = 0 }: Refused, refused: Transmission | undefined): void {
     const { clock, tracker } = this.#ports;
     const outdated = reason === 'not-leader' && tracker.isSilent(leader, clock.now());
     if (
@@ -470,8 +474,10 @@ export class Exchange {
     }
     this.#redirects = 0;
     this.#refusals++;
-    tracker.told(this.#to, comeBackMs, clock.now());
-    if (reason === 'no-leader') tracker.leaderless(this.#to);
+    const from = refused?.to ?? this.#to;
+    const tookMs = refused?.small === true ? clock.now() - refused.at : 0;
+    tracker.told(from, Math.max(comeBackMs, pauseAfterLate(tookMs)), clock.now());
+    if (reason === 'no-leader') tracker.leaderless(from, clock.now(), tookMs);
     if (reason === 'not-leader' && leader !== '') {
       if (!outdated) tracker.follow(leader);
     } else if (TRANSIENT.includes(reason)) tracker.refused(this.#to, clock.now());

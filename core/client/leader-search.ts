@@ -32,6 +32,10 @@ export class LeaderSearch {
   #asked = 0;
   #askedAt = Number.NEGATIVE_INFINITY;
 
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
+  }
+
   /** Calls `ask` once: when its turn comes, when its time is over, or as soon as a leader answers. */
   wait(clock: Clock, { pauseMs, withinMs, hasPaused = false }: Turn, ask: () => void): Timer {
     const waiting: Waiting = { ask, timer: null };
@@ -69,7 +73,7 @@ export class LeaderSearch {
     waiting.ask();
   }
 
-  /** A leader has answered, so all waiting requests go on. */
+  /** A leader has answered, or the client has learnt of another server. So all waiting requests go on. */
   found(): void {
     this.#asked = 0;
     for (const waiting of [...this.#waiting]) this.#go(waiting);

@@ -11,11 +11,12 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { ELECTION_TIMEOUT_FLOOR_MS, SERVERS_MAX } from '../base/limits.ts';
+import { ELECTION_TIMEOUT_FLOOR_MS, RESEND_CEILING_MS, SERVERS_MAX } from '../base/limits.ts';
 import { RoundTripEstimate } from '../base/round-trip.ts';
 import type { Address } from '../transport/interface.ts';
 import { ComeBackTimes } from './come-back-times.ts';
 import { LeaderSearch } from './leader-search.ts';
+import { LeaderlessTime } from './leaderless-time.ts';
 import { QueuedTogether } from './queued-together.ts';
 
 /** One server: its address, or several addresses if it may listen on any of them. */
@@ -42,7 +43,11 @@ export class LeaderTracker {
   #silences = 0;
   /** For each silent server, when the client noticed its silence. */
   readonly #silentSince = new Map<Address, number>();
+  /** For each server, when it last answered. */
+  readonly #heardAt = new Map<Address, number>();
   readonly #comeBack = new ComeBackTimes();
+  readonly #leaderless = new LeaderlessTime();
+  #knowsMembers = false;
 
   constructor(servers: readonly ServerAddresses[]) {
     assert(servers.length > 0 && servers.length <= SERVERS_MAX, () => `${servers.length} servers`);
@@ -80,7 +85,7 @@ export class LeaderTracker {
     this.#servers = inOrder(this.#given);
     const moved = this.#servers.find((address) => !before.includes(address));
     if (moved === undefined) return;
-    this.learn(this.#known.filter((address) => !before.includes(address)));
+    this.#know(this.#known.filter((address) => !before.includes(address)));
     this.#at = this.#known.indexOf(moved);
     this.#current = moved;
     this.#silences = 0;
@@ -143,11 +148,20 @@ export class LeaderTracker {
   /** A server has begun or done what the client asked for. */
   served(): void {
     this.#comeBack.clear();
+    this.#leaderless.clear();
     this.#silences = 0;
   }
 
-  heard(address: Address): void {
+  heard(address: Address, now: number): void {
     this.#silentSince.delete(address);
+    if (this.#heardAt.size > 2 * SERVERS_MAX) this.#heardAt.clear();
+    this.#heardAt.set(address, now);
+  }
+
+  /** True if the server at `address` has answered so lately that it has hardly restarted since. */
+  isAlive(address: Address, now: number): boolean {
+    const at = this.#heardAt.get(address);
+    return at !== undefined && now - at < RESEND_CEILING_MS;
   }
 
   /**
@@ -168,18 +182,34 @@ export class LeaderTracker {
     if (!this.#known.includes(leader)) this.onStranger(leader);
   }
 
-  /** A server has named the cluster's members. They replace those named before. */
+  /**
+   * A server has named the cluster's members. They replace those named before. If requests wait for a leader, they ask a
+   * new member at once: their pause came from the servers that the client knew until now.
+   */
   learn(members: readonly Address[]): void {
+    const before = this.#known;
+    this.#know(members);
+    this.#knowsMembers = true;
+    const newAt = this.#known.findIndex((address) => !before.includes(address));
+    if (newAt === -1 || this.search.isEmpty) return;
+    this.#at = newAt;
+    this.#current = this.#known[newAt] as Address;
+    this.search.found();
+  }
+
+  #know(members: readonly Address[]): void {
     const strangers = members.filter((address) => !this.#servers.includes(address));
     this.#known = [...this.#servers, ...strangers].slice(0, SERVERS_MAX);
     this.#at = Math.max(0, this.#known.indexOf(this.#current));
   }
 
   /**
-   * The server at `address` knows of no leader. It may have been removed from the cluster, but still know the members.
+   * The server at `address` has said after `tookMs` that it knows of no leader. It may have been removed from the
+   * cluster, but still know the members.
    */
-  leaderless(address: Address): void {
-    this.onStranger(address);
+  leaderless(address: Address, now: number, tookMs: number): void {
+    if (this.#known.length === 1 || this.#leaderless.isOver(now, tookMs, this.#knowsMembers))
+      this.onStranger(address);
   }
 
   /** The server at `address` has refused a request, and wants the next one after `waitMs` at the earliest. */

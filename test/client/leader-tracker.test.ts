@@ -101,7 +101,7 @@ test('LeaderTracker: also tries the members from the latest list that it has lea
   const tracker = new LeaderTracker(['a:1']);
   const strangers: string[] = [];
   tracker.onStranger = (address) => void strangers.push(address);
-  tracker.leaderless('a:1');
+  tracker.leaderless('a:1', 0, 1);
   tracker.follow('b:1');
   t.deepEqual(strangers, ['a:1', 'b:1']);
   tracker.learn(['b:1', 'c:1']);
