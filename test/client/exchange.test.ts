@@ -480,3 +480,20 @@ test('Exchange: a request that the client could never send fails with Unreachabl
   servers.send = () => false;
   await t.throwsAsync(settled(clock, client.append('log', 'x')), { instanceOf: UnreachableError });
 });
+
+test('Exchange: the pauses of a request for one server grow, also when all servers were asked in vain', async (t) => {
+  const clock = new ManualClock();
+  const endpoint = new FakeServers(clock);
+  const tracker = new LeaderTracker([A]);
+  tracker.estimate(A).sample(1);
+  tracker.silent(A, clock.now());
+  const options = {
+    body: { type: 'status' },
+    pinned: A,
+    pace: adaptivePace(new Prng(1)),
+    timeoutMs: 1_000,
+  } as const;
+  new Exchange(1, { clock, endpoint, tracker, servedAt: 0 }, options, () => {});
+  await pass(clock, 1_000);
+  t.is(endpoint.sent.length, 7);
+});

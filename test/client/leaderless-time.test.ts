@@ -1,0 +1,72 @@
+// What a client asks of servers that have no leader.
+
+import test from 'ava';
+import type { ResponseBody } from '#core/wire/client-messages.ts';
+import { A, B, C, pass, refused, scene, settled, willing } from '../support/fake-servers.ts';
+
+const NO_LEADER = refused(5, 'no-leader');
+
+function statusWith(addresses: readonly string[]): ResponseBody {
+  const indexes = { commitIndex: 1, appliedIndex: 1, durableIndex: 1 };
+  const members = addresses.map(
+    (address) =>
+      ({ id: address, address, role: 'follower', voter: true, reachable: true, ...indexes }) as const,
+  );
+  const cluster = { version: '', cluster: 'bramble', clusterId: '00', health: 'ok', insecure: true } as const;
+  const status = { ...cluster, node: 'n0', leader: '', term: 5, members, uptimeMs: 1, metrics: [] };
+  return { type: 'status', status };
+}
+
+const server = (answer: ResponseBody, members: readonly string[]) =>
+  willing({
+    'kv-get': (_request, reply) => reply(answer),
+    status: (_request, reply) => reply(statusWith(members)),
+  });
+
+/** A client whose request waits at A and B for good. Each datagram takes `latencyMs`. */
+function election(latencyMs: number) {
+  const voter = server(NO_LEADER, [A, B]);
+  const { clock, servers, client } = scene(
+    { [A]: voter, [B]: voter },
+    { servers: [A, B], timeoutMs: 60_000 },
+  );
+  servers.latencyMs = latencyMs;
+  client.kv.get('key').catch(() => {});
+  const statuses = () => new Set(servers.of('status').map(({ request }) => request.request)).size;
+  return { clock, servers, statuses };
+}
+
+test('no leader: the client asks servers that answer at once for the members every second', async (t) => {
+  const { clock, statuses } = election(1);
+  await pass(clock, 7_000);
+  t.true(statuses() >= 5 && statuses() <= 7, `${statuses()} times`);
+});
+
+test('no leader: the client seldom asks slow servers for the members, but it does ask', async (t) => {
+  const { clock, statuses } = election(60);
+  await pass(clock, 7_000);
+  t.is(statuses(), 1);
+  await pass(clock, 2_000);
+  t.is(statuses(), 2);
+});
+
+test('no leader: the client leaves a server alone for twice the time that its refusal took', async (t) => {
+  const { clock, servers } = election(60);
+  await pass(clock, 3_000);
+  const times = servers.of('kv-get').flatMap(({ at, to }) => (to === A ? [at] : []));
+  const gaps = times.slice(1).map((at, before) => at - (times[before] as number));
+  t.true(gaps.length > 0 && gaps.every((gap) => gap >= 3 * 120), `${gaps}`);
+});
+
+test('no leader: the client says no hello to servers that have just answered', async (t) => {
+  const { clock, servers } = election(1);
+  await pass(clock, 1_000);
+  t.deepEqual(servers.suspected, [B]);
+});
+
+test('no leader: the client asks a member as soon as it learns of it, whatever pause a removed server wanted', async (t) => {
+  const removed = server({ ...NO_LEADER, comeBackMs: 2_000 } as ResponseBody, [C]);
+  const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [C]);
+  const { clock, client } = scene({ [A]: removed, [C]: leader }, { timeoutMs: 1_000 });
+  t.is(await settled(clock, client.kv.get('key')), null);
+});

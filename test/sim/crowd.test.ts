@@ -1,0 +1,80 @@
+// Many separate clients on slow servers, in simulated time. Their repetitions must not keep the servers from working.
+
+import test from 'ava';
+import type { LockHandle } from '#core/index.ts';
+import { Cluster, simulated } from './cluster.ts';
+
+interface Crowd {
+  readonly clients: number;
+  /** How long a server works on one datagram. */
+  readonly datagramMs: number;
+  readonly killsLeader: boolean;
+  readonly withinMs: number;
+}
+
+/** All clients have begun by this time. */
+const SLOW_AT_MS = 4_000;
+
+const CROWDS: readonly Crowd[] = [
+  { clients: 20, datagramMs: 8, killsLeader: true, withinMs: 6_000 },
+  { clients: 200, datagramMs: 0.5, killsLeader: true, withinMs: 2_500 },
+  { clients: 500, datagramMs: 0.5, killsLeader: true, withinMs: 6_000 },
+  { clients: 500, datagramMs: 0.5, killsLeader: false, withinMs: 6_000 },
+];
+
+/** The servers become slow, and all clients write a key within 200 ms. Returns how many have no answer in time. */
+function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }: Crowd): number {
+  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const { events, prng } = cluster;
+  const pause = (ms: number) => new Promise<void>((resolve) => events.after(ms, null, resolve));
+  cluster.pass(() => cluster.leader !== null);
+  const slow = pause(SLOW_AT_MS);
+  let left = clients;
+  for (let number = 0; number < clients; number++) {
+    cluster.client(async (client) => {
+      await pause(3 * number);
+      await client.kv.put('key', 'before');
+      await slow;
+      await pause(200 * prng.fraction());
+      await client.kv.put('key', 'after');
+      left -= 1;
+    });
+  }
+  cluster.pass(() => false, SLOW_AT_MS);
+  for (const { life } of cluster.servers) if (life !== null) life.datagramMs = datagramMs;
+  if (killsLeader) cluster.leader?.kill();
+  cluster.pass(() => left === 0, withinMs);
+  return left;
+}
+
+for (const crowd of CROWDS) {
+  const leader = crowd.killsLeader ? 'the leader dies' : 'the leader lives';
+  test(`crowd: ${crowd.clients} clients are answered at ${crowd.datagramMs} ms a datagram, and ${leader}`, async (t) => {
+    for (let seed = 1; seed <= 2; seed++)
+      t.is(await simulated(() => unanswered(seed, crowd)), 0, `seed ${seed}`);
+  });
+}
+
+/** Each client holds a lock with the default ttl when the leader of slow servers dies. Returns how many lose it. */
+function lostLocks(seed: number, clients: number): number {
+  const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
+  const { events, prng } = cluster;
+  cluster.pass(() => cluster.leader !== null);
+  const locks: LockHandle[] = [];
+  for (let number = 0; number < clients; number++) {
+    cluster.client(async (client) => {
+      await new Promise<void>((resolve) => events.after(2_000 * prng.fraction(), null, resolve));
+      locks.push(await client.lock(`lock-${number}`));
+    });
+  }
+  cluster.pass(() => locks.length === clients);
+  for (const { life } of cluster.servers) if (life !== null) life.datagramMs = 0.5;
+  cluster.pass(() => false, 2_000);
+  cluster.leader?.kill();
+  cluster.pass(() => false, 6_000);
+  return locks.filter(({ held }) => !held).length;
+}
+
+test('crowd: 200 holders keep their locks at 0.5 ms a datagram, and the leader dies', async (t) => {
+  for (let seed = 1; seed <= 3; seed++) t.is(await simulated(() => lostLocks(seed, 200)), 0, `seed ${seed}`);
+});
