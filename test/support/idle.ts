@@ -9,6 +9,7 @@ import { diskBytesWritten } from './process-counters.ts';
 import { eventually, startServer, type TestServer } from './processes.ts';
 
 const CLIENTS = 5;
+const WATCHES_MAX = 4;
 
 async function counters(server: TestServer): Promise<{ lastIndex: number; written: number; syncs: number }> {
   const client = await connect({ servers: [server.address], insecure: true });
@@ -104,12 +105,21 @@ export async function idleCluster(
   const cluster = await Cluster.start(t, 3);
   const handles = await holdLocks(() => cluster.connect());
   const written = () => cluster.members.map(({ running }) => diskBytesWritten(running?.pid as number));
-  const before = await settled(written);
-  const seconds = await renewed(t, handles, options.renewals);
-  const bytes = written().map((now, at) => now - (before[at] as number));
-  t.log(`three servers, ${handles.length} held locks, ${seconds} s: ${bytes.join(', ')} bytes written`);
-  t.deepEqual(bytes, [0, 0, 0]);
   const client = await cluster.connect();
+  const term = async () => (await client.status()).term;
+  const watch = async () => {
+    const first = await term();
+    const before = await settled(written);
+    const seconds = await renewed(t, handles, options.renewals);
+    const bytes = written().map((now, at) => now - (before[at] as number));
+    return { before, seconds, bytes, hadElection: (await term()) !== first };
+  };
+  // On a busy machine the leader may stand still for so long that the others elect another one. An election writes.
+  let seen = await watch();
+  for (let tries = 1; seen.hadElection && tries < WATCHES_MAX; tries++) seen = await watch();
+  const { before, seconds, bytes } = seen;
+  t.log(`three servers, ${handles.length} held locks, ${seconds} s: ${bytes.join(', ')} bytes written`);
+  t.deepEqual(bytes, [0, 0, 0], seen.hadElection ? `elections in all ${WATCHES_MAX} watches` : 'no election');
   await client.kv.put('control', 'x');
   if (isDeepStrictEqual(written(), before)) t.log('the file system is none that the kernel counts writes of');
 }
