@@ -12,11 +12,11 @@ import type { Address } from '../transport/interface.ts';
 const LATE_PAUSE_MS_MAX = 500;
 
 /**
- * Returns how long the client leaves a server alone whose refusal took `tookMs`. Datagrams pile up at a server that
+ * Returns how long the client leaves a server alone whose refusal was `lateMs` late. Datagrams pile up at a server that
  * answers late. It cannot see that pile, and so it cannot ask for a pause itself.
  */
-export function pauseAfterLate(tookMs: number): number {
-  return tookMs > NO_LEADER_PAUSE_MS ? Math.min(2 * tookMs, LATE_PAUSE_MS_MAX) : 0;
+export function pauseAfterLate(lateMs: number): number {
+  return lateMs > NO_LEADER_PAUSE_MS ? Math.min(2 * lateMs, LATE_PAUSE_MS_MAX) : 0;
 }
 
 interface Told {

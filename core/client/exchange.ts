@@ -225,7 +225,16 @@ export class Exchange {
     const first = tracker.estimate(to).smoothedMs === null;
     // While a large message is on its way in many fragments, a second copy would only slow it down. So the pause before
     // a repetition begins only when the endpoint reports that the message has arrived.
-    const transmission = { at: clock.now(), to, small, first, isDelivered: small, isRefused: false };
+    const isTimely = small && endpoint.way(to) !== null;
+    const transmission = {
+      at: clock.now(),
+      to,
+      small,
+      first,
+      isTimely,
+      isDelivered: small,
+      isRefused: false,
+    };
     this.#sent.add(transmission);
     // The silence of one server says nothing about the next one, so each begins with a short pause. Only when all
     // servers were asked in vain do the pauses grow. A pinned request makes no tours, so its own silences count, too.
@@ -408,7 +417,7 @@ export class Exchange {
     // copy comes later.
     if (sent === undefined || !sent.small || attempt <= this.#lastAttempt) return;
     this.#lastAttempt = attempt;
-    tracker.estimate(sent.to).sample(clock.now() - sent.at, sent.first);
+    tracker.sample(sent.to, clock.now() - sent.at, sent.first);
   }
 
   #onAck(): void {
@@ -475,9 +484,9 @@ export class Exchange {
     this.#redirects = 0;
     this.#refusals++;
     const from = refused?.to ?? this.#to;
-    const tookMs = refused?.small === true ? clock.now() - refused.at : 0;
-    tracker.told(from, Math.max(comeBackMs, pauseAfterLate(tookMs)), clock.now());
-    if (reason === 'no-leader') tracker.leaderless(from, clock.now(), tookMs);
+    const lateMs = refused?.isTimely === true ? tracker.lateMs(clock.now() - refused.at) : 0;
+    tracker.told(from, Math.max(comeBackMs, pauseAfterLate(lateMs)), clock.now());
+    if (reason === 'no-leader') tracker.leaderless(from, clock.now(), lateMs);
     if (reason === 'not-leader' && leader !== '') {
       if (!outdated) tracker.follow(leader);
     } else if (TRANSIENT.includes(reason)) tracker.refused(this.#to, clock.now());

@@ -36,7 +36,7 @@ export class LeaderSearch {
     return this.#waiting.size === 0;
   }
 
-  /** Calls `ask` once: when its turn comes, when its time is over, or as soon as a leader answers. */
+  /** Calls `ask` once: when its turn comes, when its time is over, or at `found`. */
   wait(clock: Clock, { pauseMs, withinMs, hasPaused = false }: Turn, ask: () => void): Timer {
     const waiting: Waiting = { ask, timer: null };
     if (Number.isFinite(withinMs))

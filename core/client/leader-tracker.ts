@@ -43,11 +43,13 @@ export class LeaderTracker {
   #silences = 0;
   /** For each silent server, when the client noticed its silence. */
   readonly #silentSince = new Map<Address, number>();
-  /** For each server, when it last answered. */
+  /** For each server that is not silent, when it last answered. */
   readonly #heardAt = new Map<Address, number>();
   readonly #comeBack = new ComeBackTimes();
   readonly #leaderless = new LeaderlessTime();
   #knowsMembers = false;
+  #lastLeader: Address | null = null;
+  #shortestRoundTripMs = Number.POSITIVE_INFINITY;
 
   constructor(servers: readonly ServerAddresses[]) {
     assert(servers.length > 0 && servers.length <= SERVERS_MAX, () => `${servers.length} servers`);
@@ -113,6 +115,17 @@ export class LeaderTracker {
     return estimate;
   }
 
+  /** `isRough` is true if the time may include a hello. */
+  sample(address: Address, roundTripMs: number, isRough: boolean): void {
+    this.#shortestRoundTripMs = Math.min(this.#shortestRoundTripMs, roundTripMs);
+    this.estimate(address).sample(roundTripMs, isRough);
+  }
+
+  /** Returns the part of a round trip that the distance does not explain. */
+  lateMs(roundTripMs: number): number {
+    return Math.max(0, roundTripMs - this.#shortestRoundTripMs);
+  }
+
   /**
    * How long to wait for an answer from this server, in milliseconds. If the client never heard from it, it gets as
    * long as the slowest of the others.
@@ -128,6 +141,7 @@ export class LeaderTracker {
   silent(address: Address, now: number): void {
     if (this.#silentSince.size >= 2 * SERVERS_MAX) this.#silentSince.clear();
     this.#silentSince.set(address, now);
+    this.#heardAt.delete(address);
     this.#comeBack.note(address, null, now);
     if (address === this.#current) this.#silences++;
     this.leave(address);
@@ -142,6 +156,7 @@ export class LeaderTracker {
    * must renew it at once. Its lease could end before the client came round to n1 again.
    */
   leads(address: Address): void {
+    this.#lastLeader = address;
     if (this.tours > 0 && this.#known.includes(address)) this.#current = address;
   }
 
@@ -158,7 +173,7 @@ export class LeaderTracker {
     this.#heardAt.set(address, now);
   }
 
-  /** True if the server at `address` has answered so lately that it has hardly restarted since. */
+  /** True if the server at `address` has answered a moment ago, and has not fallen silent since. */
   isAlive(address: Address, now: number): boolean {
     const at = this.#heardAt.get(address);
     return at !== undefined && now - at < RESEND_CEILING_MS;
@@ -192,8 +207,11 @@ export class LeaderTracker {
     this.#knowsMembers = true;
     const newAt = this.#known.findIndex((address) => !before.includes(address));
     if (newAt === -1 || this.search.isEmpty) return;
-    this.#at = newAt;
-    this.#current = this.#known[newAt] as Address;
+    // If a server has just named one of the new members as the leader, the client stays with that one.
+    if (before.includes(this.#current)) {
+      this.#at = newAt;
+      this.#current = this.#known[newAt] as Address;
+    }
     this.search.found();
   }
 
@@ -204,12 +222,13 @@ export class LeaderTracker {
   }
 
   /**
-   * The server at `address` has said after `tookMs` that it knows of no leader. It may have been removed from the
+   * The server at `address` has said, `lateMs` late, that it knows of no leader. It may have been removed from the
    * cluster, but still know the members.
    */
-  leaderless(address: Address, now: number, tookMs: number): void {
-    if (this.#known.length === 1 || this.#leaderless.isOver(now, tookMs, this.#knowsMembers))
-      this.onStranger(address);
+  leaderless(address: Address, now: number, lateMs: number): void {
+    // A leader that still answers and no longer leads was removed or cut off. Then it has no election to work on.
+    const isUrgent = !this.#knowsMembers || address === this.#lastLeader;
+    if (this.#known.length === 1 || this.#leaderless.isOver(now, lateMs, isUrgent)) this.onStranger(address);
   }
 
   /** The server at `address` has refused a request, and wants the next one after `waitMs` at the earliest. */

@@ -8,7 +8,7 @@
 
 /** Most elections end within this time, in milliseconds. */
 const ELECTION_MS = 500;
-/** If a server has answered later than SLOW_MS, the client waits this long instead. It is less than a request's timeout. */
+/** If an answer was more than SLOW_MS late, the client waits this long instead. It is less than ANSWER_TIMEOUT_MS. */
 const SLOW_ELECTION_MS = 8_000;
 const SLOW_MS = 100;
 
@@ -18,14 +18,14 @@ export class LeaderlessTime {
   #isSlow = false;
 
   /**
-   * A server has said after `tookMs` that it has no leader. Returns true if the client should ask it for the members.
-   * `knowsMembers` is false if no server has named them yet.
+   * A server has said, `lateMs` late, that it has no leader. Returns true if the client should ask it for the members.
+   * If `isUrgent`, the client asks after the first refusal, unless that was late.
    */
-  isOver(now: number, tookMs: number, knowsMembers: boolean): boolean {
-    this.#isSlow ||= tookMs > SLOW_MS;
+  isOver(now: number, lateMs: number, isUrgent: boolean): boolean {
+    this.#isSlow ||= lateMs > SLOW_MS;
     if (this.#since === null) {
       this.#since = now;
-      return !knowsMembers;
+      return isUrgent && !this.#isSlow;
     }
     if (now - this.#since < (this.#isSlow ? SLOW_ELECTION_MS : ELECTION_MS)) return false;
     this.clear();

@@ -15,6 +15,8 @@ export interface Transmission {
    * server to start.
    */
   readonly first: boolean;
+  /** True if it left at once and whole. Then only the network and the server can make its answer late. */
+  readonly isTimely: boolean;
   /** True if every part of the message has arrived. */
   isDelivered: boolean;
   /** True if this attempt certainly did not begin the request: a server refused it, or it was never sent. */

@@ -23,37 +23,42 @@ const server = (answer: ResponseBody, members: readonly string[]) =>
     status: (_request, reply) => reply(statusWith(members)),
   });
 
-/** A client whose request waits at A and B for good. Each datagram takes `latencyMs`. */
-function election(latencyMs: number) {
+/** A client whose request waits at A and B for good. Each datagram takes `latencyMs`, and `laterMs` after 100 ms. */
+function election(latencyMs: number, laterMs = latencyMs) {
   const voter = server(NO_LEADER, [A, B]);
   const { clock, servers, client } = scene(
     { [A]: voter, [B]: voter },
     { servers: [A, B], timeoutMs: 60_000 },
   );
   servers.latencyMs = latencyMs;
+  clock.after(100, () => {
+    servers.latencyMs = laterMs;
+  });
   client.kv.get('key').catch(() => {});
   const statuses = () => new Set(servers.of('status').map(({ request }) => request.request)).size;
   return { clock, servers, statuses };
 }
 
-test('no leader: the client asks servers that answer at once for the members every second', async (t) => {
-  const { clock, statuses } = election(1);
-  await pass(clock, 7_000);
-  t.true(statuses() >= 5 && statuses() <= 7, `${statuses()} times`);
-});
+for (const latencyMs of [1, 60]) {
+  test(`no leader: the client asks servers that are ${latencyMs} ms away for the members every second`, async (t) => {
+    const { clock, statuses } = election(latencyMs);
+    await pass(clock, 7_000);
+    t.true(statuses() >= 5 && statuses() <= 7, `${statuses()} times`);
+  });
+}
 
 test('no leader: the client seldom asks slow servers for the members, but it does ask', async (t) => {
-  const { clock, statuses } = election(60);
+  const { clock, statuses } = election(1, 60);
   await pass(clock, 7_000);
   t.is(statuses(), 1);
   await pass(clock, 2_000);
   t.is(statuses(), 2);
 });
 
-test('no leader: the client leaves a server alone for twice the time that its refusal took', async (t) => {
-  const { clock, servers } = election(60);
-  await pass(clock, 3_000);
-  const times = servers.of('kv-get').flatMap(({ at, to }) => (to === A ? [at] : []));
+test('no leader: the client leaves a server alone for twice as long as its refusal was late', async (t) => {
+  const { clock, servers } = election(1, 61);
+  await pass(clock, 6_000);
+  const times = servers.of('kv-get').flatMap(({ at, to }) => (to === A && at > 3_000 ? [at] : []));
   const gaps = times.slice(1).map((at, before) => at - (times[before] as number));
   t.true(gaps.length > 0 && gaps.every((gap) => gap >= 3 * 120), `${gaps}`);
 });
@@ -68,5 +73,25 @@ test('no leader: the client asks a member as soon as it learns of it, whatever p
   const removed = server({ ...NO_LEADER, comeBackMs: 2_000 } as ResponseBody, [C]);
   const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [C]);
   const { clock, client } = scene({ [A]: removed, [C]: leader }, { timeoutMs: 1_000 });
+  t.is(await settled(clock, client.kv.get('key')), null);
+});
+
+test('no leader: the client says hello to a server that has fallen silent, however lately it had answered', async (t) => {
+  const { clock, servers } = election(1);
+  await pass(clock, 300);
+  servers.handlers.clear();
+  await pass(clock, 500);
+  servers.suspected.length = 0;
+  await pass(clock, 1_000);
+  t.deepEqual(new Set(servers.suspected), new Set([A, B]));
+});
+
+test('no leader: if its last leader still answers, the client asks that one for the members at once', async (t) => {
+  const leader = server({ type: 'kv-value', entry: null, revision: 1 }, [A, B]);
+  const { clock, servers, client } = scene({ [A]: leader, [C]: leader }, { servers: [B, A], timeoutMs: 400 });
+  servers.handlers.set(B, server(NO_LEADER, [A, B]));
+  await settled(clock, client.kv.get('key'));
+  await pass(clock, 2_000);
+  for (const removed of [A, B]) servers.handlers.set(removed, server(NO_LEADER, [C]));
   t.is(await settled(clock, client.kv.get('key')), null);
 });
