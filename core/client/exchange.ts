@@ -223,9 +223,9 @@ export class Exchange {
     });
     const small = message.length < DATAGRAM_BYTES_MAX / 2;
     const first = tracker.estimate(to).smoothedMs === null;
+    const isTimely = small && endpoint.way(to) !== null;
     // While a large message is on its way in many fragments, a second copy would only slow it down. So the pause before
     // a repetition begins only when the endpoint reports that the message has arrived.
-    const isTimely = small && endpoint.way(to) !== null;
     const transmission = {
       at: clock.now(),
       to,
