@@ -10,7 +10,10 @@ import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 const tier = process.env.BRAMBLE_TEST_TIER ?? 'test';
-const files = `test/**/*.${tier}.ts`;
+// A file that is named on the command line runs whatever its tier.
+const isNamed = process.argv.slice(2).some((argument) => /^[^!].*\.ts(:[\d,-]+)?$/.test(argument));
+const suffixes = isNamed ? 'test,integration,system,soak,sim,system-soak' : tier;
+const files = suffixes.includes(',') ? `test/**/*.{${suffixes}}.ts` : `test/**/*.${suffixes}.ts`;
 
 // The tests and the program share Node's compile cache, which saves a third of a short test's time. Root keeps its cache
 // out of another user's checkout, since that user's next npm ci could not remove it.
@@ -61,12 +64,12 @@ export default {
   files: [files],
   // Counted from the last result of any test; ava's own 10 s would cut one that is merely quiet. CI runs the simulator beside
   // the other tiers, where it may get no processor for minutes.
-  timeout: { test: '2m', sim: '60m' }[tier] ?? '10m',
+  timeout: { test: '2m', sim: '60m' }[suffixes] ?? '10m',
   sortTestFiles: (left, right) => place(left) - place(right),
   // A process for each file: worker threads now and then crash Node where they end.
   workerThreads: false,
   environmentVariables,
   // A file of the simulator uses all processors. Other tests often wait for a process, a lease or a timer, so it takes
   // several files to keep two processors busy.
-  concurrency: { sim: 1, test: 4, soak: 4, system: 2 }[tier] ?? 1,
+  concurrency: { sim: 1, test: 4, integration: 4, soak: 4, system: 2 }[tier] ?? 1,
 };

@@ -118,6 +118,7 @@ const made = isRoot ? outcomeOf('test:prepare', startBeside('test:prepare'), fal
 await step('lint');
 await step('types');
 await step('test');
+await step('test:integration');
 const simulated = (async () => {
   await made;
   return outcomeOf('test:sim', startBeside('test:sim'), false);

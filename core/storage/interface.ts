@@ -1,6 +1,6 @@
 /**
  * What the server needs of a disk. The real implementation is storage/disk-storage.ts; tests and the simulator have
- * their own. All must pass the same contract suite (test/contract/storage.ts).
+ * their own. All must pass the same contract suite (test/storage/contract.ts).
  *
  * Invariants:
  * - Writes become durable in the order of their numbers.

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { storageContract } from '../contract/storage.ts';
 import { openTest, temporaryDirectory } from '../support/storage-kit.ts';
+import { storageContract } from './contract.ts';
 
 storageContract(test, 'openStorage', async (t) => {
   const directory = await temporaryDirectory(t);

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { storageContract } from '../contract/storage.ts';
 import { MemoryDisk, MemoryStorage } from '../support/memory-storage.ts';
+import { storageContract } from './contract.ts';
 
 storageContract(test, 'MemoryStorage', async () => {
   const disk = new MemoryDisk();

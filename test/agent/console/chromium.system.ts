@@ -1,0 +1,19 @@
+// What people do with the console (tasks.ts), in Chromium.
+
+import test from 'ava';
+import { openBrowser } from '../../support/browser.ts';
+import { PATIENCE_MS } from '../../support/processes.ts';
+import { testTasks } from './tasks.ts';
+
+testTasks(test, 'chromium', async (t) => {
+  const page = await (await openBrowser(t)).newPage();
+  page.setDefaultTimeout(PATIENCE_MS);
+  const errors: string[] = [];
+  page.on('pageerror', (error) => errors.push(error.message));
+  return {
+    page,
+    errors,
+    resize: (width, height) => page.setViewportSize({ width, height }),
+    wheel: (pixels) => page.mouse.wheel(0, pixels),
+  };
+});

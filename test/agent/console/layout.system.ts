@@ -1,0 +1,196 @@
+// The console's page in a real browser, with clusters of all sizes and the longest and oddest words that may come.
+
+import test from 'ava';
+import type { Browser } from 'playwright-core';
+import type { ClusterView } from '../../../agent/api.ts';
+import { artifactPath, holds, openBrowser } from '../../support/browser.ts';
+import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
+import { serveConsole } from './stand.ts';
+
+const MARKUP = '<img src=x onerror="document.title=1">';
+
+/** Servers with the longest names that there may be, each pair of neighbours under a fault. */
+function crowded(servers: number): ClusterView {
+  const ids = Array.from({ length: servers }, (_, at) => `raspberry-in-the-server-room-${at + 10}`);
+  const leader = ids[0]!;
+  return clusterView({
+    node: leader,
+    cluster: MARKUP,
+    leader,
+    nodes: ids.map((id) => nodeView(id, { role: id === leader ? 'leader' : 'follower', health: MARKUP })),
+    links: ids.flatMap((from) =>
+      ids
+        .filter((to) => to !== from)
+        .map((to) => ({ from, to, roundTripMs: 1_234, loss: 0.5, sentPerSecond: 50, reachable: true })),
+    ),
+    locks: [
+      {
+        name: 'x'.repeat(64),
+        mode: 'exclusive',
+        holders: [
+          { session: 1e9, token: 2 ** 52, remainingMs: 3e6, address: `[${'2001:'.repeat(8)}]:54182` },
+        ],
+        waiters: 9_999,
+      },
+      { name: MARKUP, mode: 'shared', holders: [], waiters: 0 },
+    ],
+    faults: ids
+      .slice(1)
+      .map((node, at) =>
+        faultView({ id: `${at}`, kind: 'corrupt', percent: 50, node, peer: ids[at]!, expiresInMs: 3e6 }),
+      ),
+    scenario: {
+      name: MARKUP,
+      state: 'failed',
+      text: `${MARKUP} ${'word '.repeat(40)}${'x'.repeat(80)}`,
+      operations: { ok: 1e9, refused: 1e6, unknown: 1e3 },
+      violations: 3,
+      recoveredAfterMs: 12_345,
+    },
+  });
+}
+
+let browser: Browser;
+const undos: (() => Promise<void> | void)[] = [];
+test.before(async () => {
+  browser = await openBrowser({ teardown: (undo) => void undos.push(undo) });
+});
+test.after.always(async () => {
+  for (const undo of undos) await undo();
+});
+
+for (const servers of [1, 3, 9]) {
+  test.serial(
+    `console, servers with long names, ${servers}: nothing to scroll sideways, and words are never markup`,
+    async (t) => {
+      const page = await browser.newPage();
+      await page.goto(await serveConsole(t, crowded(servers)));
+      await page
+        .getByRole('button', { name: /^Server / })
+        .nth(servers - 1)
+        .waitFor();
+      for (const width of [320, 768, 1280]) {
+        await page.setViewportSize({ width, height: 900 });
+        // Plots follow the window's width a frame later.
+        await holds(page, `document.documentElement.scrollWidth === ${width}`);
+        await page.screenshot({ path: artifactPath(`${servers}-servers-${width}.png`), fullPage: true });
+      }
+      t.is(await page.locator('img').count(), 0);
+      t.true((await page.locator('#scenario').textContent())?.includes(MARKUP));
+      await page.close();
+    },
+  );
+}
+
+for (const servers of [3, 4, 5, 9]) {
+  test.serial(
+    `console, ${servers} servers on a phone: no words lie over other words or a server`,
+    async (t) => {
+      const ids = Array.from({ length: servers }, (_, at) => `n${at + 1}`);
+      const faults = [
+        ...ids.slice(1).map((peer) => faultView({ id: peer, kind: 'rate', kilobitsPerSecond: 256, peer })),
+        faultView({ id: 'cut', node: 'n2', peer: 'n3' }),
+        faultView({ id: 'slow', kind: 'slow-disk', delayMs: 1_000, node: 'n2', peer: null }),
+      ];
+      const nodes = ids.map((id) => nodeView(id));
+      const page = await browser.newPage({ viewport: { width: 390, height: 844 } });
+      await page.goto(await serveConsole(t, clusterView({ nodes, faults })));
+      await page.locator('#ring').getByText('disk +1000 ms').waitFor();
+      // Measure everything at once, since the picture moves while the page settles on its width.
+      const [words, others] = (await page.evaluate(
+        `['#ring .labels g', '#ring .server .body, #ring .server .first'].map((selector) =>
+          [...document.querySelectorAll(selector)]
+            .map((one) => one.getBoundingClientRect().toJSON())
+            .filter(({ width }) => width > 0))`,
+      )) as [Box[], Box[]];
+      t.true(servers > 3 || words.length === 3);
+      for (const [at, one] of words.entries()) {
+        t.false([...words.slice(at + 1), ...others].some((other) => touch(one, other)));
+      }
+      await page.screenshot({ path: artifactPath(`phone-faults-${servers}.png`) });
+      await page.close();
+    },
+  );
+}
+
+test.serial(
+  'console: the dots move again when a busy browser reports “hidden” and “visible” in one batch',
+  async (t) => {
+    const page = await browser.newPage();
+    await page.addInitScript(`window.IntersectionObserver = class {
+    constructor(tell) { this.tell = tell; }
+    observe() { this.tell([{ isIntersecting: false }, { isIntersecting: true }]); }
+  }`);
+    const link = { from: 'n1', to: 'n2', roundTripMs: 1, loss: 0, sentPerSecond: 50, reachable: true };
+    await page.goto(await serveConsole(t, clusterView({ links: [link] })));
+    await page.getByRole('button', { name: 'Server n1' }).waitFor();
+    await holds(
+      page,
+      `(() => {
+    const canvas = document.querySelector('#ring canvas');
+    return canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height).data.some((one) => one > 0);
+  })()`,
+    );
+    await page.close();
+    t.pass();
+  },
+);
+
+test.serial('console: a leader whose agent is silent is drawn as the leader', async (t) => {
+  const silent = nodeView('n1', { role: 'unknown', health: 'its agent is silent' });
+  const page = await browser.newPage();
+  await page.goto(await serveConsole(t, clusterView({ nodes: [silent, nodeView('n2'), nodeView('n3')] })));
+  await page.getByRole('button', { name: 'Server n1: leader, term 3, its agent is silent' }).waitFor();
+  await page.close();
+  t.pass();
+});
+
+test.serial('console: a form that knows no server yet says what is missing', async (t) => {
+  const page = await browser.newPage();
+  await page.goto(await serveConsole(t, clusterView({ leader: null, nodes: [] })));
+  await page.getByRole('button', { name: 'Choose where', disabled: true }).waitFor();
+  await page.close();
+  t.pass();
+});
+
+test.serial(
+  'console: if the agent has too many open pages, the page says so and connects later',
+  async (t) => {
+    const page = await browser.newPage();
+    await page.route('**/api/events*', (route) => route.fulfill({ status: 429, json: {} }), { times: 1 });
+    await page.goto(await serveConsole(t, clusterView()));
+    await page.getByText('Too many pages are open at this agent.').waitFor();
+    await page.getByText('Live from the agent of n1').waitFor();
+    await page.close();
+    t.pass();
+  },
+);
+
+test.serial('console: after the token was confirmed by Enter, the focus is on the button', async (t) => {
+  const page = await browser.newPage();
+  await page.goto(await serveConsole(t, clusterView()));
+  const statuses = [401, 201];
+  await page.route('**/api/faults', (route) => route.fulfill({ status: statuses.shift()!, json: {} }));
+  await page.getByRole('button', { name: 'Cut n1 ↔ n2 for 20 s' }).click();
+  await page.getByLabel('Token').fill('secret');
+  await page.getByLabel('Token').press('Enter');
+  await page.getByText('n1 cut off from n2, for 20 s.').waitFor();
+  t.is(await page.locator(':focus').textContent(), 'Cut n1 ↔ n2 for 20 s');
+  await page.close();
+});
+
+interface Box {
+  readonly x: number;
+  readonly y: number;
+  readonly width: number;
+  readonly height: number;
+}
+
+/** Lines of text may come as close as their empty margins. */
+const MARGIN = 4;
+
+function touch(one: Box, other: Box): boolean {
+  const apart = (from: number, size: number, otherFrom: number, otherSize: number): boolean =>
+    from + size <= otherFrom + MARGIN || otherFrom + otherSize <= from + MARGIN;
+  return !apart(one.x, one.width, other.x, other.width) && !apart(one.y, one.height, other.y, other.height);
+}

@@ -1,0 +1,43 @@
+// Servers cut off from each other by the kernel's own nft: one way, for a time, and not beyond the life of their agent.
+
+import test from 'ava';
+import { KernelNetwork } from '../../support/kernel-network.ts';
+import { eventually } from '../../support/processes.ts';
+
+const tables = (network: KernelNetwork): string => network.inside('nft', 'list', 'tables');
+
+/** Servers send to each other four times a second, so a busy machine cannot explain a silence of this length. */
+const CUT_MS = 4_000;
+
+test('faults by nft: a one-way cut blocks only that direction, ends with its agent, and ends when its time is up', async (t) => {
+  const network = await KernelNetwork.start(t);
+  const cut = { kind: 'partition', peer: 'n2', direction: 'out', ttlSeconds: 3_600 };
+  const fault = await network.add(cut);
+  t.like(fault, { kind: 'partition', peer: 'n2', direction: 'out', hand: 'nft' });
+  t.regex(tables(network), /inet bramble_faults/);
+  await eventually(async () => (await network.way(2, 1)).silentMs > CUT_MS, 'n2 hears nothing of n1');
+  const packets = (await network.faults())[0]?.packets ?? 0;
+  t.true(packets > 0, 'the kernel has counted what it dropped');
+  t.true((await network.way(1, 2)).silentMs < CUT_MS, 'n1 hears n2');
+  t.true((await network.way(3, 1)).silentMs < CUT_MS, 'n3 hears n1');
+  t.log(`${packets} datagrams dropped`);
+  await network.add({ ...cut, peer: 'n3' });
+  const counted = (await network.faults()).find(({ id }) => id === fault.id)?.packets ?? 0;
+  t.true(counted >= packets, 'the kernel counts anew with each change, and the agent goes on');
+  await network.killAgent();
+  await eventually(async () => (await network.way(2, 1)).silentMs < CUT_MS, 'the guard has healed it');
+  await eventually(() => tables(network) === '', 'and nothing is left');
+
+  await network.startAgent();
+  t.is((await network.add({ ...cut, direction: 'both', ttlSeconds: 5 })).hand, 'nft');
+  await eventually(async () => (await network.faults()).length === 0, 'its time is over');
+  await eventually(async () => (await network.way(1, 2)).silentMs < CUT_MS, 'and they hear each other');
+  // If the kernel ended the cut first, the guard must still remove the empty table.
+  await eventually(() => tables(network) === '', 'and nothing is left again');
+  t.notRegex(network.agent?.stderr ?? '', /Cannot end/, 'the guard needed one try');
+
+  await network.add(cut);
+  network.inside('nft', 'flush', 'ruleset');
+  t.deepEqual(await network.faults(), [], 'somebody else has ended it');
+  t.notRegex(network.agent?.stderr ?? '', /guard of the faults has ended/);
+});

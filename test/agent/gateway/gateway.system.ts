@@ -1,0 +1,228 @@
+// Gateways, servers and a proxy that die in turn, under clients that go on: what was acknowledged is there once.
+
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import test from 'ava';
+import { Cluster } from '../../support/cluster.ts';
+import { gatewayClients } from '../../support/gateway-client.ts';
+import { Fleet, jsonOf, startGateway } from '../../support/gateways.ts';
+import {
+  bramble,
+  eventually,
+  freePort,
+  startProgram,
+  startServer,
+  temporaryFolder,
+} from '../../support/processes.ts';
+import { pythonFolder, startPython } from '../../support/python.ts';
+import { RecordedWork } from '../../support/recorded-work.ts';
+
+const CLIENTS = 20;
+
+function haproxyConfig(listen: string, gateways: readonly string[]): string {
+  const servers = gateways.map((address, at) => `  server g${at + 1} ${address} check inter 200ms`);
+  return [
+    'defaults',
+    '  mode http',
+    '  timeout connect 1s',
+    '  timeout client 1m',
+    '  timeout server 1m',
+    'frontend all',
+    `  bind ${listen}`,
+    '  default_backend gateways',
+    'backend gateways',
+    '  balance roundrobin',
+    '  option httpchk GET /v1/status',
+    '  option redispatch',
+    ...servers,
+    '',
+  ].join('\n');
+}
+
+test.serial('twenty Python clients behind HAProxy: each acknowledged record is there once', async (t) => {
+  const cluster = await Cluster.start(t, 3);
+  const admin = await cluster.connect();
+  await cluster.leader(admin);
+  const fleet = await Fleet.start(t, cluster.addresses, 3);
+  const folder = await pythonFolder(t, fleet.gateway(0));
+  const listen = `127.0.0.1:${await freePort()}`;
+  const config = join(folder, 'haproxy.cfg');
+  writeFileSync(config, haproxyConfig(listen, fleet.addresses));
+  const startProxy = () => startProgram(t, 'haproxy', ['-db', '-f', config]);
+  let proxy = startProxy();
+
+  await admin.logs.create('work');
+  const clients = Array.from({ length: CLIENTS }, (_, name) => {
+    const program = `
+stopping = threading.Event()
+signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+number = 0
+while not stopping.is_set():
+    text = "${name} %d" % number
+    print(client.append("work", text), text)
+    number += 1
+    stopping.wait(0.05)
+`;
+    return startPython(t, folder, program, { urls: [`http://${listen}`] });
+  });
+  const lines = (): string[] => clients.flatMap(({ stdout }) => stdout.split('\n').slice(0, -1));
+  const goesOn = async (after: string): Promise<void> => {
+    const before = clients.map(({ stdout }) => stdout.length);
+    const each = (): boolean => clients.every(({ stdout }, at) => stdout.length > (before[at] as number));
+    await eventually(each, `every client appends after ${after}`);
+  };
+
+  await goesOn('the start');
+  for (let round = 0; round < 3; round++) {
+    await fleet.kill(round);
+    await goesOn(`gateway ${round + 1} was killed`);
+    await fleet.launch(round);
+    const leader = await cluster.leader(admin);
+    await cluster.kill(leader);
+    await goesOn(`the leader ${leader.id} was killed`);
+    await cluster.launch(leader);
+  }
+  proxy.kill('SIGKILL');
+  await proxy.ended;
+  proxy = startProxy();
+  await goesOn('HAProxy was killed');
+  for (const client of clients) client.kill('SIGTERM');
+  const ends = await Promise.all(clients.map((client) => client.ended));
+  t.deepEqual(
+    ends.filter(({ code }) => code !== 0).map(({ stderr }) => stderr),
+    [],
+  );
+
+  const { records } = await admin.read('work', { limit: 1_000_000 });
+  const texts = records.map(({ text }) => text);
+  t.is(new Set(texts).size, texts.length, 'no record is there twice');
+  t.deepEqual(
+    lines().filter((line) => `${texts[Number.parseInt(line, 10)]}` !== line.slice(line.indexOf(' ') + 1)),
+    [],
+    'each acknowledged record is where its client was told',
+  );
+  t.is(texts.length, lines().length, 'every client learned what became of its records');
+  t.log(`${texts.length} records, 3 gateways, 3 leaders and HAProxy killed`);
+});
+
+test.serial('a history of clients that went through dying gateways is linearizable', async (t) => {
+  const cluster = await Cluster.start(t, 3);
+  const admin = await cluster.connect();
+  await cluster.leader(admin);
+  const fleet = await Fleet.start(t, cluster.addresses, 3);
+  const file = join(temporaryFolder(t), 'history.jsonl');
+  const work = await RecordedWork.start(t, file, gatewayClients(fleet.urls, 8));
+  for (let round = 0; round < 3; round++) {
+    await work.nextWrite();
+    await fleet.kill(round);
+    await work.nextWrite();
+    const leader = await cluster.leader(admin);
+    await cluster.kill(leader);
+    await work.nextWrite();
+    await cluster.launch(leader);
+    await fleet.launch(round);
+  }
+  await eventually(() => work.counts.done > 100, 'a hundred operations');
+  await work.stop();
+  const { code, stdout, stderr } = await bramble(t, ['check', file]);
+  t.is(code, 0, `${stdout}${stderr}`);
+  t.log(`${JSON.stringify(work.counts)}; ${stdout.toString().trim().split('\n').at(-1)}`);
+});
+
+test.serial(
+  'a request that is repeated with its key after a gateway and the leader die appends only one record',
+  async (t) => {
+    const cluster = await Cluster.start(t, 3);
+    const admin = await cluster.connect();
+    await cluster.leader(admin);
+    const fleet = await Fleet.start(t, cluster.addresses, 2);
+    await admin.logs.create('orders');
+    const order = { method: 'POST', body: 'order 17', headers: { 'idempotency-key': 'order-17' } };
+    const first = await jsonOf(fleet.gateway(0).ask('/logs/orders', order));
+    await fleet.kill(0);
+    await cluster.kill(await cluster.leader(admin));
+    const second = await jsonOf(fleet.gateway(1).ask('/logs/orders', order));
+    t.deepEqual(second, first);
+    const other = await fleet.gateway(1).ask('/logs/orders', { ...order, body: 'order 18' });
+    t.is(other.status, 422);
+    t.is((await admin.read('orders')).records.length, 1);
+  },
+);
+
+test.serial(
+  'when a Python holder is killed, the next client gets the lock, the holder’s bound keys go, and its late write is refused',
+  async (t) => {
+    const server = await startServer(t);
+    const gateway = await startGateway(t, [server.address]);
+    const folder = await pythonFolder(t, gateway);
+    // Only the end of the connection can pass the lock on: the lease would last for an hour.
+    const hold = `
+lock = client.lock("files", ttl=3600).__enter__()
+client.put("registry/" + str(os.getpid()), "here", lock=lock, bound=True)
+print(lock.token)
+signal.pause()
+`;
+    const start = () => startPython(t, folder, hold, { urls: [gateway.url] });
+    const holder = start();
+    const token = await holder.line(/^\d+$/);
+    const next = start();
+    await eventually(async () => {
+      const [lock] = await jsonOf<{ waiters: number }[]>(gateway.ask('/locks'));
+      return lock?.waiters === 1;
+    }, 'the next one waits');
+    const killedAt = performance.now();
+    holder.kill('SIGKILL');
+    const nextToken = await next.line(/^\d+$/);
+    t.log(`the next holder had the lock, and its key, after ${Math.round(performance.now() - killedAt)} ms`);
+    t.true(Number(nextToken) > Number(token));
+    const keys = await jsonOf<{ key: string }[]>(gateway.ask('/kv?prefix=registry/'));
+    t.deepEqual(
+      keys.map(({ key }) => key),
+      [`registry/${next.pid}`],
+    );
+    const headers = { 'bramble-token': `files:${token}` };
+    const late = await gateway.ask('/logs/file_7', { method: 'POST', body: 'late', headers });
+    t.deepEqual([late.status, (await jsonOf(late)).reason], [409, 'token-not-current']);
+  },
+);
+
+test.serial(
+  'a thousand followers that read nothing block neither a writer nor a follower that reads',
+  async (t) => {
+    const server = await startServer(t);
+    const gateway = await startGateway(t, [server.address]);
+    await gateway.ask('/logs/news', { method: 'PUT' });
+    const { hostname, port } = new URL(gateway.url);
+    const request = 'GET /v1/logs/news?as=events HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n';
+    const deaf = await Promise.all(
+      Array.from({ length: 1_000 }, async () => {
+        const socket = connect(Number(port), hostname).on('error', () => {});
+        socket.write(request);
+        await once(socket, 'readable');
+        return socket;
+      }),
+    );
+    t.teardown(() => {
+      for (const socket of deaf) socket.destroy();
+    });
+    const follower = await gateway.ask('/logs/news?as=events');
+    const isFollowed = (async () => {
+      let end = '';
+      for await (const part of follower.body as ReadableStream<Uint8Array>) {
+        end = `${end}${Buffer.from(part)}`.slice(-30_000);
+        if (end.includes('"offset":299')) return true;
+      }
+      return false;
+    })().catch(() => false);
+    const body = 'x'.repeat(20_000);
+    for (let number = 0; number < 300; number++) {
+      t.is((await gateway.ask('/logs/news', { method: 'POST', body })).status, 201);
+    }
+    const hasAll = await isFollowed;
+    const { numbers } = await jsonOf<{ numbers: Record<string, number> }>(gateway.ask('/status'));
+    t.log(JSON.stringify(numbers));
+    t.true(hasAll, `a follower that reads gets every record; the gateway said: ${gateway.running.stderr}`);
+  },
+);

@@ -1,0 +1,80 @@
+// The Python client that gateways serve: its features, and what it does when a gateway dies.
+
+import test from 'ava';
+import { startGateway } from '../../support/gateways.ts';
+import { startServer } from '../../support/processes.ts';
+import { pythonFolder, startPython } from '../../support/python.ts';
+
+test('bramble.py: keys, logs and locks, and errors that say what happened', async (t) => {
+  const server = await startServer(t);
+  const gateway = await startGateway(t, [server.address]);
+  const folder = await pythonFolder(t, gateway);
+  const program = `
+assert client.get("none") is None
+revision = client.put("a/b c?", "grün")
+assert client.entry("a/b c?") == ("grün", revision)
+assert client.keys("a/") == {"a/b c?": "grün"}
+changes = client.watch("a/")
+assert next(changes) == ("a/b c?", "grün", revision)
+client.delete("a/b c?")
+assert next(changes)[:2] == ("a/b c?", None)
+
+client.create_log("jobs")
+client.create_log("jobs")
+assert [client.append("jobs", data) for data in ("one", b"\\xff\\x00", "three")] == [0, 1, 2]
+assert [record.data for record in client.read("jobs", start=1)] == [b"\\xff\\x00", b"three"]
+new = client.follow("jobs", last=1)
+record = next(new)
+assert (record.offset, record.text) == (2, "three")
+client.append("jobs", "four")
+assert next(client.follow("jobs", after=record.id)).text == "four"
+
+with client.lock("files") as lock:
+    assert client.append("file_7", "hello", lock=lock) == 0
+    client.put("registry/me", "here", lock=lock, bound=True)
+    assert client.add("count", 5) == 5 and client.add("count", -7) == -2
+    for wait in (0, 0.1):
+        try:
+            client.lock("files", wait=wait).__enter__()
+            raise AssertionError("two holders")
+        except bramble.Error as error:
+            assert error.reason in ("lock-is-held", "wait-cancelled"), error.reason
+assert client.keys("registry/") == {}
+with client.lock("files") as later:
+    assert later.token > lock.token
+try:
+    client.append("file_7", "x")
+    raise AssertionError("appended without the lock")
+except bramble.Error as error:
+    assert error.reason == "token-required" and not error.may_have_happened
+print("fine")
+`;
+  const { code, stdout, stderr } = await startPython(t, folder, program, { urls: [gateway.url] }).ended;
+  t.deepEqual([code, stdout.toString(), stderr], [0, 'fine\n', '']);
+});
+
+test('bramble.py: when a gateway dies, a holder goes on at the next one, and each of its writes happens once', async (t) => {
+  const server = await startServer(t);
+  const gateways = [
+    await startGateway(t, [server.address]),
+    await startGateway(t, [server.address]),
+  ] as const;
+  const folder = await pythonFolder(t, gateways[0]);
+  const program = `
+client.create_log("jobs", guard="workers")
+lock = client.lock("workers").__enter__()
+for number in range(600):
+    client.append("jobs", str(number), lock=lock)
+    if number == 100:
+        print("under way")
+lock.__exit__(None, None, None)
+texts = [record.text for record in client.read("jobs")]
+assert texts == [str(number) for number in range(600)], texts
+print("fine")
+`;
+  const running = startPython(t, folder, program, { urls: gateways.map(({ url }) => url) });
+  await running.line(/under way/);
+  gateways[0].running.kill('SIGKILL');
+  const { code, stdout, stderr } = await running.ended;
+  t.deepEqual([code, stdout.toString(), stderr], [0, 'under way\nfine\n', '']);
+});

@@ -1,0 +1,317 @@
+// `bramble backup` and `bramble restore`, as people run them.
+
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import test from 'ava';
+import { utf8Text } from '#core/base/bytes.ts';
+import { copyLogs } from '#core/cli/backup/backup.ts';
+import { connect } from '#core/index.ts';
+import type { LogInfo } from '#core/state-machine/commands.ts';
+import { decodeSnapshotPayload } from '#core/wire/peer-codec.ts';
+import {
+  bramble,
+  eventually,
+  freePort,
+  PATIENCE_MS,
+  startBramble,
+  startProgram,
+  startServer,
+  temporaryFolder,
+} from '../../support/processes.ts';
+
+const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+
+test('bramble backup, restore: everything comes back in a new cluster, where no old holder can write', async (t) => {
+  const server = await startServer(t);
+  const client = await connect({ servers: [server.address], insecure: true });
+  t.teardown(() => client.close());
+  await client.kv.put('colour', 'red');
+  await client.logs.create('trimmed');
+  for (let count = 0; count < 5; count++) await client.append('trimmed', `record ${count}\n`);
+  await client.logs.trim('trimmed', 3);
+  await client.logs.create('emptied');
+  for (let count = 0; count < 2; count++) await client.append('emptied', 'x');
+  await client.logs.trim('emptied', 2);
+  const lock = await client.lock('files', { ttlMs: 60_000 });
+  await client.append('file_7', Buffer.from([0, 255, 10]), { lock });
+  await client.append('file_7', 'x'.repeat(300_000), { lock });
+
+  const folder = temporaryFolder(t);
+  const file = join(folder, 'copy');
+  const backup = await server.run(['backup', file]);
+  t.is(backup.code, 0, backup.stderr);
+  t.regex(backup.stdout.toString(), /102 logs with 4 records/);
+  t.is(statSync(file).mode & 0o777, 0o600);
+  await server.kill();
+
+  const data = join(folder, 'data');
+  const listen = server.address;
+  const restored = await bramble(t, ['restore', file, '--data', data, '--listen', listen]);
+  t.is(restored.code, 0, restored.stderr);
+  t.regex(
+    restored.stdout.toString(),
+    new RegExp(`^  bramble server --node n1 --listen ${listen} --data .* --key-file cluster.key$`, 'm'),
+  );
+  const again = await startServer(t, { dataDir: data, listen });
+  t.deepEqual(readFileSync(join(data, 'files', 'file_7')).subarray(0, 4), Buffer.from([0, 255, 10, 120]));
+  const reader = await connect({ servers: [again.address], insecure: true });
+  t.teardown(() => reader.close());
+  t.is((await reader.kv.get('colour'))?.value, 'red');
+  const kept = await reader.read('trimmed', { from: 3 });
+  t.deepEqual(
+    kept.records.map((record) => [record.offset, record.text]),
+    [
+      [3, 'record 3\n'],
+      [4, 'record 4\n'],
+    ],
+  );
+  t.is((await reader.append('trimmed', 'record 5\n')).offset, 5);
+  t.is((await reader.append('emptied', 'x')).offset, 2);
+  const next = await reader.lock('files');
+  t.true(next.token >= 2 ** 32, 'nobody holds it, and tokens go on far above');
+  t.is((await reader.append('file_7', 'new\n', { lock: next })).offset, 2);
+  await t.throwsAsync(() => client.append('file_7', 'from before\n', { lock }));
+
+  const twice = await bramble(t, ['restore', file, '--data', data]);
+  t.is(twice.code, 78);
+  t.regex(twice.stderr, /^A server runs on/);
+  const nowhere = await bramble(t, ['restore', file, '--data', `${data}2`, '--listen', '127.0.0.1:0']);
+  t.is(nowhere.code, 78);
+  t.regex(nowhere.stderr, /--listen is "127.0.0.1:0"/);
+});
+
+test('bramble backup --data: when two of three servers are lost, the third one’s data makes a new cluster', async (t) => {
+  const nodes = ['n1', 'n2', 'n3'];
+  const addresses = await Promise.all(nodes.map(async () => `127.0.0.1:${await freePort()}`));
+  const peers = nodes.map((node, at) => `${node}=${addresses[at]}`).join();
+  const [last, ...others] = await Promise.all(
+    nodes.map((node, at) =>
+      startServer(t, { listen: addresses[at] as string, flags: ['--node', node, '--peers', peers] }),
+    ),
+  );
+  if (last === undefined) return t.fail();
+  const client = await connect({ servers: addresses, insecure: true, timeoutMs: PATIENCE_MS });
+  t.teardown(() => client.close());
+  await client.kv.put('colour', 'red');
+  await client.logs.create('kept');
+  for (const text of ['a', 'b', 'c']) await client.append('kept', text);
+  await client.logs.trim('kept', 1);
+  const lock = await client.lock('files');
+  await client.append('file_7', 'x', { lock });
+  // Two servers are enough to acknowledge a write, so the third may still lack it.
+  const plain = join(last.dataDir, 'files', 'file_7');
+  await eventually(() => existsSync(plain) && statSync(plain).size > 0, 'the last one has everything');
+  for (const server of others) await server.kill();
+
+  const folder = temporaryFolder(t);
+  const copy = join(folder, 'copy');
+  const backUp = ['backup', copy, '--data', last.dataDir];
+  const running = await bramble(t, backUp);
+  t.is(running.code, 1);
+  t.regex(running.stderr, /a server runs on it; stop it first/);
+  await last.kill();
+  const look = () =>
+    readdirSync(last.dataDir, { recursive: true })
+      .map(String)
+      .sort()
+      .map((name) => [name, lstatSync(join(last.dataDir, name)).ctimeMs] as const)
+      // The backup removes the lock file that a killed server leaves.
+      .filter(([name]) => !name.startsWith('lock'));
+  const before = look();
+  const copied = await bramble(t, backUp);
+  t.is(copied.code, 0, copied.stderr);
+  t.regex(copied.stdout.toString(), /: 101 logs with 3 records, as of entry \d+ of term \d+\n/);
+  t.deepEqual(look(), before);
+
+  const data = join(folder, 'data');
+  const environment = { BRAMBLE_INSECURE: '1' };
+  const restored = await bramble(t, ['restore', copy, '--data', data], { environment });
+  t.is(restored.code, 0, restored.stderr);
+  t.regex(restored.stdout.toString(), / --insecure$/m);
+  const again = await startServer(t, { dataDir: data });
+  const reader = await connect({ servers: [again.address], insecure: true });
+  t.teardown(() => reader.close());
+  t.is((await reader.kv.get('colour'))?.value, 'red');
+  t.deepEqual(
+    (await reader.read('kept', { from: 1 })).records.map(({ text }) => text),
+    ['b', 'c'],
+  );
+  t.is((await reader.append('kept', 'd')).offset, 3);
+  const next = await reader.lock('files');
+  t.true(next.token > lock.token);
+  t.is((await reader.append('file_7', 'y', { lock: next })).offset, 1);
+
+  const nothing = await bramble(t, ['backup', copy, '--data', folder]);
+  t.is(nothing.code, 78);
+  t.regex(nothing.stderr, /holds nothing of a cluster/);
+});
+
+test('bramble restore: refuses a damaged, truncated or missing file, and says why', async (t) => {
+  const server = await startServer(t);
+  const folder = temporaryFolder(t);
+  const file = join(folder, 'copy');
+  t.is((await server.run(['backup', file])).code, 0);
+  const whole = readFileSync(file);
+  const flipped = Buffer.from(whole);
+  flipped[400] = (flipped[400] as number) ^ 1;
+  const cases = [
+    ['flipped', flipped, /does not match its checksum/],
+    ['cut', whole.subarray(0, -8), /ends too early/],
+    ['other', Buffer.from('something else altogether'), /no backup of bramble/],
+  ] as const;
+  for (const [name, bytes, problem] of cases) {
+    const path = join(folder, name);
+    writeFileSync(path, bytes);
+    const data = join(folder, `${name}-data`);
+    const { code, stderr } = await bramble(t, ['restore', path, '--data', data]);
+    t.is(code, 4, name);
+    t.regex(stderr, problem);
+    t.deepEqual(existsSync(data) ? readdirSync(data) : [], [], 'no half copy that could be started');
+  }
+  const absent = join(folder, 'absent', 'copy');
+  const unread = await bramble(t, ['restore', absent, '--data', join(folder, 'absent-data')]);
+  t.deepEqual([unread.code, unread.stderr.startsWith('Cannot read ')], [2, true], unread.stderr);
+  const unusable = await bramble(t, ['restore', file, '--data', join(file, 'data')]);
+  t.deepEqual(
+    [unusable.code, unusable.stderr.startsWith('Cannot restore into ')],
+    [78, true],
+    unusable.stderr,
+  );
+  const noFile = await bramble(t, ['restore', folder, '--data', join(folder, 'folder-data')]);
+  t.deepEqual([noFile.code, noFile.stderr.startsWith('Cannot read ')], [2, true], noFile.stderr);
+  const unwritten = await server.run(['backup', absent]);
+  t.deepEqual([unwritten.code, unwritten.stderr.startsWith('Cannot write ')], [2, true], unwritten.stderr);
+});
+
+test('bramble server: half a copy, left by a restore that was killed, does not start as a new cluster', async (t) => {
+  const server = await startServer(t);
+  const folder = temporaryFolder(t);
+  const file = join(folder, 'copy');
+  t.is((await server.run(['backup', file])).code, 0);
+  const whole = readFileSync(file);
+  const pipe = join(folder, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  const data = join(folder, 'data');
+  const restore = startBramble(t, ['restore', pipe, '--data', data]);
+  // The test never writes the end of the backup.
+  const writer = await open(pipe, 'w');
+  t.teardown(() => writer.close());
+  await writer.write(whole.subarray(0, whole.length - 8));
+  await eventually(() => existsSync(join(data, 'files', 'file_0')), 'the restore has begun');
+  restore.child.kill('SIGKILL');
+  await restore.ended;
+  const started = await bramble(t, ['server', '--insecure', '--data', data, '--listen', '127.0.0.1:0']);
+  t.is(started.code, 78);
+  t.regex(started.stderr, /holds half of a copy/);
+});
+
+test('bramble backup: leaves no partial copy when a signal stops it', async (t) => {
+  const folder = temporaryFolder(t);
+  const silent = ['--servers', '127.0.0.1:1', '--insecure', '--timeout', '1h'];
+  const backup = startBramble(t, ['backup', join(folder, 'copy'), ...silent]);
+  await eventually(() => readdirSync(folder).length > 0, 'it has begun');
+  backup.child.kill('SIGTERM');
+  t.is((await backup.ended).signal, 'SIGTERM');
+  t.deepEqual(readdirSync(folder), []);
+});
+
+test('copyLogs: if the server has not kept the old log, copying a log that was deleted and created again fails', async (t) => {
+  const server = await startServer(t);
+  const client = await connect({ servers: [server.address], insecure: true });
+  t.teardown(() => client.close());
+  const fill = async (log: string, texts: readonly string[]): Promise<void> => {
+    await client.logs.create(log);
+    for (const text of texts) await client.append(log, text);
+  };
+  for (const log of ['same', 'other', 'shorter', 'trimmed']) await fill(log, ['a', 'b', 'c']);
+  await client.logs.trim('trimmed', 1);
+  const logs = new Map((await client.logs.list()).map((log) => [log.name, log]));
+  for (const log of ['other', 'shorter', 'trimmed']) await client.logs.delete(log);
+  for (const log of ['other', 'trimmed']) await fill(log, ['a', 'b', 'x']);
+  await fill('shorter', ['a']);
+  await client.append('same', 'd');
+
+  const copied: string[] = [];
+  const copy = (log: string): Promise<number> =>
+    copyLogs(
+      client,
+      { index: 0, logs: [logs.get(log) as LogInfo] },
+      async (data) => void copied.push(Buffer.from(data).toString()),
+    );
+  t.is(await copy('same'), 3);
+  t.deepEqual(copied, ['a', 'b', 'c']);
+  for (const log of ['other', 'shorter', 'trimmed']) {
+    await t.throwsAsync(copy(log), {
+      message: `Cannot copy log "${log}": it was deleted meanwhile, and perhaps created anew`,
+    });
+  }
+});
+
+test('copyLogs: a log that is trimmed, deleted or replaced during the backup is copied as it was', async (t) => {
+  const server = await startServer(t);
+  const client = await connect({ servers: [server.address], insecure: true });
+  t.teardown(() => client.close());
+  const names = ['deleted', 'replaced', 'trimmed'];
+  for (const log of names) {
+    await client.logs.create(log);
+    for (const text of ['a', 'b', 'c']) await client.append(log, text);
+    await client.logs.trim(log, 1);
+  }
+  const payload = decodeSnapshotPayload(await client.state());
+  if (!payload.ok) return t.fail(payload.problem);
+  // Another backup that begins meanwhile must not affect this one.
+  await client.append('trimmed', 'd');
+  await client.state();
+  await client.logs.trim('trimmed', 3);
+  for (const log of ['deleted', 'replaced']) await client.logs.delete(log);
+  await client.logs.create('replaced');
+  await client.append('replaced', 'x');
+
+  const copied: string[] = [];
+  const logs = payload.value.logs.filter(({ name }) => names.includes(name));
+  await copyLogs(
+    client,
+    { index: payload.value.index, logs },
+    async (data) => void copied.push(`${utf8Text(data)}`),
+  );
+  t.deepEqual(copied, ['b', 'c', 'b', 'c', 'b', 'c']);
+});
+
+test('ansible/README.md: the crontab line makes a backup in cron’s environment, and a failure keeps the previous one', async (t) => {
+  const line = /^(?:\S+ ){5}(cd .*backup.*)$/m.exec(
+    readFileSync(join(ROOT, 'ansible', 'README.md'), 'utf8'),
+  )?.[1];
+  const home = temporaryFolder(t);
+  const checkout = join(home, 'bramble');
+  mkdirSync(join(checkout, 'ansible/keys'), { recursive: true });
+  for (const part of ['node_modules', 'agent']) symlinkSync(join(ROOT, part), join(checkout, part));
+  const server = await startServer(t);
+  const environment = `export BRAMBLE_SERVERS=127.0.0.1:1,${server.address} BRAMBLE_INSECURE=1 BRAMBLE_TIMEOUT=5s\n`;
+  writeFileSync(join(checkout, 'ansible/keys/environment'), environment);
+  // Unescape percent signs as cron does. Without a backslash they would end the line.
+  const command = (line ?? '').replaceAll('\\%', '%');
+  const run = () =>
+    startProgram(t, 'env', ['-i', `HOME=${home}`, 'PATH=/usr/bin:/bin', '/bin/sh', '-c', command]).ended;
+  const done = await run();
+  t.deepEqual([done.code, done.stdout.toString(), done.stderr], [0, '', '']);
+  const copies = readdirSync(home).filter((name) => /^bramble-[1-7]\.backup$/.test(name));
+  t.is(copies.length, 1);
+  const copy = readFileSync(join(home, copies[0] as string));
+  await server.kill();
+  const failed = await run();
+  t.is(failed.code, 5);
+  t.regex(failed.stderr, /no answer/);
+  t.deepEqual(readFileSync(join(home, copies[0] as string)), copy);
+});

@@ -1,0 +1,232 @@
+// `bramble lock NAME -- CMD`: what happens to CMD and to everything that it has started when the wrapper or its
+// watcher is killed or stopped.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import test, { type ExecutionContext } from 'ava';
+import { childrenOf } from '../../support/process-table.ts';
+import {
+  ENTRY,
+  eventually,
+  isRunning,
+  type Running,
+  sharedServer,
+  startProgram,
+  temporaryFolder,
+} from '../../support/processes.ts';
+
+const server = sharedServer(test);
+
+// Other systems report too little: no control groups, no sessions, and arguments only as text.
+const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
+
+/** A job that prints its own pid and that of a child, and then runs for a long time. */
+const LONG_JOB = 'sleep 600 & echo "job $$ $!"; wait';
+
+async function jobPids(running: Running): Promise<[number, number]> {
+  const [, shell, child] = (await running.line(/^job /)).split(' ');
+  return [Number(shell), Number(child)];
+}
+
+async function gone(pids: readonly number[]): Promise<void> {
+  await eventually(() => pids.every((pid) => !isRunning(pid)), `processes ${pids.join(', ')} have ended`);
+}
+
+async function free(t: ExecutionContext, name: string): Promise<void> {
+  const next = await server().run(['lock', name, '--wait', '30s', '--', 'true']);
+  t.is(next.code, 0, next.stderr);
+}
+
+/** Finds a wrapper's watcher by its parent and its command line. */
+function watcherOf(wrapper: number): number {
+  const watcher = childrenOf(wrapper).find(({ command }) => command.includes('__watch'));
+  if (watcher === undefined) throw new Error(`wrapper ${wrapper} has no watcher`);
+  return watcher.pid;
+}
+
+async function isWaitedFor(name: string): Promise<void> {
+  await eventually(async () => {
+    const { stdout } = await server().run(['lock', 'list', '--json']);
+    return new RegExp(`${name}.*"waiters":\\[\\{`).test(stdout.toString());
+  }, `lock ${name} is waited for`);
+}
+
+test.serial(
+  'the wrapper’s process group killed with SIGKILL: everything that CMD started ends, however long the lease',
+  async (t) => {
+    const script = `setsid sleep 600 & ${LONG_JOB}`;
+    const args = [process.execPath, ENTRY, 'lock', 'killed', '--ttl', '1h', '--', 'sh', '-c', script];
+    const wrapper = startProgram(t, 'setsid', args, { environment: server().environment });
+    const pids = await jobPids(wrapper);
+    const away = childrenOf(pids[0]).map(({ pid }) => pid);
+    process.kill(-wrapper.pid, 'SIGKILL');
+    await t.notThrowsAsync(gone([...pids, ...away]));
+    await free(t, 'killed');
+  },
+);
+
+test.serial(
+  'the wrapper killed with SIGKILL: CMD that ignores TERM is killed, and the lock becomes free',
+  async (t) => {
+    const script = `trap "" TERM; ${LONG_JOB}`;
+    const wrapper = server().start(['lock', 'ignored', '--', 'sh', '-c', script]);
+    const pids = await jobPids(wrapper);
+    wrapper.kill('SIGKILL');
+    await gone(pids);
+    await free(t, 'ignored');
+  },
+);
+
+test.serial(
+  'the wrapper stopped: CMD ends when another client wants the lock, and the wrapper exits 75 when it resumes',
+  async (t) => {
+    const wrapper = server().start(['lock', 'stopped', '--', 'sh', '-c', LONG_JOB]);
+    const pids = await jobPids(wrapper);
+    wrapper.kill('SIGSTOP');
+    await free(t, 'stopped');
+    await gone(pids);
+    wrapper.kill('SIGCONT');
+    const ended = await wrapper.ended;
+    t.is(ended.code, 75, ended.stderr);
+    // The message appears once. A machine that is too busy to renew the lock loses it first.
+    t.regex(
+      ended.stderr,
+      /^(Another client waits for lock "stopped", and sh stands still|.* is lost: ).*\n$/i,
+    );
+  },
+);
+
+test.serial(
+  'the wrapper stopped while it waits: other clients get the lock, and it gets the lock when it resumes',
+  async (t) => {
+    const holder = server().start(['lock', 'slept']);
+    await holder.line(/^\d+$/);
+    const wrapper = server().start(['lock', 'slept', '--', 'echo', 'ran']);
+    await isWaitedFor('slept');
+    wrapper.kill('SIGSTOP');
+    holder.kill('SIGINT');
+    await holder.ended;
+    await free(t, 'slept');
+    t.is(wrapper.stdout, '');
+    wrapper.kill('SIGCONT');
+    const ended = await wrapper.ended;
+    t.is(ended.code, 0, ended.stderr);
+    t.is(ended.stdout.toString(), 'ran\n');
+  },
+);
+
+test.serial('the watcher stopped: CMD ends, and the wrapper exits 75', async (t) => {
+  const wrapper = server().start(['lock', 'held-up', '--', 'sh', '-c', LONG_JOB]);
+  const pids = await jobPids(wrapper);
+  process.kill(watcherOf(wrapper.pid), 'SIGSTOP');
+  const ended = await wrapper.ended;
+  await gone(pids);
+  t.is(ended.code, 75);
+  t.regex(ended.stderr, /watcher over sh stands still/);
+  await free(t, 'held-up');
+});
+
+test.serial('the watcher killed: the wrapper ends what CMD started, and exits 75', async (t) => {
+  const job = 'trap "" HUP TERM; sleep 600 & echo "job $$ $!"; wait; wait';
+  const wrapper = server().start(['lock', 'watcher', '--', 'sh', '-c', job]);
+  const pids = await jobPids(wrapper);
+  process.kill(watcherOf(wrapper.pid), 'SIGKILL');
+  const ended = await wrapper.ended;
+  t.is(ended.code, 75);
+  t.regex(ended.stderr, /watcher over sh died/);
+  await gone(pids);
+  await free(t, 'watcher');
+});
+
+test.serial('the watcher killed while it waits: CMD does not run, and the wrapper exits 75', async (t) => {
+  const holder = server().start(['lock', 'early-end']);
+  await holder.line(/^\d+$/);
+  const wrapper = server().start(['lock', 'early-end', '--', 'echo', 'ran']);
+  await isWaitedFor('early-end');
+  process.kill(watcherOf(wrapper.pid), 'SIGKILL');
+  const ended = await wrapper.ended;
+  t.is(ended.code, 75);
+  t.is(ended.stdout.toString(), '');
+  t.regex(ended.stderr, /watcher over echo died before it could run/);
+  holder.kill('SIGINT');
+  await holder.ended;
+});
+
+for (const [name, script] of [
+  ['timeout', 'timeout 1h sh -c "$0"; :'],
+  ['a shell with job control', 'set -m; sh -c "$0" & wait'],
+  ['setsid', 'setsid sh -c "$0" & wait'],
+  ['a daemon with an environment of its own', '(setsid env -i "PATH=$PATH" sh -c "$0" &); sleep 600'],
+] as const) {
+  const run = name.startsWith('a daemon') ? onLinux : test.serial;
+  run(`a lost lock ends everything that CMD started: ${name}`, async (t) => {
+    const wrapper = server().start(['lock', 'groups', '--', 'bash', '-c', script, LONG_JOB]);
+    const pids = await jobPids(wrapper);
+    t.is((await server().run(['lock', 'release', 'groups', '--force'])).code, 0);
+    const ended = await wrapper.ended;
+    t.is(ended.code, 75);
+    t.regex(ended.stderr, /bash was stopped/);
+    t.false(pids.some(isRunning));
+  });
+}
+
+test.serial(
+  'as on a Mac, where ps lists the processes: a lost lock ends everything that CMD started',
+  async (t) => {
+    const folder = temporaryFolder(t);
+    // Linux has another letter for "with the environment".
+    const script = '#!/bin/sh\n[ "$2" != -E ] || { shift 3; set -- axeww "$@"; }\nexec /bin/ps "$@"\n';
+    writeFileSync(join(folder, 'ps'), script, { mode: 0o755 });
+    const mac = `data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})`;
+    const environment = { NODE_OPTIONS: `--import "${mac}"`, PATH: `${folder}:${process.env.PATH}` };
+    const job = ['--', 'bash', '-c', '(timeout 1h sh -c "$0" &); sleep 600', LONG_JOB];
+    const wrapper = server().start(['lock', 'mac', ...job], { environment });
+    const pids = await jobPids(wrapper);
+    t.is((await server().run(['lock', 'release', 'mac', '--force'])).code, 0);
+    t.is((await wrapper.ended).code, 75);
+    t.false(pids.some(isRunning));
+  },
+);
+
+onLinux('when CMD exits, its background jobs end, and a daemon that it started goes on', async (t) => {
+  const script = 'setsid sleep 600 >/dev/null 2>&1 & echo $!; set -m; sleep 600 >/dev/null 2>&1 & echo $!';
+  const { code, stdout } = await server().run(['lock', 'leftover', '--', 'bash', '-c', script]);
+  t.is(code, 0);
+  const [daemon, left] = stdout.toString().trim().split('\n').map(Number) as [number, number];
+  t.false(isRunning(left));
+  t.true(isRunning(daemon));
+  process.kill(daemon);
+});
+
+test.serial('each SIGINT reaches CMD once, whether it goes to the group or to the wrapper', async (t) => {
+  const script = 'trap "echo told" INT; echo ready; while [ ! -e "$0" ]; do sleep 0.02; done';
+  const end = join(temporaryFolder(t), 'end');
+  const args = [process.execPath, ENTRY, 'lock', 'once', '--', 'bash', '-c', script, end];
+  const wrapper = startProgram(t, 'setsid', args, { environment: server().environment });
+  await wrapper.line(/^ready$/);
+  const told = (): number => wrapper.stdout.split('told').length - 1;
+  for (const [at, pid] of [-wrapper.pid, wrapper.pid, -wrapper.pid].entries()) {
+    process.kill(pid, 'SIGINT');
+    await eventually(() => told() > at, 'CMD is told');
+    // Leave time for a duplicate signal to arrive.
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    t.is(told(), at + 1);
+  }
+  writeFileSync(end, '');
+  t.is((await wrapper.ended).code, 0);
+});
+
+onLinux('CMD inherits the descriptors, limits and environment that its wrapper started with', async (t) => {
+  const folder = temporaryFolder(t);
+  const script = `exec 5>five 9>nine; export NAME=$(printf 'caf\\351')
+    ulimit -Sn 321
+    "$0" "$1" lock given -- sh -c 'echo written >&5; printf %s "$NAME" >&9; ulimit -Sn' || exit; :`;
+  const options = { folder, environment: server().environment };
+  const ended = await startProgram(t, 'bash', ['-c', script, process.execPath, ENTRY], options).ended;
+  t.is(ended.code, 0, ended.stderr);
+  t.is(ended.stdout.toString(), '321\n');
+  t.is(readFileSync(join(folder, 'five'), 'latin1'), 'written\n');
+  t.is(readFileSync(join(folder, 'nine'), 'latin1'), 'caf\xe9');
+  t.false(existsSync(join(folder, 'core')));
+});

@@ -1,0 +1,88 @@
+// Three real servers of which one has trouble with its disk: damage, stalls, no room. The others go on, and it comes
+// back.
+
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ExecutionContext } from 'ava';
+import { connect } from '#core/index.ts';
+import { Cluster, type Member, startWorkload } from '../support/cluster.ts';
+import { eventually } from '../support/processes.ts';
+import { recordsOf } from '../support/segment.ts';
+
+/** Flips one bit early in the server's log, where valid records follow. */
+function damage(member: Member): void {
+  const folder = join(member.dataDir, 'wal');
+  const segment = join(folder, readdirSync(folder).sort()[0] as string);
+  const bytes = readFileSync(segment);
+  const at = Math.floor(recordsOf(bytes).length / 3);
+  bytes[at] = (bytes[at] as number) ^ 4;
+  writeFileSync(segment, bytes);
+}
+
+/** Damages the log of a follower or of the leader. That server must become a voter again without an operator's help. */
+export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' | 'follower'): Promise<void> {
+  const cluster = await Cluster.start(t, 3);
+  const client = await cluster.connect();
+  const work = await startWorkload(cluster, 3);
+  await eventually(() => work.ledger.acknowledged > 50, 'some work is done');
+  const leader = await cluster.leader(client);
+  const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
+  await cluster.kill(victim);
+  damage(victim);
+  const since = performance.now();
+  await cluster.launch(victim);
+  await victim.running?.errorLine(/is damaged at offset \d+: .*this server begins anew/);
+  await cluster.until(client, `${victim.id} votes again`, ({ members }) =>
+    members.some((one) => one.id === victim.id && one.voter && one.reachable && one.durableIndex > 0),
+  );
+  t.log(
+    `the ${whose}, ${victim.id}: a voter again ${Math.round(performance.now() - since)} ms after its start`,
+  );
+  await eventually(() => !existsSync(join(victim.dataDir, 'damaged-1')), 'what was damaged is removed');
+  t.deepEqual(await work.stop(), []);
+  t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
+}
+
+const TROUBLE = {
+  'slow-disk': { kind: 'slow-disk', delayMs: 8_000 },
+  'full-disk': { kind: 'full-disk', delayMs: 0 },
+} as const;
+const DISK_ALONE = { peer: null, direction: 'both', jitterMs: 0, percent: 0, kilobitsPerSecond: 0 } as const;
+
+/**
+ * A server's disk stalls or is full. A leader must hand over, and a follower must not delay the others. Afterwards the
+ * server takes part again.
+ */
+export async function goesOnWithout(
+  t: ExecutionContext,
+  whose: 'leader' | 'follower',
+  trouble: keyof typeof TROUBLE,
+): Promise<void> {
+  const cluster = await Cluster.start(t, 3, { flags: ['--allow-fault-injection'] });
+  const client = await cluster.connect();
+  const work = await startWorkload(cluster, 3);
+  await eventually(() => work.ledger.acknowledged > 50, 'some work is done');
+  const leader = await cluster.leader(client);
+  const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
+  const own = await connect({ servers: [victim.address], insecure: true });
+  t.teardown(() => own.close());
+  work.slowestMs();
+  const since = performance.now();
+  await own.faults.add('disk', 120_000, { ...DISK_ALONE, ...TROUBLE[trouble] });
+  if (whose === 'leader') {
+    await cluster.until(client, 'another leads', (status) => ![null, victim.id].includes(status.leader));
+    t.log(`${trouble}: another led after ${Math.round(performance.now() - since)} ms`);
+  }
+  const before = work.ledger.acknowledged;
+  await eventually(() => work.ledger.acknowledged > before + 100, 'work goes on');
+  t.log(`the slowest append meanwhile took ${Math.round(work.slowestMs())} ms`);
+  const [fault] = await own.faults.list();
+  t.true((fault?.hits ?? 0) > 0, 'the disk was in trouble');
+  await own.faults.clear();
+  const goal = Math.max(...(await client.status()).members.map((member) => member.commitIndex));
+  await cluster.until(client, `${victim.id} catches up`, ({ members }) =>
+    members.some((one) => one.id === victim.id && one.durableIndex >= goal),
+  );
+  t.deepEqual(await work.stop(), [], 'no request failed');
+  t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
+}

@@ -1,0 +1,122 @@
+// A server was away while a large log grew. It gets only what it lacks, even if it dies while it catches up, and
+// clients do not wait for it.
+
+import type { ExecutionContext } from 'ava';
+import { type Client, connect } from '#core/index.ts';
+import { Cluster, type Member } from '../support/cluster.ts';
+import { megabytes } from '../support/process-counters.ts';
+import { eventually } from '../support/processes.ts';
+
+const RECORD_BYTES = 262_144;
+const LOG = 'file_7';
+
+async function fill(client: Client, bytes: number): Promise<void> {
+  const record = Buffer.alloc(RECORD_BYTES, 'bramble ');
+  await using lock = await client.lock('files', { ttlMs: 60_000 });
+  let left = bytes / RECORD_BYTES;
+  const one = async (): Promise<void> => {
+    while (left-- > 0) {
+      await client.append(LOG, record, { lock });
+    }
+  };
+  await Promise.all(Array.from({ length: 8 }, one));
+}
+
+/** Bytes that have come to the one server that this client knows, since it started; null while it does not answer. */
+async function receivedBytes(own: Client): Promise<number | null> {
+  const status = await own.status().catch(() => null);
+  return (
+    status?.servers[0]?.status?.metrics.find(({ name }) => name === 'network_bytes_received')?.value ?? null
+  );
+}
+
+interface Latencies {
+  readonly ms: number[];
+  stop(): Promise<void>;
+}
+
+/** Makes small appends one after the other, as an unrelated client would, and times them. */
+function measure(client: Client): Latencies {
+  const ms: number[] = [];
+  let stopping = false;
+  const work = (async () => {
+    while (!stopping) {
+      const since = performance.now();
+      await client.append('others', 'a record\n');
+      ms.push(performance.now() - since);
+      await new Promise((resolve) => setTimeout(resolve, 5));
+    }
+  })();
+  return {
+    ms,
+    stop: () => {
+      stopping = true;
+      return work;
+    },
+  };
+}
+
+function summary(ms: readonly number[]): string {
+  const sorted = [...ms].sort((a, b) => a - b);
+  const at = (part: number) => Math.round(sorted[Math.floor(part * (sorted.length - 1))] ?? 0);
+  return `median ${at(0.5)} ms, p99 ${at(0.99)} ms, most ${at(1)} ms`;
+}
+
+export async function catchingUp(
+  t: ExecutionContext,
+  sizes: { readonly before: number; readonly missed: number },
+): Promise<void> {
+  const cluster = await Cluster.start(t, 3);
+  const client = await cluster.connect(60_000);
+  await client.logs.create('others');
+  await fill(client, sizes.before);
+  const leader = await cluster.leader(client);
+  const away = cluster.members.find((member) => member !== leader) as Member;
+  t.is(await cluster.stop(away), 0);
+  await fill(client, sizes.missed);
+  const compacted = async () => {
+    const status = await client.status();
+    const own = status.servers.find((server) => server.status?.node === status.leader)?.status;
+    const index = own?.metrics.find(({ name }) => name === 'snapshot_index')?.value ?? 0;
+    return index > (status.members.find(({ id }) => id === away.id)?.durableIndex ?? 0);
+  };
+  await eventually(compacted, 'the others have compacted what it lacks');
+  const { count } = await client.read(LOG, { from: 0, limit: 1 });
+
+  const work = measure(await cluster.connect(60_000));
+  t.teardown(() => work.stop());
+  await eventually(() => work.ms.length >= 100, 'others are at work');
+  const quiet = work.ms.splice(0);
+  const since = performance.now();
+  await cluster.launch(away);
+  // Ask only this server. If the client also waited for the others, the transfer would be over before the kill.
+  const own = await connect({ servers: [away.address], insecure: true });
+  t.teardown(() => own.close());
+  let first = 0;
+  await eventually(async () => {
+    first = (await receivedBytes(own)) ?? first;
+    return first > sizes.missed / 3;
+  }, 'a third has come');
+  await cluster.kill(away);
+  await cluster.launch(away);
+  await cluster.until(client, 'it has everything', ({ leader: node, members }) => {
+    const [goal, at] = [node, away.id].map((id) => members.find((one) => one.id === id)?.appliedIndex ?? 0);
+    return at !== undefined && goal !== undefined && at > 0 && goal - at < 50;
+  });
+  let second = 0;
+  await eventually(async () => {
+    second = (await receivedBytes(own)) ?? 0;
+    return second > 0;
+  }, 'it says what has come');
+  const seconds = ((performance.now() - since) / 1_000).toFixed(1);
+  await work.stop();
+  const travelled = first + second;
+  t.log(
+    `${LOG} has ${count} records, ${megabytes(count * RECORD_BYTES)}; missing ${megabytes(sizes.missed)}`,
+  );
+  t.log(`${megabytes(travelled)} travelled, ${megabytes(first)} of these before it was killed; ${seconds} s`);
+  t.log(`others' appends before: ${summary(quiet)}; meanwhile: ${summary(work.ms)}`);
+  // What the server had received before the kill was in no snapshot yet, so that part is sent again.
+  t.true(second < 0.8 * (sizes.before + sizes.missed), 'what it has does not travel again');
+  t.log(await cluster.verifyFiles([LOG, 'others']));
+}

@@ -1,8 +1,0 @@
-// The link loses a fifth of the datagrams each way, and duplicates and reorders others.
-
-import test from 'ava';
-import { lossyLink } from '../support/lossy-link.ts';
-import { scale } from '../support/scale.ts';
-
-test('clients over a lossy link: every acknowledged record is stored exactly once, in one order', (t) =>
-  lossyLink(t, { clients: 20, appends: scale(200), seed: 20 }));

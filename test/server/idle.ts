@@ -1,0 +1,125 @@
+// A server that has sessions, held locks and an agent that looks at it, and nothing to do: it must not write a byte.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { ExecutionContext } from 'ava';
+import { type Client, connect, type LockHandle } from '#core/index.ts';
+import { startAgent } from '../support/agents.ts';
+import { Cluster } from '../support/cluster.ts';
+import { diskBytesWritten } from '../support/process-counters.ts';
+import { eventually, startServer, type TestServer } from '../support/processes.ts';
+
+const CLIENTS = 5;
+const WATCHES_MAX = 4;
+
+async function counters(server: TestServer): Promise<{ lastIndex: number; written: number; syncs: number }> {
+  const client = await connect({ servers: [server.address], insecure: true });
+  try {
+    const metrics = (await client.status()).servers[0]?.status?.metrics ?? [];
+    const value = (name: string) => metrics.find((metric) => metric.name === name)?.value ?? -1;
+    return {
+      lastIndex: value('last_index'),
+      written: value('disk_bytes_written'),
+      syncs: value('disk_syncs'),
+    };
+  } finally {
+    await client.close();
+  }
+}
+
+/** Returns the result of `look` once it has stayed the same for a while, since files are written in the background. */
+async function settled<Seen>(look: () => Seen | Promise<Seen>): Promise<Seen> {
+  let before = await look();
+  for (let quiet = 0; quiet < 3; quiet++) {
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    const now = await look();
+    if (!isDeepStrictEqual(now, before)) quiet = -1;
+    before = now;
+  }
+  return before;
+}
+
+/** Each client holds a lock of its own, and one together with all others. */
+async function holdLocks(connected: () => Promise<Client>): Promise<LockHandle[]> {
+  const handles: LockHandle[] = [];
+  for (let count = 0; count < CLIENTS; count++) {
+    const client = await connected();
+    await client.kv.put(`key-${count}`, 'x');
+    handles.push(await client.lock(`own-${count}`), await client.lock('all', { shared: true }));
+  }
+  return handles;
+}
+
+/** Lets `renewals` renewals of every lock pass, and says how many seconds that took. */
+async function renewed(
+  t: ExecutionContext,
+  handles: readonly LockHandle[],
+  renewals: number,
+): Promise<number> {
+  const counts = new Map<LockHandle, number>();
+  for (const handle of handles) handle.onRenewed(() => counts.set(handle, (counts.get(handle) ?? 0) + 1));
+  const since = performance.now();
+  await eventually(
+    () => handles.every((handle) => (counts.get(handle) ?? 0) >= renewals || !handle.held),
+    `${renewals} renewals of every lock`,
+    renewals * 500 * 4 + 60_000,
+  );
+  t.true(
+    handles.every((handle) => handle.held),
+    'every lock is held all the while',
+  );
+  return Math.round((performance.now() - since) / 1_000);
+}
+
+/** Lets `renewals` renewals of every held lock pass. */
+export async function idle(t: ExecutionContext, options: { readonly renewals: number }): Promise<void> {
+  const server = await startServer(t);
+  const agent = await startAgent(t, server);
+  const connected = async (): Promise<Client> => {
+    const client = await connect({ servers: [server.address], insecure: true });
+    t.teardown(() => client.close());
+    return client;
+  };
+  const handles = await holdLocks(connected);
+  const look = async () => ({ ...(await counters(server)), kernel: diskBytesWritten(server.pid) });
+  const before = await settled(look);
+  const seconds = await renewed(t, handles, options.renewals);
+  const after = await look();
+  t.log(
+    `${CLIENTS} sessions, ${handles.length} held locks, ${seconds} s: ${after.kernel - before.kernel} bytes written`,
+  );
+  t.deepEqual(after, before, 'nothing is written');
+  t.is((await agent.view()).locks.length, CLIENTS + 1, 'and the agent has looked');
+
+  const client = await connected();
+  await client.kv.put('control', 'x');
+  const control = diskBytesWritten(server.pid);
+  if (control === after.kernel) t.log('the file system is none that the kernel counts writes of');
+  t.true((await counters(server)).written > after.written, 'a change is written, and counted');
+}
+
+/** The same for a cluster of three: no server may write, not even the leader, which keeps the leases. */
+export async function idleCluster(
+  t: ExecutionContext,
+  options: { readonly renewals: number },
+): Promise<void> {
+  const cluster = await Cluster.start(t, 3);
+  const handles = await holdLocks(() => cluster.connect());
+  const written = () => cluster.members.map(({ running }) => diskBytesWritten(running?.pid as number));
+  const client = await cluster.connect();
+  const term = async () => (await client.status()).term;
+  const watch = async () => {
+    const first = await term();
+    const before = await settled(written);
+    const seconds = await renewed(t, handles, options.renewals);
+    const bytes = written().map((now, at) => now - (before[at] as number));
+    return { before, seconds, bytes, hadElection: (await term()) !== first };
+  };
+  // On a busy machine the leader may stand still for so long that the others elect another one. An election writes.
+  let seen = await watch();
+  for (let tries = 1; seen.hadElection && tries < WATCHES_MAX; tries++) seen = await watch();
+  const { before, seconds, bytes } = seen;
+  t.log(`three servers, ${handles.length} held locks, ${seconds} s: ${bytes.join(', ')} bytes written`);
+  t.deepEqual(bytes, [0, 0, 0], seen.hadElection ? `elections in all ${WATCHES_MAX} watches` : 'no election');
+  await client.kv.put('control', 'x');
+  if (isDeepStrictEqual(written(), before)) t.log('the file system is none that the kernel counts writes of');
+}
