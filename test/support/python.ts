@@ -1,9 +1,34 @@
-// Programs in Python that use the client which a gateway serves.
+// Python in tests: programs that use the client which a gateway serves, and tools from PyPI.
 
-import { writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { TestGateway } from './gateways.ts';
 import { type Running, startProgram, type Teardown, temporaryFolder } from './processes.ts';
+
+const run = promisify(execFile);
+
+const ENVIRONMENTS = join(import.meta.dirname, '..', '..', '.artifacts', 'python');
+
+/** The marker file comes last, so an interrupted installation starts again. */
+const INSTALL = `[ -e "$1/complete" ] && exit
+python3 -m venv --clear "$1" && "$1/bin/pip" install --quiet --no-compile -r "$2" && touch "$1/complete"`;
+
+/**
+ * Resolves to the `bin` folder of a virtual environment with the packages that `python-SET.txt` pins. It is installed
+ * once for each content of that file and each Python version. Concurrent callers wait for one installation.
+ */
+export async function pythonTools(set: string): Promise<string> {
+  const requirements = join(import.meta.dirname, `python-${set}.txt`);
+  const { stdout: version } = await run('python3', ['-VV']);
+  const hash = createHash('sha256').update(version).update(readFileSync(requirements)).digest('hex');
+  const folder = join(ENVIRONMENTS, `${set}-${hash.slice(0, 12)}`);
+  mkdirSync(ENVIRONMENTS, { recursive: true });
+  await run('flock', [`${folder}.lock`, 'sh', '-c', INSTALL, 'sh', folder, requirements]);
+  return join(folder, 'bin');
+}
 
 export interface PythonOptions {
   /** The gateways that `client` knows. */
