@@ -210,6 +210,8 @@ class DiskStorage implements Storage {
     return this.#records.replacedBytes;
   }
 
+  setRetentionSource(): void {}
+
   applyFiles(effects: readonly FileEffect[], index = Number.POSITIVE_INFINITY): void {
     assert(this.#closing === null, 'records applied after close');
     this.#records.apply(effects, { isNews: index > this.#recoveredIndex });

@@ -11,7 +11,7 @@
  */
 
 import type { HardState, LogEntry } from '../raft/types.ts';
-import type { FileEffect, LogInfo } from '../state-machine/commands.ts';
+import type { FileEffect, Keep, LogInfo } from '../state-machine/commands.ts';
 
 export { DamageError } from '../base/errors.ts';
 export type { EntryType, HardState, LogEntry } from '../raft/types.ts';
@@ -94,6 +94,13 @@ export interface StorageCounters {
   snapshotBytes: number;
 }
 
+/** What decides how a log's records are split into files. Both functions are cheap and never throw. */
+export interface RetentionSource {
+  /** The cluster version as of the last applied entry. */
+  version(): number;
+  keep(log: string): Keep;
+}
+
 export interface Storage {
   readonly recovered: Recovered;
   /** The server has taken over the state and the entries in `recovered`. Storage drops its references to them. */
@@ -121,6 +128,8 @@ export interface Storage {
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
   readonly replacedBytes: number;
 
+  /** Called once, before any entry is applied. Without a source, storage writes the files of cluster version 4. */
+  setRetentionSource(source: RetentionSource): void;
   /**
    * Queues changes to the record files. They are written later, in the order given. Never waits. `index` is the entry
    * that they come from. A stop does not wait for what a start has only applied again.

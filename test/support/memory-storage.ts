@@ -113,6 +113,8 @@ export class MemoryStorage implements Storage {
     this.#last = { index: last?.index ?? 0, term: last?.term ?? 0 };
   }
 
+  setRetentionSource(): void {}
+
   takenOver(): void {
     this.recovered = withoutContent(this.recovered);
   }

@@ -142,6 +142,10 @@ export class Replica {
       peerService: this.#peerService,
       pump: () => this.pump(),
     });
+    storage.setRetentionSource({
+      version: () => raft.log.configurationAt(this.#appliedIndex).version,
+      keep: (log) => this.#machine.keeps.get(log),
+    });
     storage.onDurable((durable) => this.#onDurable(durable));
   }
 
