@@ -7,7 +7,6 @@
  * come, the clock when a time is over.
  */
 
-import { discard } from '../base/bytes.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Machine } from '../state-machine/machine.ts';
 import type { Remote } from '../transport/interface.ts';
@@ -101,11 +100,7 @@ export class Server {
     // No other turn is scheduled meanwhile, since the rest of this one does the work.
     this.#scheduled = true;
     this.#inbox.hearPeers((remote, message) => this.#replica.receive(remote, message));
-    this.#inbox.hearClients((remote, message) => {
-      this.#service.receive(remote, message);
-      // What the client wants written is in a log entry by now. A small message shares its buffer with others.
-      if (message.length === message.buffer.byteLength) discard(message);
-    });
+    this.#inbox.hearClients((remote, message) => this.#service.receive(remote, message));
     this.#scheduled = false;
     this.#replica.pump();
     if (!this.#inbox.isEmpty) this.#schedule();

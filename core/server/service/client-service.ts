@@ -7,6 +7,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { discard } from '../../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { ClusterChange, Command, Effects, Grant } from '../../state-machine/commands.ts';
@@ -148,10 +149,10 @@ export class ClientService {
       return;
     }
     this.#options.counters.addKind('request', request.body.type);
-    this.#dispatch(caller, request);
+    this.#dispatch(caller, request, message);
   }
 
-  #dispatch(caller: Caller, request: ClientRequest): void {
+  #dispatch(caller: Caller, request: ClientRequest, message: Uint8Array): void {
     const { body } = request;
     if (body.type === 'ping') return this.#respond(caller, { type: 'pong', node: this.#options.node });
     if (body.type === 'status')
@@ -178,7 +179,10 @@ export class ClientService {
         this.#introduce(request.session, body.names);
         return this.#respond(caller, { type: 'kept-alive' });
       case 'operation':
-        return this.#operations.receive(caller, request, body);
+        return this.#operations.receive(caller, request, body, () => {
+          // A small message shares its buffer with others.
+          if (message.length === message.buffer.byteLength) discard(message);
+        });
       case 'renew':
         return this.#renew(caller, request, body);
       case 'lease':

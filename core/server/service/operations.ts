@@ -66,8 +66,17 @@ export class Operations {
     this.#options = options;
   }
 
-  /** `isConfirmed`: a majority has just confirmed that this server leads, so it may deny what the state forbids. */
-  receive(caller: Caller, request: ClientRequest, body: OperationBody, isConfirmed = false): void {
+  /**
+   * @param onCopied - called once the log has its own copy of the request. Until then the request's bytes must stay valid.
+   * @param isConfirmed - a majority has just confirmed that this server leads, so it may deny what the state forbids
+   */
+  receive(
+    caller: Caller,
+    request: ClientRequest,
+    body: OperationBody,
+    onCopied: () => void,
+    isConfirmed = false,
+  ): void {
     const { operation, slot } = body;
     const machine = this.#options.machine();
     const { memory, counters, keeper } = this.#options;
@@ -76,7 +85,7 @@ export class Operations {
     if (state.type === 'no-session') return this.#options.refuseSession(caller, session);
     const deny = (reason: Reason): void => {
       if (isConfirmed) this.#options.refuse(caller, CODES.badRequest, reason);
-      else this.#options.confirmed(caller, () => this.receive(caller, request, body, true));
+      else this.#options.confirmed(caller, () => this.receive(caller, request, body, onCopied, true));
     };
     this.#options.touch(session, caller);
     if (slot === undefined) memory.forgetBelow(session, answeredBelow);
@@ -107,10 +116,6 @@ export class Operations {
       case 'unseen':
         break;
     }
-    // While a majority was asked, the state came to allow this append, but its bytes were returned. So the client has to
-    // send them again.
-    if (isConfirmed && operation.type === 'append')
-      return this.#options.refuse(caller, CODES.unavailable, 'queue-full');
     // The state machine has not seen the request, but it may be in the log and not applied yet.
     if (memory.pending(session, sequence) !== null) {
       counters.add('repeated.pending');
@@ -128,8 +133,9 @@ export class Operations {
     if (operation.type === 'acquire' && isOneTooMany(machine, session, operation))
       return deny('too-many-grants');
     const refused = this.#propose(caller, request, body);
-    if (refused === 'version-too-low') deny(refused);
-    else if (refused !== null) this.#options.refuse(caller, CODES.unavailable, refused);
+    if (refused === null) onCopied();
+    else if (refused === 'version-too-low') deny(refused);
+    else this.#options.refuse(caller, CODES.unavailable, refused);
   }
 
   /** Tells a client that its request is under way. */

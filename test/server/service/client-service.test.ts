@@ -150,8 +150,9 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
   t.deepEqual(answers, ['renewed', 'refused', 'refused']);
 });
 
-test('ClientService: if an append becomes valid while the leader asks a majority, the client must resend it, as its bytes are gone', (t) => {
+test('ClientService: a large append that becomes valid during the confirmation is proposed with all its bytes', (t) => {
   const machine = new Machine();
+  const proposed: Command[] = [];
   const answers: string[] = [];
   const confirmations: ((index: number | null) => void)[] = [];
   const apply = (command: Command): void => {
@@ -163,7 +164,9 @@ test('ClientService: if an append becomes valid while the leader asks a majority
     memory: new SessionMemory(),
     clock: new ManualClock(),
     counters: new Counters(),
-    propose: () => t.fail('it has no record to write'),
+    propose: (command: Command) => ({ index: proposed.push(structuredClone(command)) }),
+    keeper: { silentWaiters: () => [] },
+    positions: () => ({ lastIndex: 2, appliedIndex: 2 }),
     send: (_to: Remote, message: Uint8Array) => {
       const response = decodeResponse(message);
       if (response.ok && response.value.body.type === 'refused') answers.push(response.value.body.reason);
@@ -171,18 +174,19 @@ test('ClientService: if an append becomes valid while the leader asks a majority
     confirm: (done: (index: number | null) => void) => confirmations.push(done),
     leadership: () => ({ serving: true, leader: '', reason: 'none' }),
   } as unknown as ClientServiceOptions);
-  const operation = { type: 'append', log: 'a', data: new Uint8Array(9), fence: null } as const;
+  const operation = { type: 'append', log: 'a', data: new Uint8Array(100_000).fill(7), fence: null } as const;
   const sequence = SESSION_WINDOW + 1;
   const numbers = { request: 1, attempt: 1, session: 1, sequence, answeredBelow: 1 };
   service.receive(
     { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' },
-    encodeRequest({ ...numbers, body: { type: 'operation', operation } }),
+    encodeRequest({ ...numbers, body: { type: 'operation', operation } }).slice(),
   );
   t.deepEqual(answers, [], 'its number is too high, and a majority has to confirm that');
   const earlier = { type: 'kv-delete', key: 'a' } as const;
   apply({ type: 'request', session: 1, sequence: 2, answeredBelow: 2, silent: [], operation: earlier });
   for (const done of confirmations) done(0);
-  t.deepEqual(answers, ['queue-full']);
+  t.deepEqual(answers, []);
+  t.like(proposed, [{ operation }]);
 });
 
 test('ClientService: an observer that names a session neither keeps it alive nor makes the leader write its releases', (t) => {
