@@ -100,9 +100,11 @@ test('bramble restore: the locks of a backup are free, and the keys that were bo
   const other = await connect({ servers: [restored.address], insecure: true });
   t.teardown(() => other.close());
   t.deepEqual(await keysOf(other, ''), ['once', 'stays']);
-  const values: (string | null)[] = [];
-  for await (const { value } of other.kv.watch('bound', { since: 0 })) if (values.push(value) === 2) break;
-  t.deepEqual(values, ['', null], 'who watches the keys learns that it is gone');
+  const watch = other.kv.watch('bound', { since: 1, keys: ['bound'] });
+  for await (const change of watch) {
+    t.like(change, { key: 'bound', value: null }, 'a resumed watch reports the deletion');
+    break;
+  }
   await other.kv.put('once', '2');
   await other.kv.put('once', '1', { idempotencyKey: 'a' });
   t.is((await other.kv.get('once'))?.value, '2', 'the first answer is kept');

@@ -3,13 +3,24 @@
 
 import { join } from 'node:path';
 import test from 'ava';
+import { readPayload } from '#core/cli/backup/backup.ts';
+import { BackupReader } from '#core/cli/backup/backup-file.ts';
 import { connect } from '#core/index.ts';
 import { snapshotMachine } from '#core/server/replica/initial-state.ts';
 import { decodeCommand } from '#core/wire/command-codec.ts';
+import { decodeMachine } from '#core/wire/snapshot-codec.ts';
+import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
 
 const VERSIONS = [1, 2, 3, 4];
+
+async function boundKeysOf(backup: string): Promise<Set<string>> {
+  const file = await BackupReader.open(backup);
+  const image = decodeMachine(readPayload(await file.block()).machine);
+  await file.close();
+  return new Set(image.ok ? image.value.boundKeys.map(({ key }) => key) : []);
+}
 
 for (const version of VERSIONS) {
   const fixture = new URL(`../fixtures/cluster-version-${version}.json.gz`, import.meta.url);
@@ -38,6 +49,7 @@ for (const version of VERSIONS) {
     const restored = join(folder, 'restored');
     const { code, stderr } = await bramble(t, ['restore', join(folder, 'backup'), '--data', restored]);
     t.is(code, 0, stderr);
+    const bound = await boundKeysOf(join(folder, 'backup'));
     const [was, is] = await Promise.all(
       [join(folder, 'data'), restored].map(async (dataDir) => {
         const server = await startServer(t, { dataDir });
@@ -49,10 +61,14 @@ for (const version of VERSIONS) {
           name,
           (await client.read(name, { from: start })).records,
         ]);
-        return { keys: await client.kv.list(), records: await Promise.all(records) };
+        // A restore renumbers the revisions and deletes the bound keys.
+        const entries = await collect(client.kv.list());
+        const keys = entries.filter(({ key }) => !bound.has(key)).map(({ key, value }) => [key, value]);
+        return { keys, records: await Promise.all(records) };
       }),
     );
     t.true((was?.records.length ?? 0) > 2);
+    t.true((was?.keys.length ?? 0) > 0);
     t.deepEqual(was, is);
   });
 }

@@ -1,43 +1,18 @@
-/** Does the work of `bramble backup` and `bramble restore`. */
+/** Implements `bramble backup`. */
 
-import { readdir, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { hex } from '../../base/bytes.ts';
 import type { Reason } from '../../base/codes.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { DamageError, RefusedError } from '../../base/errors.ts';
-import { KV_CHANGES_KEPT, SPACE_CHECK_MS, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
+import { RefusedError } from '../../base/errors.ts';
 import type { Client } from '../../index.ts';
-import { nodeClock } from '../../node/clock.ts';
-import { nodeEntropy } from '../../node/crypto.ts';
-import { createLogger } from '../../node/logger.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
-import type { MachineImage } from '../../state-machine/image.ts';
-import { isName } from '../../state-machine/validate.ts';
-import { DirectoryInUseError } from '../../storage/directory-lock.ts';
-import { openStorage } from '../../storage/disk-storage.ts';
-import type { Storage } from '../../storage/interface.ts';
-import { OtherThingsError } from '../../storage/own-directory.ts';
-import { realFileSystem } from '../../storage/real-file-system.ts';
 import { decodeSnapshotPayload, encodeSnapshotPayload, type SnapshotPayload } from '../../wire/peer-codec.ts';
-import { decodeMachine, encodeMachine } from '../../wire/snapshot-codec.ts';
 import { withClient } from '../client.ts';
 import type { Output } from '../io/output.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
-import { badConfiguration, CommandError, EXIT, wrongUsage } from '../process/exit.ts';
-import { HALF_RESTORED } from '../server/data-directory.ts';
-import { readIdentity } from '../server/server-config.ts';
+import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { openStopped } from './backup-directory.ts';
-import { BackupReader, writeBackup } from './backup-file.ts';
-import { startLine } from './start-line.ts';
-
-/**
- * The restored cluster skips so many fencing tokens. Its new tokens are then higher than all that the old cluster
- * granted after the backup, up to 4 billion.
- */
-const TOKENS_SKIPPED = 2 ** 32;
+import { writeBackup } from './backup-file.ts';
 
 /** How often a copy is started. A new leader, a deleted log or a trimmed one can each end a copy early. */
 const TRIES_MAX = 10;
@@ -49,7 +24,7 @@ const OUTRUN: readonly Reason[] = ['no-such-log', 'trimmed-away', 'history-trimm
 /** How many records are read by a log's name at a time. Large ones must fit into the memory of a small machine. */
 const NAMED_RECORDS_MAX = 64;
 
-function readPayload(bytes: Uint8Array): SnapshotPayload {
+export function readPayload(bytes: Uint8Array): SnapshotPayload {
   const payload = decodeSnapshotPayload(bytes);
   if (!payload.ok) throw new CommandError(`The state cannot be read: ${payload.problem}`, EXIT.refused);
   return payload.value;
@@ -123,7 +98,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
 }
 
 /** Shows on a terminal how much was copied, at each MiB. */
-function counting(output: Output, done: string): (bytes: Uint8Array) => void {
+export function counting(output: Output, done: string): (bytes: Uint8Array) => void {
   let sizeBytes = 0;
   let told = 0;
   return ({ length }) => {
@@ -223,172 +198,4 @@ function replaced(name: string): CommandError {
     `Cannot copy log "${name}": it was deleted meanwhile, and perhaps created anew`,
     EXIT.refused,
   );
-}
-
-export async function restore(context: Context): Promise<number> {
-  const { positionals, folder, settings, output } = context;
-  const directory = fromFolder(folder, settings.text('data') as string);
-  const { node, cluster, address } = readIdentity(settings);
-  const file = await BackupReader.open(fromFolder(folder, positionals[0] as string));
-  const logger = createLogger({ node });
-  const ports = { fileSystem: realFileSystem, clock: nodeClock, entropy: nodeEntropy, logger };
-  const before = await namesIn(directory);
-  const storage = await openForRestore({ directory, ...ports });
-  let isWhole = false;
-  const work = async (): Promise<number> => {
-    if (!storage.recovered.fresh) {
-      throw badConfiguration(`${directory} is in use already; give --data an empty directory`);
-    }
-    // Without this file, a server that starts before the end would take the directory for an empty one.
-    await writeFile(join(directory, HALF_RESTORED), '');
-    await realFileSystem.syncDirectory(directory);
-    const self = { node, storageId: storage.recovered.storageId, address, voter: true };
-    const payload = readPayload(await file.block());
-    checkNames(payload);
-    const old = decodeConfiguration(payload.configuration);
-    const configuration = encodeConfiguration({
-      clusterId: hex(nodeEntropy.bytes(16)),
-      clusterName: cluster,
-      version: old.ok ? old.value.version : 1,
-      members: [self],
-    });
-    const logs: LogInfo[] = [];
-    const tell = counting(output, 'Restored');
-    const next = async (): Promise<Uint8Array> => {
-      const data = await file.block();
-      tell(data);
-      return data;
-    };
-    for (const log of payload.logs) logs.push(await restoreLog(storage, log, next));
-    if ((await file.block()).length > 0)
-      throw new CommandError('The backup goes on after its end', EXIT.refused);
-    const machine = renewed(payload.machine, logs);
-    await write(storage, { ...payload, configuration, machine, logs });
-    await rm(join(directory, HALF_RESTORED));
-    isWhole = true;
-    if (settings.switch('json')) await output.json({ data: directory, logs: logs.length });
-    else {
-      const { before, command } = await startLine(context, directory);
-      await output.line(`${directory} holds ${logs.length} logs. Start a server on it:`);
-      if (before !== null) await output.line(`  ${before}     # or the key that the cluster had`);
-      await output.line(`  ${command}`);
-    }
-    return EXIT.fine;
-  };
-  const full = whenFull(storage, directory);
-  try {
-    return await Promise.race([work(), full.failure]);
-  } finally {
-    full.forget();
-    await storage.close();
-    await file.close();
-    // A server would start on half a copy as a new and empty cluster, so whatever was written is removed.
-    if (!isWhole && storage.recovered.fresh) {
-      for (const name of await namesIn(directory))
-        if (!before.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
-    }
-  }
-}
-
-/**
- * Fails once the disk is full. A server would wait until there is room, but a person who restores a backup would not
- * know why nothing happens.
- */
-function whenFull(storage: Storage, directory: string) {
-  let timer: NodeJS.Timeout | undefined;
-  const failure = new Promise<never>((_, reject) => {
-    timer = setInterval(() => {
-      if (storage.space !== 'full') return;
-      reject(new CommandError(`Cannot restore into ${directory}: the disk is full`, EXIT.refused));
-    }, SPACE_CHECK_MS);
-  });
-  return { failure, forget: () => clearInterval(timer) };
-}
-
-function namesIn(directory: string): Promise<string[]> {
-  return readdir(directory).catch(() => []);
-}
-
-async function openForRestore(options: Parameters<typeof openStorage>[0]): Promise<Storage> {
-  try {
-    return await openStorage(options);
-  } catch (error) {
-    const { directory } = options;
-    if (error instanceof DirectoryInUseError) {
-      throw badConfiguration(`A server runs on ${directory}; give --data an empty directory`);
-    }
-    const { code, message } = error as NodeJS.ErrnoException;
-    if (error instanceof DamageError || error instanceof OtherThingsError || code !== undefined) {
-      throw badConfiguration(`Cannot restore into ${directory}: ${message}; give --data an empty directory`);
-    }
-    throw error;
-  }
-}
-
-/** A log's name becomes the name of a file. In a forged backup it could be the path of any file. */
-function checkNames({ logs }: SnapshotPayload): void {
-  const wrong = logs.find(({ name }) => !isName(name));
-  if (wrong === undefined) return;
-  const problem = `${JSON.stringify(wrong.name)} is no name of a log`;
-  throw new CommandError(
-    `Cannot restore from this file: ${problem}; no bramble has written it`,
-    EXIT.refused,
-  );
-}
-
-/**
- * Writes the records of one log into its file, and returns the log as it is now. Of records that were trimmed before
- * the backup, only the number is known.
- */
-async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Uint8Array>): Promise<LogInfo> {
-  const { id, name, start, count } = log;
-  // If the log was trimmed, its chain of checksums begins anew, since the records that it was computed from are gone.
-  // Their length is unknown as well: each counts as one byte, the least that a record has.
-  let chain = 0;
-  let bytes = start;
-  storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
-  for (let ordinal = start; ordinal < count; ordinal++) {
-    const data = await next();
-    chain = crc32c(data, chain);
-    bytes += data.length;
-    storage.stage([{ type: 'record', id, data }]);
-    if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4) await storage.filesWritten();
-  }
-  if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
-    throw new CommandError(`The backup's records of log ${name} are not those that it names`, EXIT.refused);
-  }
-  return { ...log, bytes, chain };
-}
-
-function renewed(machine: Uint8Array, logs: readonly LogInfo[]): Uint8Array {
-  const image = decodeMachine(machine);
-  if (!image.ok) throw new CommandError(`The state cannot be read: ${image.problem}`, EXIT.refused);
-  const nextToken = image.value.nextToken + TOKENS_SKIPPED;
-  const ended = { sessions: [], locks: [], boundKeys: [] };
-  return encodeMachine({ ...image.value, ...ended, ...withoutBound(image.value), nextToken, logs });
-}
-
-/** The locks end here, and with them the keys that are bound to them. A program that watches keys learns of it. */
-function withoutBound(
-  image: Pick<MachineImage, 'boundKeys' | 'entries' | 'changes' | 'revision'>,
-): Pick<MachineImage, 'entries' | 'changes' | 'revision'> {
-  const bound = new Set(image.boundKeys.map(({ key }) => key));
-  const deletions = Array.from(bound, (key, at) => ({ key, value: null, revision: image.revision + at + 1 }));
-  return {
-    entries: image.entries.filter(({ key }) => !bound.has(key)),
-    changes: [...image.changes, ...deletions].slice(-KV_CHANGES_KEPT),
-    revision: image.revision + bound.size,
-  };
-}
-
-async function write(storage: Storage, payload: SnapshotPayload): Promise<void> {
-  const { term, index } = payload;
-  const durable = new Promise<void>((resolve, reject) => {
-    storage.onDurable(() => resolve());
-    storage.onFatal(reject);
-  });
-  storage.write({ hardState: { term, votedFor: null, commitIndex: index } });
-  await durable;
-  if (!(await storage.saveSnapshot(payload)))
-    throw new CommandError('There is no room for the data', EXIT.refused);
 }

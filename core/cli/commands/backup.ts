@@ -40,18 +40,28 @@ const RESTORE_FLAGS = SERVER_FLAGS.filter(({ name }) =>
   ['node', 'data', 'listen', 'advertise', 'cluster'].includes(name),
 );
 
+const FLOOR_FLAG: Flag = {
+  name: 'floor',
+  type: 'integer',
+  placeholder: 'N',
+  help: 'issue tokens, revisions and ids above N instead of above the time of day; command line only',
+};
+
 export const RESTORE: Command = {
   words: ['restore'],
   family: 'server',
   summary: 'Make a new cluster of one server from a backup',
   details: [
-    'Fills an empty data directory. Then start bramble server with the same flags, and let other servers join. It is a new cluster: all locks are free, and new tokens are far above the old ones, so that no old holder can write.',
+    'Fills an empty data directory. Then start bramble server with the same flags. Restore on one machine only: the other servers join with empty directories.',
+    'It is a new cluster. Locks, leases and bound keys are gone. Fencing tokens, revisions, session ids and log ids continue above a floor, so none that a client still holds can match. Record offsets and idempotency keys are kept.',
+    'The floor is the time of day in microseconds since 1970, so check the clock first. If the clock cannot be set, give --floor a number above every token and revision that a client may hold, such as the output of `date +%s000000` on another machine. Never use a floor twice.',
   ],
   positionals: [{ name: 'FILE' }],
-  flags: [...RESTORE_FLAGS, CONFIG_FLAG, JSON_FLAG],
+  flags: [...RESTORE_FLAGS, FLOOR_FLAG, CONFIG_FLAG, JSON_FLAG],
   exits: [EXIT.refused],
+  exitNotes: ['78 if the clock is implausible and --floor is not given.'],
   examples: ['bramble restore /mnt/usb/bramble.backup --data /var/lib/bramble --listen 10.0.0.11:7700'],
   async run(context) {
-    return (await import('../backup/backup.ts')).restore(context);
+    return (await import('../backup/restore.ts')).restore(context);
   },
 };

@@ -1,0 +1,209 @@
+/** Implements `bramble restore`: fills an empty data directory from a backup, as a new cluster of one server. */
+
+import { readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { hex } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
+import { DamageError } from '../../base/errors.ts';
+import { SPACE_CHECK_MS, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
+import { nodeClock } from '../../node/clock.ts';
+import { nodeEntropy } from '../../node/crypto.ts';
+import { createLogger } from '../../node/logger.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
+import type { LogInfo } from '../../state-machine/commands.ts';
+import { highestIssued, restoredImage } from '../../state-machine/restore.ts';
+import { isName } from '../../state-machine/validate.ts';
+import { DirectoryInUseError } from '../../storage/directory-lock.ts';
+import { openStorage } from '../../storage/disk-storage.ts';
+import type { Storage } from '../../storage/interface.ts';
+import { OtherThingsError } from '../../storage/own-directory.ts';
+import { realFileSystem } from '../../storage/real-file-system.ts';
+import type { SnapshotPayload } from '../../wire/peer-codec.ts';
+import { decodeMachine, encodeMachine } from '../../wire/snapshot-codec.ts';
+import type { Context } from '../parsing/command.ts';
+import { fromFolder } from '../parsing/paths.ts';
+import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
+import { HALF_RESTORED } from '../server/data-directory.ts';
+import { readIdentity } from '../server/server-config.ts';
+import { counting, readPayload } from './backup.ts';
+import { BackupReader } from './backup-file.ts';
+import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
+import { startLine } from './start-line.ts';
+
+interface Restored {
+  readonly data: string;
+  readonly logs: number;
+  readonly floor: number;
+}
+
+export async function restore(context: Context): Promise<number> {
+  const { positionals, folder, settings, output } = context;
+  const directory = fromFolder(folder, settings.text('data') as string);
+  const { node, cluster, address } = readIdentity(settings);
+  const given = givenFloor(context);
+  const path = fromFolder(folder, positionals[0] as string);
+  const file = await BackupReader.open(path);
+  const { mtimeMs: modifiedMs } = await stat(path);
+  const logger = createLogger({ node });
+  const ports = { fileSystem: realFileSystem, clock: nodeClock, entropy: nodeEntropy, logger };
+  const before = await namesIn(directory);
+  const storage = await openForRestore({ directory, ...ports });
+  let isWhole = false;
+  const work = async (): Promise<number> => {
+    if (!storage.recovered.fresh) {
+      throw badConfiguration(`${directory} is in use already; give --data an empty directory`);
+    }
+    // Without this file, a server that starts before the end would take the directory for an empty one.
+    await writeFile(join(directory, HALF_RESTORED), '');
+    await realFileSystem.syncDirectory(directory);
+    const self = { node, storageId: storage.recovered.storageId, address, voter: true };
+    const payload = readPayload(await file.block());
+    checkNames(payload);
+    const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
+    const old = decodeConfiguration(payload.configuration);
+    const configuration = encodeConfiguration({
+      clusterId: hex(nodeEntropy.bytes(16)),
+      clusterName: cluster,
+      version: old.ok ? old.value.version : 1,
+      members: [self],
+    });
+    const logs: LogInfo[] = [];
+    const tell = counting(output, 'Restored');
+    const next = async (): Promise<Uint8Array> => {
+      const data = await file.block();
+      tell(data);
+      return data;
+    };
+    for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
+    if ((await file.block()).length > 0)
+      throw new CommandError('The backup goes on after its end', EXIT.refused);
+    const machine = encodeMachine({ ...image, logs });
+    await write(storage, { ...payload, configuration, machine, logs });
+    await rm(join(directory, HALF_RESTORED));
+    isWhole = true;
+    await report(context, { data: directory, logs: logs.length, floor });
+    return EXIT.fine;
+  };
+  const full = whenFull(storage, directory);
+  try {
+    return await Promise.race([work(), full.failure]);
+  } finally {
+    full.forget();
+    await storage.close();
+    await file.close();
+    // A server would start on half a copy as a new and empty cluster, so whatever was written is removed.
+    if (!isWhole && storage.recovered.fresh) {
+      for (const name of await namesIn(directory))
+        if (!before.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
+    }
+  }
+}
+
+/**
+ * Fails once the disk is full. A server would wait until there is room, but a person who restores a backup would not
+ * know why nothing happens.
+ */
+function whenFull(storage: Storage, directory: string) {
+  let timer: NodeJS.Timeout | undefined;
+  const failure = new Promise<never>((_, reject) => {
+    timer = setInterval(() => {
+      if (storage.space !== 'full') return;
+      reject(new CommandError(`Cannot restore into ${directory}: the disk is full`, EXIT.refused));
+    }, SPACE_CHECK_MS);
+  });
+  return { failure, forget: () => clearInterval(timer) };
+}
+
+function namesIn(directory: string): Promise<string[]> {
+  return readdir(directory).catch(() => []);
+}
+
+async function openForRestore(options: Parameters<typeof openStorage>[0]): Promise<Storage> {
+  try {
+    return await openStorage(options);
+  } catch (error) {
+    const { directory } = options;
+    if (error instanceof DirectoryInUseError) {
+      throw badConfiguration(`A server runs on ${directory}; give --data an empty directory`);
+    }
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (error instanceof DamageError || error instanceof OtherThingsError || code !== undefined) {
+      throw badConfiguration(`Cannot restore into ${directory}: ${message}; give --data an empty directory`);
+    }
+    throw error;
+  }
+}
+
+/** A log's name becomes the name of a file. In a forged backup it could be the path of any file. */
+function checkNames({ logs }: SnapshotPayload): void {
+  const wrong = logs.find(({ name }) => !isName(name));
+  if (wrong === undefined) return;
+  const problem = `${JSON.stringify(wrong.name)} is no name of a log`;
+  throw new CommandError(
+    `Cannot restore from this file: ${problem}; no bramble has written it`,
+    EXIT.refused,
+  );
+}
+
+/**
+ * Writes the records of one log into its file, and returns the log as it is now. Of records that were trimmed before
+ * the backup, only the number is known.
+ */
+async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Uint8Array>): Promise<LogInfo> {
+  const { id, name, start, count } = log;
+  // If the log was trimmed, its chain of checksums begins anew, since the records that it was computed from are gone.
+  // Their length is unknown as well: each counts as one byte, the least that a record has.
+  let chain = 0;
+  let bytes = start;
+  storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
+  for (let ordinal = start; ordinal < count; ordinal++) {
+    const data = await next();
+    chain = crc32c(data, chain);
+    bytes += data.length;
+    storage.stage([{ type: 'record', id, data }]);
+    if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4) await storage.filesWritten();
+  }
+  if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
+    throw new CommandError(`The backup's records of log ${name} are not those that it names`, EXIT.refused);
+  }
+  return { ...log, bytes, chain };
+}
+
+/** The state of the new cluster, and the floor of its numbers. */
+function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highest'>) {
+  const image = decodeMachine(payload.machine);
+  if (!image.ok) throw new CommandError(`The state cannot be read: ${image.problem}`, EXIT.refused);
+  const floor = chooseFloor({ ...input, highest: highestIssued(image.value) });
+  // The manifest says which records follow in the file.
+  return { image: restoredImage({ ...image.value, logs: payload.logs }, floor), floor };
+}
+
+/** A floor in the environment or in a configuration file would be used again by the next restore. */
+function givenFloor({ settings }: Context): number | null {
+  const floor = settings.number('floor');
+  if (floor === null || settings.source('floor') === 'flag') return floor;
+  throw badConfiguration('Each restore needs its own floor: give --floor on the command line only');
+}
+
+async function report(context: Context, { data, logs, floor }: Restored): Promise<void> {
+  const { settings, output } = context;
+  if (settings.switch('json')) return output.json({ data, logs, floor });
+  const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
+  await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
+  const { before, command } = await startLine(context, data);
+  await output.line(`${data} holds ${logs} logs. Start a server on it:`);
+  if (before !== null) await output.line(`  ${before}     # or the key that the cluster had`);
+  await output.line(`  ${command}`);
+}
+
+async function write(storage: Storage, payload: SnapshotPayload): Promise<void> {
+  const { term, index } = payload;
+  const durable = new Promise<void>((resolve, reject) => {
+    storage.onDurable(() => resolve());
+    storage.onFatal(reject);
+  });
+  storage.write({ hardState: { term, votedFor: null, commitIndex: index } });
+  await durable;
+  if (!(await storage.saveSnapshot(payload)))
+    throw new CommandError('There is no room for the data', EXIT.refused);
+}
