@@ -12,6 +12,7 @@
  */
 
 import { CODES, type Code, codeRow, type Reason } from './codes.ts';
+import { escapeControls } from './printable.ts';
 
 export class BrambleError extends Error {
   override readonly name: string = 'BrambleError';
@@ -24,7 +25,8 @@ export class BrambleError extends Error {
     message: string,
     options: { code: Code | null; reason?: Reason; definite: boolean; cause?: unknown },
   ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    // Messages quote names and keys, and programs print and log them.
+    super(escapeControls(message), options.cause === undefined ? undefined : { cause: options.cause });
     this.code = options.code;
     this.reason = options.reason ?? 'none';
     this.definite = options.definite;

@@ -1,5 +1,6 @@
 /** The public entry of the command line (`bramble/cli`), for a program that adds commands to those of core. */
 
+export { escapeControls } from '../base/printable.ts';
 export { nodeClock } from '../node/clock.ts';
 export { openToOthers } from '../node/keys-file.ts';
 export { createLogger } from '../node/logger.ts';

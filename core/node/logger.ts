@@ -9,6 +9,7 @@
 import { fstatSync } from 'node:fs';
 import process from 'node:process';
 import type { LogFields, Logger, LogLevel } from '../base/ports.ts';
+import { escapeControls } from '../base/printable.ts';
 
 const LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 const PRIORITIES: Readonly<Record<LogLevel, string>> = {
@@ -35,7 +36,9 @@ export function createLogger(options: {
       if (LEVELS.indexOf(level) < least) return;
       const line = { level, message, node: options.node };
       // `line` is spread twice: its fields come first, and no field of the same name replaces them.
-      write(`${journal ? PRIORITIES[level] : ''}${JSON.stringify({ ...line, ...fields, ...line })}\n`);
+      const json = JSON.stringify({ ...line, ...fields, ...line });
+      // JSON.stringify leaves C1 and bidirectional controls as they are.
+      write(`${journal ? PRIORITIES[level] : ''}${escapeControls(json)}\n`);
     },
   };
 }

@@ -38,3 +38,7 @@ test('BrambleError: each error is an instance of the class for its decision, and
   );
   t.true(known.every((error) => error instanceof BrambleError));
 });
+
+test('errors: a name in a message cannot start a new line or reverse the text', (t) => {
+  t.is(new UsageError('Cannot put "a\nb\u202e"').message, 'Cannot put "a\\u000ab\\u202e"');
+});

@@ -42,3 +42,11 @@ test('createLogger: for journald a line begins with its priority', (t) => {
   logger.log('warn', 'm');
   t.is(lines[0], '<4>{"level":"warn","message":"m","node":"n1"}\n');
 });
+
+test('createLogger: escapes control and bidirectional characters, and keeps their values', (t) => {
+  const lines: string[] = [];
+  const name = 'a\x1b\x7f\x9b\u061c\u200f\u2028\u202e\u2066é';
+  createLogger({ node: 'n1', write: (line) => lines.push(line) }).log('info', name, { name });
+  t.regex(lines[0]!, /^[ -~é]+\n$/);
+  t.like(JSON.parse(lines[0]!), { message: name, name });
+});

@@ -5,9 +5,12 @@
  * disk), that is a failure. `onClosed` tells the command's runner which of the two it is. The runner ends the command,
  * and everything written afterwards is dropped. Colours appear only on a terminal, and never with NO_COLOR.
  *
- * Clients may store names and values with control characters, which a terminal would obey. So lines on a terminal show
- * them as escapes. In a pipe everything is written as it was given, and so are records (`write`) on a terminal.
+ * Names and values may contain control characters, which a terminal would obey, and bidirectional controls. They are
+ * escaped in lines on a terminal, and always in JSON and on stderr, which often ends up in a log. Lines in a pipe are
+ * data and stay as they are, and so do records (`write`).
  */
+
+import { escapeControls } from '../../base/printable.ts';
 
 export type Colour = 'red' | 'green' | 'yellow' | 'bold' | 'dim';
 
@@ -35,17 +38,16 @@ const COLOUR_CODES: Readonly<Record<Colour, string>> = {
   dim: '2',
 };
 
-/**
- * The control characters that lines show as escapes; tab and newline are none of them. bramble's own colours and the
- * end of a Windows line match as a whole, and stay.
- */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: these are the ones to take out
-const CONTROLS = /\x1b\[(?:0|1|2|31|32|33)m|\r\n|[\x00-\x08\x0b-\x1f\x7f-\x9f]/g;
+/** What a line keeps unescaped: tabs and line ends, and in a command that uses colours, those too. */
+const LAYOUT = /(\r?\n|\t)/;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code begins with ESC
+const LAYOUT_AND_COLOURS = /(\r?\n|\t|\x1b\[(?:0|1|2|31|32|33)m)/;
 
-function harmless(text: string): string {
-  return text.replace(CONTROLS, (found) =>
-    found.length > 1 ? found : `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+function harmless(text: string, kept = LAYOUT): string {
+  return text
+    .split(kept)
+    .map((part, at) => (at % 2 === 0 ? escapeControls(part) : part))
+    .join('');
 }
 
 interface Stream {
@@ -67,6 +69,7 @@ export function streamOutput(
   let closed = false;
   let failed = false;
   let progressShown = false;
+  let kept = LAYOUT;
   let closedListener: (failed: boolean) => void = () => {};
   const onError = (error: Error): void => {
     if (closed) return;
@@ -92,7 +95,7 @@ export function streamOutput(
       });
     });
   }
-  const line = (text: string): Promise<void> => write(`${isTerminal ? harmless(text) : text}\n`);
+  const line = (text: string): Promise<void> => write(`${isTerminal ? harmless(text, kept) : text}\n`);
   function clearProgress(): void {
     if (progressShown) stderr.write('\r\x1b[K', () => {});
     progressShown = false;
@@ -102,21 +105,23 @@ export function streamOutput(
     errorIsTerminal,
     write,
     line,
-    json: (value) => line(JSON.stringify(value)),
+    json: (value) => line(escapeControls(JSON.stringify(value))),
     message(text) {
       clearProgress();
-      stderr.write(`${stderr.isTTY === true ? harmless(text) : text}\n`, () => {});
+      stderr.write(`${harmless(text, kept)}\n`, () => {});
     },
     progress(text) {
       if (!errorIsTerminal) return;
       clearProgress();
       if (text === '') return;
       // A text that goes on in a second line could not be removed again.
-      stderr.write(text.slice(0, (stderr.columns || 80) - 1), () => {});
+      stderr.write(escapeControls(text).slice(0, (stderr.columns || 80) - 1), () => {});
       progressShown = true;
     },
     colour(colour, text) {
-      return isTerminal && !noColour ? `\x1b[${COLOUR_CODES[colour]}m${text}\x1b[0m` : text;
+      if (!isTerminal || noColour) return text;
+      kept = LAYOUT_AND_COLOURS;
+      return `\x1b[${COLOUR_CODES[colour]}m${text}\x1b[0m`;
     },
     onClosed(listener) {
       closedListener = listener;

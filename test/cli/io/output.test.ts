@@ -75,3 +75,15 @@ test('main: a closed stdout ends a command quietly, unless the command asked to 
   });
   t.is(await run(told), 3);
 });
+
+test('Output: bidirectional controls and foreign colours are escaped, on stderr and in JSON also in a pipe', async (t) => {
+  const [name, escaped] = ['a\u202eb\x1b[31m', 'a\\u202eb\\u001b[31m'];
+  const terminal = memoryOutput({}, true);
+  await terminal.output.line(name);
+  terminal.output.progress(name);
+  t.deepEqual([terminal.stdout.text, terminal.stderr.text], [`${escaped}\n`, escaped]);
+  const pipe = memoryOutput({}, false);
+  await pipe.output.json(name);
+  pipe.output.message(name);
+  t.deepEqual([pipe.stdout.text, pipe.stderr.text], [`"${escaped}"\n`, `${escaped}\n`]);
+});
