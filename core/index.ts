@@ -48,6 +48,7 @@ export type {
 } from './client/append-log.ts';
 export type { PutOptions, RevisionOptions, Write } from './client/batch.ts';
 export { Client } from './client/client.ts';
+export { afterDoubt } from './client/doubt.ts';
 export type { FenceOptions, WriteOptions } from './client/fence.ts';
 export type { KeyValues } from './client/kv.ts';
 export type { HolderOptions, Lease, LeaseOptions, Leases } from './client/leases.ts';

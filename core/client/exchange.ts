@@ -453,7 +453,8 @@ export class Exchange {
       (TRANSIENT.includes(reason)
         ? this.#options.pinned === undefined
         : (numbered && this.#inDoubt) || BUSY.includes(reason));
-    if (!wait) return this.#settle({ type: 'refused', code, reason, inDoubt: numbered && this.#inDoubt });
+    const isWrite = numbered || ANSWER_OF[this.#options.body.type] === 'changed';
+    if (!wait) return this.#settle({ type: 'refused', code, reason, inDoubt: isWrite && this.#inDoubt });
     // The refusal of an older attempt says nothing about the server that has the newest one. It counts only if no
     // server has answered for long.
     if (attempt < this.#attempt && this.#ports.tracker.tours === 0) return;

@@ -67,7 +67,7 @@ export class ServerFaults {
     const outcome = await this.#channel.start({ body, pinned: tracker.first, pace, timeoutMs }).outcome;
     // The server may only have been starting, and have taken the last attempt after all. So the outcome of a change is
     // unknown.
-    if (outcome.type === 'silent' && body.type !== 'fault-list')
+    if (outcome.type !== 'response' && outcome.type !== 'refused' && body.type !== 'fault-list')
       throw failure({ action }, outcome, timeoutMs);
     if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
     return outcome.body.type === 'faults' ? outcome.body.faults : [];

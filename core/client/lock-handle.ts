@@ -12,7 +12,7 @@ export interface ReenterOptions {
 export interface ReleaseOptions {
   /**
    * True: the call waits until a majority of the servers has the release on disk. From then on every leader refuses the
-   * token, also to another client that was given it.
+   * token, also to another client that was given it. After a plain `release()` it waits for that release.
    */
   readonly durable?: boolean | undefined;
 }

@@ -33,11 +33,12 @@ import type { Answer, LockMode } from '../state-machine/commands.ts';
 import { checkFunction, checkMode, checkOptions } from './arguments.ts';
 import { callBack, telling } from './callbacks.ts';
 import type { Channel } from './channel.ts';
+import { afterDoubt } from './doubt.ts';
 import type { Exchange } from './exchange.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
 import { type About, refusal } from './outcome.ts';
 import type { Session } from './session.ts';
-import type { PerformOptions, Sessions } from './sessions.ts';
+import { type PerformOptions, RELEASED_EARLY, type Sessions } from './sessions.ts';
 import { afterOrAwake, hasSleptSince } from './wake.ts';
 
 export type { LockHandle };
@@ -85,6 +86,8 @@ export class HeldLock implements LockHandle {
   /** A failed call has told the caller of the loss, so disposal need not throw it again. */
   #lossTold = false;
   #leaving: Promise<void> | null = null;
+  /** True if the last release was sent, but is not known to be on the servers' disks. */
+  #mayBeUnwritten = false;
   #isLeft = false;
   #isReentered = false;
   /** What the clock said of its machine's sleep when the lock was granted. */
@@ -395,8 +398,14 @@ export class HeldLock implements LockHandle {
   }
 
   release(options?: ReleaseOptions): Promise<void> {
+    if (options?.durable !== true) return this.#leave(this.#isAnswerCertain);
+    return this.#leave(false).then(() => this.#makeDurable());
+  }
+
+  /** Releases one entry, or joins the last release if that is in flight. */
+  #leave(mayBeEarly: boolean): Promise<void> {
     if (this.#leaving !== null && this.#state !== 'held') return this.#leaving;
-    const leaving = this.#release(options?.durable !== true && this.#isAnswerCertain).finally(() => {
+    const leaving = this.#release(mayBeEarly).finally(() => {
       if (this.#leaving === leaving) this.#leaving = null;
     });
     this.#leaving = leaving;
@@ -425,13 +434,30 @@ export class HeldLock implements LockHandle {
     // The client was closed in the meantime, which releases every lock once its appends are answered.
     if (this.#is('released')) return;
     if (last) this.#end('released');
+    this.#mayBeUnwritten ||= last;
     const answer = await (last ? this.#sendLast(mayBeEarly) : this.#sendRelease());
+    if (last) this.#mayBeUnwritten = answer === RELEASED_EARLY;
     if (last) this.#letGo();
     if (answer.code === CODES.done) return;
     const about = { ...this.#about, currentToken: answer.value };
     const { message } = refusal(about, answer.code, answer.reason);
     this.lose(message, { isThrown: true });
     throw new LockLostError(message);
+  }
+
+  /**
+   * Follows a release that was deferred or got no response with one that goes through the log. Whichever of the two ends
+   * the grant, it has ended on a majority once the second is answered, even with a refusal.
+   */
+  async #makeDurable(): Promise<void> {
+    if (!this.#mayBeUnwritten || this.session.ended) return;
+    try {
+      await this.#sendLast();
+      this.#mayBeUnwritten = false;
+    } catch (error) {
+      // The end of the session has ended the grant, too.
+      if (!this.session.ended || this.#options.channel.closed) throw afterDoubt(error);
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -12,6 +12,7 @@ import { isNumeric } from '../transport/address.ts';
 import type { Address } from '../transport/interface.ts';
 import { adaptivePace } from './backoff.ts';
 import type { Channel } from './channel.ts';
+import { type Doubt, keepingDoubt } from './doubt.ts';
 import { type About, failure, refusal } from './outcome.ts';
 import type { Sessions } from './sessions.ts';
 import { findLeader } from './status.ts';
@@ -75,7 +76,8 @@ export class Members {
   async transferLeader(node = ''): Promise<void> {
     const action = `Cannot hand the leadership over${node === '' ? '' : ` to ${node}`}`;
     if (node !== '') checkNode(node, action);
-    else if (!(await this.#isNumbered({ action }))) return this.#relieve({ action });
+    else if (!(await this.#isNumbered({ action })))
+      return keepingDoubt((doubt) => this.#relieve({ action }, doubt));
     return this.#change({ type: 'transfer-leader', node }, { action });
   }
 
@@ -86,22 +88,18 @@ export class Members {
    * the new leader n2, n2 would take it for a new request and hand over once more, perhaps back to n1. If n1 is silent
    * and another server leads by now, the change has happened.
    */
-  async #relieve(about: About): Promise<void> {
+  async #relieve(about: About, doubt: Doubt): Promise<void> {
     const { clock } = this.#channel;
     const until = clock.now() + this.#timeoutMs;
     let asked: string | null = null;
     for (;;) {
-      const finding = findLeader(this.#channel, about, Math.max(1, until - clock.now()));
-      const leader = await finding.catch((error: unknown) => {
-        if (asked === null || !(error instanceof UnreachableError)) throw error;
-        throw new UnknownOutcomeError(`${error.message}; it may or may not have happened`);
-      });
+      const leader = await findLeader(this.#channel, about, Math.max(1, until - clock.now()));
       if (leader !== null && leader.node !== (asked ?? leader.node)) return;
       asked = leader?.node ?? asked;
       try {
         if (leader === null) throw refusal(about, CODES.unavailable, 'no-leader');
         const timeoutMs = Math.min(this.#timeoutMs, 2 * FAILOVER_BOUND_MS);
-        return await this.#change({ type: 'transfer-leader', node: '' }, about, {
+        return await this.#retry({ type: 'transfer-leader', node: '' }, about, doubt, {
           pinned: leader.address,
           timeoutMs,
         });
@@ -127,27 +125,24 @@ export class Members {
     return this.#change({ type: 'raise-version' }, { action: 'Cannot raise the cluster version' });
   }
 
+  #change(body: ClusterChange, about: About): Promise<void> {
+    return keepingDoubt((doubt) => this.#retry(body, about, doubt));
+  }
+
   /**
    * Makes a change. If the server to add is not heard yet, or another change is under way, the client tries again until
    * its timeout is over.
    */
-  async #change(body: ClusterChange, about: About, only: Only = {}): Promise<void> {
+  async #retry(body: ClusterChange, about: About, doubt: Doubt, only: Only = {}): Promise<void> {
     const { clock } = this.#channel;
     const until = clock.now() + this.#timeoutMs;
     for (;;) {
       try {
-        return await this.#ask(body, about, only);
+        return await this.#ask(body, about, doubt, only);
       } catch (error) {
         const waits =
           error instanceof RefusedError && ['server-not-heard', 'change-under-way'].includes(error.reason);
-        const isOver = clock.now() >= until;
-        // Another leader began this numbered change, and this client cannot learn what came of it.
-        if (waits && isOver && error.code === CODES.inProgress) {
-          throw new UnknownOutcomeError(
-            `${about.action} for certain: the leader changed meanwhile, and it may or may not have happened`,
-          );
-        }
-        if (!waits || isOver) throw error;
+        if (!waits || clock.now() >= until) throw error;
       }
       await this.#pause(MEMBER_RETRY_MS);
     }
@@ -170,19 +165,25 @@ export class Members {
     }
   }
 
-  async #ask(change: ClusterChange, about: About, only: Only): Promise<void> {
+  async #ask(change: ClusterChange, about: About, doubt: Doubt, only: Only): Promise<void> {
     if (only.pinned !== undefined || !(await this.#isNumbered(about)))
-      return this.#askOnce(change, about, only);
+      return this.#askOnce(change, about, doubt, only);
     const { code, reason } = await this.#sessions.perform(about, { type: 'administer', change });
+    // Another leader began this change, and this one does not know its outcome.
+    doubt.isRaised ||= code === CODES.inProgress;
     // The leader has begun to hand over, so it no longer leads.
     const isOver = code === CODES.inProgress && change.type === 'transfer-leader' && change.node === '';
     if (code !== CODES.done && !isOver) throw refusal(about, code, reason);
   }
 
-  async #askOnce(body: ClusterChange, about: About, only: Only): Promise<void> {
+  async #askOnce(body: ClusterChange, about: About, doubt: Doubt, only: Only): Promise<void> {
     const pace = adaptivePace(this.#channel.entropy);
     const { timeoutMs = this.#timeoutMs } = only;
     const outcome = await this.#channel.start({ body, pace, ...only, timeoutMs }).outcome;
-    if (outcome.type !== 'response') throw failure(about, outcome, timeoutMs);
+    if (outcome.type === 'response') return;
+    doubt.isRaised ||= outcome.inDoubt;
+    // A refusal keeps its reason, which decides whether the caller retries.
+    if (outcome.type === 'refused') throw refusal(about, outcome.code, outcome.reason);
+    throw failure(about, outcome, timeoutMs);
   }
 }

@@ -8,6 +8,7 @@
  * Invariants:
  *
  * - A request that may have been begun in one session is never sent in another, unless it has an idempotency key.
+ * - After such a move, only a stored answer ends the doubt: every other failure is an unknown outcome.
  * - The queue of requests that wait for a place is bounded.
  * - The client opens one session at a time.
  */
@@ -26,6 +27,7 @@ import type { Timer } from '../base/ports.ts';
 import type { Answer, Operation, SessionProfile } from '../state-machine/commands.ts';
 import { adaptivePace, type Pace } from './backoff.ts';
 import type { Channel } from './channel.ts';
+import { afterDoubt, keyedRetry } from './doubt.ts';
 import type { Outcome } from './exchange.ts';
 import { MoreSessions } from './more-sessions.ts';
 import { contentBytes } from './once.ts';
@@ -78,8 +80,8 @@ export interface PerformOptions {
   readonly mayBeEarly?: boolean;
 }
 
-/** The answer that follows an early acknowledgement. */
-const RELEASED: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
+/** The answer to a release that the leader has acknowledged but not written yet. Callers compare it by identity. */
+export const RELEASED_EARLY: Answer = { code: CODES.done, reason: 'none', value: 0, ttlMs: 0 };
 
 const isEarly = (outcome: Outcome): boolean =>
   outcome.type === 'response' && outcome.body.type === 'released-early';
@@ -152,17 +154,25 @@ export class Sessions {
       const since = this.#channel.clock.now();
       // The coursework's calls must tell their caller that the session has ended.
       const mayMove = options.session === undefined && this.#options.profile !== 'coursework';
-      for (;;) {
-        const outcome = await this.#performOnce(about, operation, options, { since, bytes });
-        if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
-        if (isEarly(outcome)) return RELEASED;
-        if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
-        const mayRepeat =
-          outcome.type === 'refused' &&
-          outcome.code === CODES.sessionEnded &&
-          (!outcome.inDoubt || operation.type === 'once');
-        if (!mayRepeat || !mayMove || this.#leftMs(since) <= 0)
-          throw failure(about, outcome, this.#options.timeoutMs);
+      const onRetry = operation.type === 'once' ? keyedRetry(this.#channel, about, options.onStart) : null;
+      let isInDoubt = false;
+      try {
+        for (;;) {
+          const how = isInDoubt && onRetry !== null ? { ...options, onStart: onRetry } : options;
+          const outcome = await this.#performOnce(about, operation, how, { since, bytes });
+          if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
+          if (isEarly(outcome)) return RELEASED_EARLY;
+          if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
+          const mayRepeat =
+            outcome.type === 'refused' &&
+            outcome.code === CODES.sessionEnded &&
+            (!outcome.inDoubt || onRetry !== null);
+          if (!mayRepeat || !mayMove || this.#leftMs(since) <= 0)
+            throw failure(about, outcome, this.#options.timeoutMs);
+          isInDoubt ||= outcome.inDoubt;
+        }
+      } catch (error) {
+        throw isInDoubt ? afterDoubt(error) : error;
       }
     });
   }

@@ -143,6 +143,49 @@ inBed('is written first if the caller asks for that', (t, bed) => {
   t.false(bed.isHeld);
 });
 
+for (const when of ['after', 'during']) {
+  inBed(`is written at once if the caller asks for that ${when} a plain release`, (t, bed) => {
+    const written = bed.run(async (client) => {
+      const lock = await client.lock('a');
+      const plain = lock.release();
+      if (when === 'after') await plain;
+      await lock.release({ durable: true });
+      const { isHeld, lastIndex } = bed;
+      await lock.release({ durable: true });
+      return { isHeld, more: bed.lastIndex - lastIndex };
+    });
+    t.deepEqual(written, { isHeld: false, more: 0 });
+  });
+}
+
+inBed('is in doubt if the caller asks for durability after the leader that deferred it is gone', (t, bed) => {
+  const name = bed.run(async (client) => {
+    const lock = await client.lock('a', { ttlMs: TTL_MS });
+    await lock.release();
+    for (const { node } of bed.cluster.servers) bed.cluster.network.cut('client-1', node, 1);
+    return lock.release({ durable: true }).catch((error: Error) => error.name);
+  });
+  t.is(name, 'UnknownOutcomeError');
+});
+
+for (const change of ['transferLeader', 'remove'] as const) {
+  inBed(`is written if it arrives while ${change} takes the leadership away`, (t, bed) => {
+    const { cluster, leader: old } = bed;
+    const lock = bed.run((client) => client.lock('a', { ttlMs: TTL_MS }));
+    // The release follows the entry that starts the change: the request's own, or the new configuration.
+    const startIndex = bed.lastIndex + (change === 'remove' ? 3 : 2);
+    cluster.client((client) => client.members[change](change === 'remove' ? old.node : ''));
+    cluster.pass(() => bed.lastIndex === startIndex, 1_000);
+    bed.run(async () => {
+      await lock.release();
+      for (const { node } of cluster.servers) cluster.network.cut('client-1', node, 1);
+    });
+    bed.wait(2_000);
+    t.not(bed.leader, old);
+    t.false(bed.isHeld);
+  });
+}
+
 inBed('is written first if keys end with it', (t, bed) => {
   bed.run(async (client) => {
     const lock = await client.lock('a');

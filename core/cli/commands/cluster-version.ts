@@ -1,10 +1,11 @@
 /** `bramble cluster-version` shows which version of its formats the cluster writes. `raise` makes an upgrade final. */
 
+import { UnreachableError } from '../../base/errors.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { type Versions, versionsOf } from '../io/versions.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { EXIT } from '../process/exit.ts';
+import { CommandError, EXIT } from '../process/exit.ts';
 
 async function show({ output, settings }: Context, versions: Versions): Promise<number> {
   if (settings.switch('json')) {
@@ -47,6 +48,14 @@ export const CLUSTER_VERSION_RAISE: Command = {
   run: (context) =>
     withClient(context, async (client) => {
       await client.members.raiseVersion();
-      return show(context, versionsOf(await client.status({ everyMember: true })));
+      const status = await client.status({ everyMember: true }).catch((error: unknown) => {
+        // The exit code of this error would say that nothing has happened.
+        if (!(error instanceof UnreachableError)) throw error;
+        throw new CommandError(
+          `The raise succeeded, but the new version is unknown. ${error.message}`,
+          EXIT.unknown,
+        );
+      });
+      return show(context, versionsOf(status));
     }),
 };

@@ -1,6 +1,5 @@
 /** `bramble append`, `bramble read` and `bramble tail`. */
 
-import { UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
 import { CONNECTION_EXITS, stillTrying, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
@@ -15,6 +14,7 @@ import {
   readFence,
   underFence,
 } from '../lock/fence.ts';
+import { throughOutages } from '../outages.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { givenBytes } from '../parsing/given-bytes.ts';
@@ -26,7 +26,7 @@ export const APPEND: Command = {
   summary: 'Append one record to a log and print its offset',
   details: [
     'The record is TEXT, or all of stdin if there is no TEXT. No newline is added. A record has 1 byte to 1 MiB, of any kind.',
-    'With --lines each line of stdin becomes a record as soon as it comes, with its newline, and each offset is printed. During an outage the command waits. If a line may or may not have been appended, it exits with 3. With --idempotency-key it sends such a line again instead. If you repeat the command within ten minutes, the servers append each line only once.',
+    'With --lines each line of stdin becomes a record as soon as it comes, with its newline, and each offset is printed. During an outage the command waits. If a line may or may not have been appended, it exits with 3. With --idempotency-key it sends such a line again instead. If you repeat the command within ten minutes, the servers append each line only once. If an outage outlasts those ten minutes, the command names the line that may be there twice, continues, and finally exits with 3.',
     'A log that a lock guards accepts only the current exclusive token of that lock.',
     FENCE_FORM,
   ],
@@ -85,42 +85,26 @@ function appendLines(context: Context, log: string, fence: GivenFence | null): P
     context,
     async (client) => {
       let number = 0;
+      let exit: number = EXIT.fine;
       for await (const line of linesOf(stdin(), RECORD_BYTES_MAX)) {
         number += 1;
         const once = idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/${number}` };
         const write = () =>
           underFence(context, client, fence, (options) => client.append(log, line, { ...options, ...once }));
-        const mayRepeat = (error: unknown): error is Error =>
-          error instanceof UnreachableError ||
-          (idempotencyKey !== undefined && error instanceof UnknownOutcomeError);
-        const { offset } = await throughOutages(write, mayRepeat, (error) =>
-          output.message(stillTrying(error)),
-        );
-        await printOffset(context, log, offset);
+        const { result, mayBeDuplicate } = await throughOutages(write, {
+          clock: client.clock,
+          isKeyed: idempotencyKey !== undefined,
+          onOutage: (error) => output.message(stillTrying(error)),
+        });
+        await printOffset(context, log, result.offset);
+        if (!mayBeDuplicate) continue;
+        output.message(`Line ${number} may be in the log twice: the outage outlasted its idempotency key.`);
+        exit = EXIT.unknown;
       }
-      return EXIT.fine;
+      return exit;
     },
     { endless: true },
   );
-}
-
-/**
- * Calls `write` until a server answers, and `onOutage` once if that takes more than one call. Each call that gets no
- * answer takes as long as --timeout allows.
- */
-async function throughOutages<T>(
-  write: () => Promise<T>,
-  mayRepeat: (error: unknown) => error is Error,
-  onOutage: (error: Error) => void,
-): Promise<T> {
-  for (let isTold = false; ; isTold = true) {
-    try {
-      return await write();
-    } catch (error) {
-      if (!mayRepeat(error)) throw error;
-      if (!isTold) onOutage(error);
-    }
-  }
 }
 
 const FROM: Flag = {

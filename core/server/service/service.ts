@@ -5,6 +5,7 @@
  * acknowledgement of an early release comes before.
  */
 
+import { isVoter } from '../../raft/configuration.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
 import type { ServerStatus } from '../../wire/client-messages.ts';
@@ -66,7 +67,8 @@ export class Service {
     const early = new EarlyReleases({
       ...replica.offer,
       clock: patience,
-      isFollowed: () => replica.policy.isFollowed(),
+      // A leader that is removing itself steps down when that is committed, and could not write a release afterwards.
+      isFollowed: () => replica.policy.isFollowed() && isVoter(raft.configuration, raft.self),
     });
     this.early = early;
     this.#offer = { ...replica.offer, propose: (command, growing) => early.propose(command, growing) };
@@ -155,7 +157,11 @@ export class Service {
         confirm: offer.confirm,
       }),
       send: (to, message) => this.#longAnswers.reply(to, message),
-      membership: (request, done) => membership.request(request, done),
+      membership: (request, done) => {
+        // The change may end this leadership, and the log takes no entry during a transfer.
+        this.early.write();
+        membership.request(request, done);
+      },
       status,
       raftNotes: (since) => ({ type: 'raft-notes', page: replica.notebook.page(since, server.clock.now()) }),
       positions: () => ({ lastIndex: raft.log.lastIndex, appliedIndex: replica.appliedIndex }),

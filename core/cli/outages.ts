@@ -1,0 +1,43 @@
+/** Retries a write for as long as an outage lasts, without losing the doubt about earlier attempts. */
+
+import { UnknownOutcomeError, UnreachableError } from '../base/errors.ts';
+import { FIRST_ANSWER_KEPT_MS } from '../base/limits.ts';
+import type { Clock } from '../base/ports.ts';
+import { keepingDoubt } from '../client/doubt.ts';
+
+export interface OutageOptions {
+  readonly clock: Pick<Clock, 'now' | 'sleptMs'>;
+  /** True if the write has an idempotency key, so that it may be retried after an unknown outcome. */
+  readonly isKeyed: boolean;
+  /** Called once, before the first retry. */
+  readonly onOutage: (error: Error) => void;
+}
+
+/** The clocks of client and leader differ slightly, so a key counts as expired a little early. */
+const KEY_KNOWN_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
+
+/**
+ * Calls `write` until a server responds. `mayBeDuplicate`: an attempt had an unknown outcome so long ago that the
+ * servers may have forgotten its idempotency key.
+ */
+export function throughOutages<T>(
+  write: () => Promise<T>,
+  { clock, isKeyed, onOutage }: OutageOptions,
+): Promise<{ readonly result: T; readonly mayBeDuplicate: boolean }> {
+  const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
+  return keepingDoubt(async (doubt) => {
+    let inDoubtSince = Number.POSITIVE_INFINITY;
+    for (let isFirst = true; ; isFirst = false) {
+      const startedAt = now();
+      try {
+        return { result: await write(), mayBeDuplicate: now() - inDoubtSince >= KEY_KNOWN_MS };
+      } catch (error) {
+        if (isKeyed && error instanceof UnknownOutcomeError) {
+          doubt.isRaised = true;
+          inDoubtSince = Math.min(inDoubtSince, startedAt);
+        } else if (!(error instanceof UnreachableError)) throw error;
+        if (isFirst) onOutage(error);
+      }
+    }
+  });
+}

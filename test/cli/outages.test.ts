@@ -1,0 +1,40 @@
+// The retries of `bramble append --lines`.
+
+import test from 'ava';
+import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
+import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
+import { throughOutages } from '#core/cli/outages.ts';
+import { ending } from '#core/cli/process/exit.ts';
+
+const UNKNOWN = new UnknownOutcomeError('no answer');
+const UNREACHABLE = new UnreachableError('no answer; nothing was begun');
+const FULL = new RefusedError('the disk is full', 5, 'disk-full');
+
+/** Each attempt takes `attemptMs` and throws the next error. The one after the last error succeeds. */
+function retry(errors: Error[], { isKeyed = true, attemptMs = 10_000 } = {}) {
+  let now = 0;
+  const write = async (): Promise<string> => {
+    now += attemptMs;
+    if (errors.length > 0) throw errors.shift();
+    return 'done';
+  };
+  return throughOutages(write, { clock: { now: () => now }, isKeyed, onOutage: () => {} }).catch(
+    (error: unknown) => ending(error)?.exit,
+  );
+}
+
+test('outages: a refusal after an unknown outcome exits with 3, and otherwise with 4', async (t) => {
+  t.is(await retry([UNKNOWN, UNREACHABLE, FULL]), 3);
+  t.is(await retry([UNREACHABLE, FULL]), 4);
+});
+
+test('outages: an unknown outcome is retried only with an idempotency key', async (t) => {
+  t.deepEqual(await retry([UNKNOWN]), { result: 'done', mayBeDuplicate: false });
+  t.is(await retry([UNKNOWN], { isKeyed: false }), 3);
+});
+
+test('outages: a success reports a possible duplicate if the doubt is older than the idempotency key', async (t) => {
+  const attemptMs = FIRST_ANSWER_KEPT_MS / 2;
+  t.like(await retry([UNKNOWN, UNREACHABLE], { attemptMs }), { mayBeDuplicate: true });
+  t.like(await retry([UNREACHABLE, UNREACHABLE], { attemptMs }), { mayBeDuplicate: false });
+});
