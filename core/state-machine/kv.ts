@@ -26,6 +26,7 @@ import { done, refused } from './answers.ts';
 import type { Answer, KeyOperation, KvChange } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { BoundKeyImage, KvEntryImage } from './image.ts';
+import { type KvPage, KvView, pageOf, sizeBound } from './kv-view.ts';
 import { SortedNames } from './sorted-names.ts';
 
 export class Kv {
@@ -41,6 +42,7 @@ export class Kv {
   /** The keys that end with a grant, by its token, and the token by key. */
   readonly #boundTo = new ChurnMap<number, Set<string>>();
   readonly #tokens = new ChurnMap<string, number>();
+  readonly #views = new Set<KvView>();
 
   get revision(): number {
     return this.#revision;
@@ -69,24 +71,15 @@ export class Kv {
     return this.#entries.get(key) ?? null;
   }
 
-  /**
-   * Returns entries whose keys begin with `prefix` and come after the key `after`, in the order of their code units.
-   * Returns at most `limit`, and no more than fit a response, but at least one if there is one.
-   */
-  list(prefix: string, after: string, limit: number): { entries: KvEntryImage[]; more: boolean } {
-    const entries: KvEntryImage[] = [];
-    let sizeBytes = 0;
-    const keys = after >= prefix ? this.#keys.after(after) : this.#keys.from(prefix);
-    for (const key of keys) {
-      if (!key.startsWith(prefix)) break;
-      const entry = this.#entries.get(key) as KvEntryImage;
-      sizeBytes += sizeBound(entry.key, entry.value);
-      if (entries.length > 0 && (entries.length >= limit || sizeBytes > PAGE_BYTES_MAX)) {
-        return { entries, more: true };
-      }
-      entries.push(entry);
-    }
-    return { entries, more: false };
+  /** One page of the present entries; see `pageOf`. */
+  list(prefix: string, after: string, limit: number): KvPage {
+    return pageOf(this.#keys, (key) => this.#entries.get(key) as KvEntryImage, { prefix, after, limit });
+  }
+
+  /** Opens a view of the present entries that later changes do not affect. The caller must close it. */
+  view(prefix: string): KvView {
+    const keys = this.#keys.copy();
+    return new KvView(prefix, { revision: this.#revision, keys, entries: this.#entries, views: this.#views });
   }
 
   /**
@@ -128,6 +121,7 @@ export class Kv {
     if (bytes > VALUES_BYTES_MAX) return refused(CODES.badRequest, 'values-full');
     this.#bytes = bytes;
     if (before === undefined) this.#keys.add(key);
+    else for (const view of this.#views) view.retain(before);
     this.#change(key, value, draft);
     this.#entries.set(key, { key, value, revision: this.#revision });
     return done(this.#revision);
@@ -137,6 +131,7 @@ export class Kv {
     const before = this.#entries.get(key);
     if (before === undefined) return refused(CODES.notFound, 'no-such-key');
     this.#bytes -= utf8Bytes(before.value);
+    for (const view of this.#views) view.retain(before);
     this.#entries.delete(key);
     this.#keys.remove(key);
     this.#change(key, null, draft);
@@ -230,16 +225,4 @@ export class Kv {
     this.#changes[at] = undefined;
     this.#oldest += 1;
   }
-}
-
-/** A page counts the exact bytes of values from this length on, and estimates those of shorter ones. */
-const COUNTED_CHARACTERS_MIN = 1_024;
-
-/**
- * An upper bound for what an entry takes in a message: at most three bytes of UTF-8 for each code unit, and its
- * numbers.
- */
-function sizeBound(key: string, value: string): number {
-  const isLong = value.length >= COUNTED_CHARACTERS_MIN;
-  return 3 * key.length + (isLong ? utf8Bytes(value) : 3 * value.length) + 16;
 }

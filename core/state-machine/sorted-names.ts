@@ -42,6 +42,12 @@ export class SortedNames {
     if (chunk.length === 0) this.#chunks.splice(at, 1);
   }
 
+  copy(): SortedNames {
+    const copy = new SortedNames();
+    copy.#chunks = this.#chunks.map((chunk) => chunk.slice());
+    return copy;
+  }
+
   list(): string[] {
     return this.#chunks.flat();
   }
