@@ -33,8 +33,10 @@ import {
   HINT_BYTES,
   MESSAGE_FRAME_OVERHEAD,
 } from '../wire/frame.ts';
+import { decodePathFrame, encodePathFrame, type PathFrame } from '../wire/path-frames.ts';
 import { ReplayWindow } from '../wire/replay-window.ts';
 import { sealBytes } from '../wire/seal.ts';
+import { SizeReporter } from './black-hole.ts';
 import type { ChannelHost } from './channel-host.ts';
 import type { ChannelKeys } from './channel-keys.ts';
 import type { Budgets } from './channels.ts';
@@ -58,6 +60,7 @@ export class Channel {
   readonly #route: Route;
   readonly #replay: ReplayWindow;
   readonly #gaps = new Gaps();
+  readonly #reporter = new SizeReporter();
   readonly #sender: FragmentSender;
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
@@ -69,6 +72,7 @@ export class Channel {
   #closed = false;
   #paceTimer: Timer | null = null;
   #resendTimer: Timer | null = null;
+  #searchTimer: Timer | null = null;
   /** When the resend timer is due. */
   #resendAt = 0;
 
@@ -167,8 +171,7 @@ export class Channel {
   }
 
   get way(): Way {
-    const { bytes, lostBytes } = this.#route.path;
-    return { datagramBytes: bytes, lostBytes, progressAt: this.#receiver.progressAt };
+    return { ...this.#route.sizes, progressAt: this.#receiver.progressAt };
   }
 
   get closed(): boolean {
@@ -189,6 +192,7 @@ export class Channel {
     const isNewest = header.counter > this.#replay.highest;
     if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);
     this.#route.heard();
+    this.#reporter.received(datagram.length);
     // An unproven address gets fragments only in answer to its datagrams, and one has just come.
     if (!this.#route.isProven && !this.#sender.idle) this.#flushSoon();
     this.#countArrival(header.counter, from, isNewest);
@@ -210,6 +214,7 @@ export class Channel {
       if (this.#closed) return;
       if (frame.type === 'message') this.#deliver(frame.message);
       else if (frame.type === 'fragment') this.#receiveFragment(frame);
+      else if (frame.id === 0) this.#receivePathFrame(decodePathFrame(frame));
       else this.#receiveAck(frame);
     }
   }
@@ -223,6 +228,20 @@ export class Channel {
     const message = this.#receiver.receive(fragment);
     if (this.#receiver.hasNews) this.#flushSoon();
     if (message !== null) this.#deliver(message);
+  }
+
+  #receivePathFrame(frame: PathFrame | null): void {
+    if (frame === null) return;
+    if (frame.type === 'check') this.#reporter.checked(frame.sentBytes);
+    else {
+      // The queued messages may not fit the new size.
+      this.#sendSmall();
+      this.#route.blackHole.reported(frame, this.#host.clock.now());
+      this.#resize();
+      // An unproven address gets one large datagram for this one, and that is the next probe.
+      if (this.#route.blackHole.isSearching) this.#route.sentFragments();
+    }
+    this.#flushSoon();
   }
 
   #receiveAck(frame: Extract<Frame, { type: 'fragment-ack' }>): void {
@@ -240,12 +259,12 @@ export class Channel {
   /** Probes for a larger datagram size with a fragment of a message that has already arrived. */
   #probe({ id, shape, message, to, isOnceOnly }: Delivered): void {
     const now = this.#host.clock.now();
-    const { path, address } = this.#route;
-    const datagramBytes = isOnceOnly ? path.due(now) : null;
+    const { path, blackHole, address } = this.#route;
+    const datagramBytes = isOnceOnly && !blackHole.isReduced ? path.due(now) : null;
     if (datagramBytes === null) return;
     const fragment = { id, index: 0, count: shape.count, size: shape.size, part: partOf(message, shape, 0) };
     path.sent(fragment, now);
-    this.#emit(probeOf(fragment, datagramBytes - this.#route.envelopeBytes), to ?? address);
+    this.#transmit(probeOf(fragment, datagramBytes - this.#route.envelopeBytes), to ?? address);
   }
 
   // --- sending -------------------------------------------------------------------------------------------------------
@@ -331,9 +350,27 @@ export class Channel {
     }
     if (this.#paceTimer === null) this.#burst();
     packer.finish();
+    this.#checkPath();
     // Small messages belong to the socket now and no longer count. Fragmented ones count until they are delivered.
     this.#dequeue(this.#queuedBytes - this.#sender.queuedBytes);
     this.#watchResend();
+  }
+
+  /** Checks and reports travel in datagrams of their own, which every path carries. */
+  #checkPath(): void {
+    const { clock } = this.#host;
+    const { blackHole, address, envelopeBytes, isProven } = this.#route;
+    const report = this.#reporter.due();
+    if (report !== null) this.#transmit(encodePathFrame(report), address);
+    const check = blackHole.due(clock.now());
+    if (check === null) return;
+    if (check.probeBytes !== null) this.#transmit(probeOf(null, check.probeBytes - envelopeBytes), address);
+    this.#transmit(encodePathFrame(check.frame), address);
+    this.#searchTimer?.cancel();
+    const { retryAt } = blackHole;
+    if (retryAt === null || !isProven) return;
+    // One millisecond more, so that rounding cannot make the timer early.
+    this.#searchTimer = clock.after(retryAt - clock.now() + 1, () => this.#flushSoon());
   }
 
   #burst(): void {
@@ -370,6 +407,11 @@ export class Channel {
   }
 
   readonly #emit = (plaintext: Uint8Array, to: Address): void => {
+    this.#route.blackHole.sent(plaintext.length + this.#route.envelopeBytes);
+    this.#transmit(plaintext, to);
+  };
+
+  #transmit(plaintext: Uint8Array, to: Address): void {
     const host = this.#host;
     const header = encodeHeader({
       kind: 'data',
@@ -382,7 +424,7 @@ export class Channel {
     const link = host.links.of(to);
     if (link !== undefined) link.datagramsSent++;
     host.transmit(datagram, to);
-  };
+  }
 
   #watchResend(): void {
     const { deadline } = this.#sender;
@@ -410,7 +452,7 @@ export class Channel {
     this.#closed = true;
     const undelivered = this.#sender.takeBack(() => true, this.#host.clock.now());
     countDropped(this.#host.counters, 'closed', undelivered.length);
-    for (const timer of [this.#paceTimer, this.#resendTimer]) timer?.cancel();
+    for (const timer of [this.#paceTimer, this.#resendTimer, this.#searchTimer]) timer?.cancel();
     this.#receiver.close();
     this.#dequeue(this.#queuedBytes);
     for (const { onOver } of undelivered) onOver?.(false);

@@ -23,6 +23,7 @@
 
 import { assert } from '../base/assert.ts';
 import {
+  FRAGMENT_BYTES_MIN,
   FRAGMENT_WINDOW_MAX,
   FRAGMENT_WINDOW_MIN,
   FRAGMENT_WINDOW_START,
@@ -166,7 +167,10 @@ export class FragmentSender {
   }
 
   #cut(outgoing: Outgoing, nowMs: number): Transfer {
-    const shape = geometry(outgoing.message.length, this.#partBytesMax);
+    const { length } = outgoing.message;
+    // The path may have grown since the message was queued, but a receiver accepts no fewer than two fragments.
+    const halfBytes = Math.max(FRAGMENT_BYTES_MIN, Math.ceil(length / 2));
+    const shape = geometry(length, Math.min(this.#partBytesMax, halfBytes));
     return {
       ...outgoing,
       id: this.#nextId(),

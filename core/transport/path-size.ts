@@ -3,7 +3,7 @@
  *
  * A path silently loses datagrams that are too large for it, and where ICMP is filtered the sender hears nothing of it.
  * So the sender starts with datagrams of DATAGRAM_BYTES_MAX. It uses a larger size only after a probe of that size has
- * arrived.
+ * arrived. black-hole.ts handles paths that carry less.
  *
  * A probe is a fragment of a message that was already delivered, padded to the size. The receiver acknowledges that
  * message once more and drops the fragment. So a lost probe loses nothing, and every version of bramble answers probes.
@@ -106,10 +106,10 @@ export class PathSize {
   }
 }
 
-/** Returns the plaintext of a probe: a fragment, padded up to `sizeBytes` with frames that say nothing. */
-export function probeOf(fragment: Fragment, sizeBytes: number): Uint8Array {
+/** Returns the plaintext of a probe: the fragment, if there is one, padded up to `sizeBytes`. */
+export function probeOf(fragment: Fragment | null, sizeBytes: number): Uint8Array {
   const writer = new Writer();
-  writeFrame(writer, { type: 'fragment', ...fragment });
+  if (fragment !== null) writeFrame(writer, { type: 'fragment', ...fragment });
   writeFiller(writer, sizeBytes - writer.size);
   return writer.finish();
 }

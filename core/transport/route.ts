@@ -5,17 +5,18 @@
  * address gets one fragment for each datagram that comes from it. That ends when the remote acknowledges a message by
  * an id that only its receiver can know. A remote with a key counts as proven at once.
  *
- * Invariant: a message that needs no acknowledgement fits the path of any remote, or a path whose size is known for
- * certain.
+ * Invariant: a message that needs no acknowledgement is sent only in a size that the black hole detector watches.
  */
 
 import { DATAGRAM_BYTES_MAX, FRAGMENT_BURST_MAX } from '../base/limits.ts';
-import type { Address } from './interface.ts';
+import { BlackHoleDetector } from './black-hole.ts';
+import type { Address, Way } from './interface.ts';
 import type { PathSize } from './path-size.ts';
 
 export class Route {
   address: Address;
   path: PathSize;
+  blackHole: BlackHoleDetector;
   /** True if the remote has proved to be at `address`. */
   isProven: boolean;
   /** The bytes of a datagram that are not frames: the header and the seal. */
@@ -38,11 +39,13 @@ export class Route {
     this.isProven = hasKey;
     this.#sizeFor = sizeFor;
     this.path = sizeFor(address);
+    this.blackHole = new BlackHoleDetector(this.path.bytes);
   }
 
   move(to: Address): void {
     this.address = to;
     this.path = this.#sizeFor(to);
+    this.blackHole = new BlackHoleDetector(this.path.bytes);
     this.isProven = this.#hasKey;
     this.#hasAsked = false;
   }
@@ -51,16 +54,20 @@ export class Route {
     this.#hasAsked = true;
   }
 
-  /** The bytes of fragments that fit one datagram. Fragments are acknowledged, so they may use the probed size. */
-  get fragmentBytesMax(): number {
-    return (this.isProven ? this.path.bytes : DATAGRAM_BYTES_MAX) - this.envelopeBytes;
+  get sizes(): Pick<Way, 'datagramBytes' | 'lostBytes'> {
+    const { bytes, lostBytes } = this.blackHole.isReduced ? this.blackHole : this.path;
+    return { datagramBytes: bytes, lostBytes };
   }
 
-  /**
-   * The bytes of whole messages that fit one datagram. The endpoint would not notice their loss, so they stay small.
-   */
+  /** The bytes of fragments that fit one datagram. Fragments are acknowledged, so they may use the probed size. */
+  get fragmentBytesMax(): number {
+    const { bytes } = this.blackHole.isReduced ? this.blackHole : this.path;
+    return (this.isProven ? bytes : Math.min(bytes, DATAGRAM_BYTES_MAX)) - this.envelopeBytes;
+  }
+
+  /** The bytes of whole messages that fit one datagram. They are not acknowledged, so they never use a probed size. */
   get messageBytesMax(): number {
-    return this.path.isFixed ? this.fragmentBytesMax : DATAGRAM_BYTES_MAX - this.envelopeBytes;
+    return Math.min(this.fragmentBytesMax, this.blackHole.bytes - this.envelopeBytes);
   }
 
   /** How many fragments may be sent in one burst. */

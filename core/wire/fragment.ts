@@ -34,7 +34,8 @@ export function claimedGeometry(fragment: Fragment): Geometry | null {
   if (size > MESSAGE_BYTES_MAX || count < 2 || count > size || index >= count) return null;
   const partBytes = Math.ceil(size / count);
   const lastBytes = size - (count - 1) * partBytes;
-  if (partBytes < FRAGMENT_BYTES_MIN || lastBytes < 1) return null;
+  // On the narrowest path, a message that just exceeds one datagram has two halves below the minimum.
+  if (partBytes < (count === 2 ? FRAGMENT_BYTES_MIN / 2 : FRAGMENT_BYTES_MIN) || lastBytes < 1) return null;
   if (part.length !== (index === count - 1 ? lastBytes : partBytes)) return null;
   return { count, size, partBytes };
 }

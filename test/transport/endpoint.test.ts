@@ -197,7 +197,7 @@ test('Endpoint: messages of one turn for one address share a datagram, up to its
   t.is(server.received.length, 11);
   for (let count = 0; count < 10; count++) client.endpoint.send(server.address, new Uint8Array(350));
   clock.advance(50);
-  t.is(passed.length, 1 + 4, 'three of 350 bytes fit one');
+  t.is(passed.length, 1 + 4 + 2, 'three of 350 bytes fit one; a path check and its report follow');
   for (const { datagram } of passed) t.true(datagram.length <= DATAGRAM_BYTES_MAX);
 });
 

@@ -4,11 +4,14 @@ import test from 'ava';
 import { unhex } from '#core/base/bytes.ts';
 import { DATAGRAM_BYTES_MAX } from '#core/base/limits.ts';
 import { encodeHeader, HINT_BYTES, nonceOf } from '#core/wire/frame.ts';
+import { encodePathFrame } from '#core/wire/path-frames.ts';
 import { seal } from '#core/wire/seal.ts';
 import { pair, party, record, SERVER_ADDRESS } from '../support/endpoints.ts';
 import { encodeAckFrame, encodeMessageFrame } from '../support/frames.ts';
 
 const VICTIM = '10.0.0.66:53';
+/** A path check, which may follow a large datagram, is no larger than the smallest request. */
+const CHECK_BYTES = 42;
 
 /** An insecure server that answers each message with 52 kB, and datagrams made by hand for it. */
 function talkative(seed: number) {
@@ -24,7 +27,8 @@ function talkative(seed: number) {
     clock.advance(60_000);
   };
   const toVictim = record(network);
-  return { ...all, say, sent: () => toVictim.filter(({ to }) => to === VICTIM) };
+  const sizes = () => toVictim.filter(({ to }) => to === VICTIM).map(({ datagram }) => datagram.length);
+  return { ...all, say, sizes, sent: () => sizes().filter((size) => size > CHECK_BYTES) };
 }
 
 test('Endpoint.reply: insecure: an address that acknowledges nothing gets one datagram for each of its own', (t) => {
@@ -36,7 +40,17 @@ test('Endpoint.reply: insecure: an address that acknowledges nothing gets one da
   for (let id = 0; id < 100; id++) say(boot, encodeAckFrame({ id, base: 45, bitmap: new Uint8Array(0) }));
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   t.true(sent().length <= 102);
-  t.true(sent().every(({ datagram }) => datagram.length <= DATAGRAM_BYTES_MAX));
+  t.true(sent().every((size) => size <= DATAGRAM_BYTES_MAX));
+});
+
+test('Endpoint.reply: insecure: a forged path report earns one large datagram and one check', (t) => {
+  const { say, sent, sizes } = talkative(4);
+  const boot = new Uint8Array(16).fill(1);
+  say(boot, encodeMessageFrame(Uint8Array.of(1)));
+  const report = encodePathFrame({ type: 'report', sentBytes: DATAGRAM_BYTES_MAX, receivedBytes: 0 });
+  for (let count = 0; count < 4; count++) say(boot, report);
+  t.is(sent().length, 5);
+  t.true(sizes().length <= 10);
 });
 
 test('Endpoint.reply: insecure: a client gets all of its answer; one that pretends to have moved does not', (t) => {
