@@ -18,6 +18,7 @@ export const {
   UnknownOutcomeError,
   UnreachableError,
   UsageError,
+  afterDoubt,
   codeRow,
   connect,
   faultProblem,

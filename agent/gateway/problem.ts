@@ -50,6 +50,7 @@ const STATUS_OF_CODE: Readonly<Record<Code, number>> = {
   [CODES.comparisonFailed]: 412,
   [CODES.sessionEnded]: 503,
   [CODES.trimmed]: 410,
+  [CODES.internalError]: 500,
 };
 
 /** Reasons that HTTP has a better status for than their code has. */

@@ -1,8 +1,9 @@
 /**
  * Assertions, which stay on in production, and the default branch of exhaustive switches.
  *
- * A failed assertion means that the program is wrong, not its input. No code catches it: the process ends, and the
- * service manager starts it again from the durable state.
+ * A failed assertion means that the program is wrong, not its input. The process ends, and the service manager starts it
+ * again from the durable state. The one exception is a client's request that has changed nothing yet: there an error
+ * fails only that request (server/service/request-guard.ts), unless it comes from a `critical` section.
  */
 
 export class AssertionError extends Error {
@@ -15,6 +16,20 @@ export class AssertionError extends Error {
  */
 export function assert(condition: boolean, message: string | (() => string)): asserts condition {
   if (!condition) throw new AssertionError(typeof message === 'string' ? message : message());
+}
+
+/** An error that has left shared state half changed. Nothing may catch it. */
+export class CriticalError extends Error {
+  override readonly name = 'CriticalError';
+}
+
+/** Runs code that changes Raft's state, or what must agree with it. Any error in it becomes a CriticalError. */
+export function critical<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (cause) {
+    throw cause instanceof CriticalError ? cause : new CriticalError(String(cause), { cause });
+  }
 }
 
 /**

@@ -16,6 +16,7 @@ export const CODES = {
   comparisonFailed: 6,
   sessionEnded: 7,
   trimmed: 8,
+  internalError: 9,
 } as const;
 
 export type Code = (typeof CODES)[keyof typeof CODES];
@@ -38,6 +39,7 @@ export const CODE_TABLE: readonly CodeRow[] = [
   { code: 6, name: 'comparisonFailed', definite: true, meaning: 'the comparison failed' },
   { code: 7, name: 'sessionEnded', definite: true, meaning: 'the session has ended' },
   { code: 8, name: 'trimmed', definite: true, meaning: 'trimmed away' },
+  { code: 9, name: 'internalError', definite: true, meaning: 'internal error of the server' },
 ];
 
 export function isCode(value: number): value is Code {
@@ -117,6 +119,17 @@ export const REASONS = [
   'values-full',
   'bad-slots',
   'bad-keep',
+  'internal-error',
+  'release-pending',
+  'session-ending',
+  'lease-expiring',
+  'too-many-faults',
+  'too-many-leases',
+  'lease-of-another-mode',
+  'lease-used',
+  'client-id-unknown',
+  'sequence-too-old',
+  'too-many-client-ids',
 ] as const;
 
 export type Reason = (typeof REASONS)[number];

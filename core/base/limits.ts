@@ -50,6 +50,10 @@ export const KEYS_MAX = 100_000;
 /** All values together. A Raspberry Pi with 2 GB can still write that into a snapshot. */
 export const VALUES_BYTES_MAX = 205_000_000;
 export const SESSIONS_MAX = 10_000;
+/** Leases by name. From cluster version 5 on they do not count as sessions. */
+export const LEASES_MAX = 10_000;
+/** Below version 5 a lease is a session, and the leader keeps this many sessions free of leases. */
+export const SESSIONS_RESERVED = 500;
 /** A lock exists only while a session holds it or waits for it. So this limit also limits the locks. */
 export const GRANTS_PER_SESSION_MAX = 10_000;
 export const WAITERS_PER_LOCK_MAX = 10_000;
@@ -101,6 +105,15 @@ export const FIRST_ANSWER_KEPT_MS = 600_000;
 export const FIRST_ANSWERS_BYTES_MAX = 64 * 1_048_576;
 export const FIRST_ANSWER_BYTES = 200;
 export const FIRST_RESULT_BYTES = 8;
+/** Client ids that number their writes. One expires when it was not used for CLIENT_ID_KEPT_MS. */
+export const CLIENT_IDS_MAX = 20_000;
+export const CLIENT_ID_KEPT_MS = 600_000;
+/** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
+export const SEQUENCE_WINDOW = 8;
+/** A year. Anything longer is more likely a mistake in the unit. */
+export const KEY_TTL_MAX_MS = 365 * 86_400_000;
+/** How many expired keys one entry deletes, so that no entry blocks the loop for long. */
+export const KEYS_EXPIRED_AT_ONCE = 512;
 /** The encoded size of a stored answer. */
 export const ANSWER_BYTES_MAX = 64;
 /** Changes kept in memory for `kv watch`. A watcher that is further behind must list the keys again. */

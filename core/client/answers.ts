@@ -41,10 +41,16 @@ export function needsLeader(body: RequestBody): boolean {
 /** After one of these refusals the client sends the request to another server, or to the same one a little later. */
 export const TRANSIENT: readonly Reason[] = ['not-leader', 'no-leader', 'no-cluster', 'shutting-down'];
 /**
- * With one of these refusals a server says that it does not keep up. The client asks it again later, which slows the
- * callers down to the server's pace.
+ * With one of these refusals a server says that it cannot begin the request yet. The client retries at the same server,
+ * which slows the callers down to the server's pace.
  */
-export const BUSY: readonly Reason[] = ['queue-full', 'disk-stalled'];
+export const BUSY: readonly Reason[] = [
+  'queue-full',
+  'disk-stalled',
+  'release-pending',
+  'session-ending',
+  'lease-expiring',
+];
 
 /** True if the answer comes at once, so that it measures the round trip. Some answers come only when there is news. */
 export function answersAtOnce(body: RequestBody): boolean {

@@ -47,7 +47,7 @@ import { type LockOptions, Locks } from './locks.ts';
 import type { LogRecord } from './log-record.ts';
 import { Members } from './members.ts';
 import { followNames, type LookUp } from './names.ts';
-import type { OnceOptions } from './once.ts';
+import { newClientId, type OnceOptions, type SenderOptions } from './once.ts';
 import { fetchRaftNotes } from './raft-notes.ts';
 import { Reader } from './reader.ts';
 import { Sessions } from './sessions.ts';
@@ -248,6 +248,16 @@ export class Client {
     options: WriteOptions = {},
   ): Promise<{ readonly results: readonly number[] }> {
     return { results: await writeAll(this.#sessions, writes, options) };
+  }
+
+  /**
+   * Gets a client id, under which a program numbers its writes (`clientId` and `sequence`) to retry them safely through
+   * any connection. The id expires after ten minutes without a write. Needs cluster version 5.
+   *
+   * @throws RefusedError with reason version-too-low or too-many-client-ids
+   */
+  newClientId(options: SenderOptions = {}): Promise<string> {
+    return newClientId(this.#sessions, options);
   }
 
   /**

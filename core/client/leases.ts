@@ -11,13 +11,22 @@ import { CODES } from '../base/codes.ts';
 import { RefusedError, UnavailableError, UnknownOutcomeError, UsageError } from '../base/errors.ts';
 import {
   CLOCK_DRIFT_MAX,
+  COUNTER_MAX,
   SESSION_TIMEOUT_MS,
   TTL_DEFAULT_MS,
   WAITER_SILENT_INTERVALS,
 } from '../base/limits.ts';
 import type { Operation } from '../state-machine/commands.ts';
-import type { ResponseBody } from '../wire/client-messages.ts';
-import { checkName, checkOptions, checkSignal, checkTtl, checkWait, slotsOf } from './arguments.ts';
+import type { RequestBody, ResponseBody } from '../wire/client-messages.ts';
+import {
+  checkName,
+  checkOffset,
+  checkOptions,
+  checkSignal,
+  checkTtl,
+  checkWait,
+  slotsOf,
+} from './arguments.ts';
 import { adaptivePace } from './backoff.ts';
 import type { Channel } from './channel.ts';
 import type { Exchange, Outcome } from './exchange.ts';
@@ -29,13 +38,23 @@ export interface HolderOptions {
   readonly holder?: string | undefined;
 }
 
+export interface RenewOptions extends HolderOptions {
+  /** The fencing token that the caller holds. If the lease has another one or waits, the call fails with `lease-ended`. */
+  readonly token?: number | undefined;
+}
+
 export interface LeaseOptions extends HolderOptions {
   /**
    * The lease's name: 32 hexadecimal digits, and a secret. If a call with it is repeated, by whatever client, the
-   * repetition joins the same wait or gets the same grant. Once the lease has ended, a repetition is refused or takes
-   * the lock anew, with another token. By default the client draws a new name.
+   * repetition joins the same wait or gets the same grant, with the TTL of the first call. Once the lease has ended, a
+   * repetition takes the lock again, with another token. By default the client draws a new name.
    */
   readonly lease?: string | undefined;
+  /**
+   * True: refuse with `lease-ended` if this name has held a lock and lost it. The servers remember the last 10,000 such
+   * names until they restart; servers of earlier releases remember none.
+   */
+  readonly once?: boolean | undefined;
   /** How long the lease lasts without a renewal, in milliseconds; 2,000 by default, and 1,600 at least. */
   readonly ttlMs?: number | undefined;
   /** True: share the lock with other shared holders. */
@@ -65,10 +84,15 @@ export interface Lease {
   readonly remainingMs: number;
 }
 
-type Leased = Extract<ResponseBody, { type: 'leased' }>;
+type Leased = Extract<ResponseBody, { type: 'leased' }> & {
+  /** The lease runs at least from this time on. */
+  readonly sentAt: number;
+};
+type Acquire = Extract<Operation, { type: 'acquire' }>;
 
 const LEASE_PATTERN = /^[0-9a-f]{32}$/;
 const WAIT_DEFAULT_MS = 10_000;
+const MOMENT_MS = 250;
 const ACQUIRE = { slot: 0, sequence: 1 } as const;
 const CLOSE = { type: 'close-session' } as const;
 const END = { slot: 1, sequence: 2 } as const;
@@ -88,7 +112,8 @@ export class Leases {
    * Waits for a lock that is then held by a lease, and not by this client. Resolves when the lock is obtained, or after
    * `waitMs` with `token: null`; call again with the same `lease` to wait on.
    *
-   * @throws RefusedError code 4, reason lease-of-another-lock, if `lease` holds or awaits another lock
+   * @throws RefusedError code 4, reason lease-of-another-lock, if `lease` holds or awaits another lock; reason
+   *   lease-of-another-mode, if it does so with another `shared` or `slots`
    */
   async acquire(lock: string, options: LeaseOptions = {}): Promise<Lease> {
     const about: About = { action: `Cannot acquire lock "${lock}" by a lease`, lock };
@@ -105,7 +130,7 @@ export class Leases {
     const { lease = hex(this.#channel.entropy.bytes(16)) } = options;
     checkLease(lease, action);
     const until = this.#channel.clock.now() + waitMs;
-    const known = options.lease === undefined ? null : await this.#find(lease, about);
+    const known = options.lease === undefined ? null : await this.#find(lease, about, options.once === true);
     if (known !== null && known.lock !== lock)
       throw refusal({ ...about, lock: known.lock }, CODES.badRequest, 'lease-of-another-lock');
     const session = known?.session ?? (await this.#open(lease, about));
@@ -120,7 +145,7 @@ export class Leases {
     try {
       await this.#wait(session, operation, { about, until, signal });
       isAsked = true;
-      return await this.#renew(lease, about);
+      return this.#leaseOf(lease, matching(await this.#ask(lease, about, 'join'), operation, about));
     } catch (error) {
       // The lock may be obtained, now or later. If the caller does not know the lease, it ends here.
       if (options.lease === undefined && !this.#channel.closed) this.#begin(session, CLOSE, END);
@@ -135,12 +160,17 @@ export class Leases {
    *
    * @throws RefusedError code 2, reason lease-ended, if the lease is over or was released
    */
-  async renew(lease: string, options: HolderOptions = {}): Promise<Lease> {
+  async renew(lease: string, options: RenewOptions = {}): Promise<Lease> {
     const action = 'Cannot renew the lease';
     checkLease(lease, action);
     checkOptions(options, '{ holder: "backup" }', action);
     checkClientName(options.holder, 'holder', action);
-    return this.#renew(lease, { action }, options.holder);
+    if (options.token !== undefined) checkOffset(options.token, 'the token', action);
+    const leased = await this.#ask(lease, { action });
+    if (options.token !== undefined && (leased.token !== options.token || leased.token === 0))
+      throw refusal({ action }, CODES.notHolder, 'lease-ended');
+    if (options.holder !== undefined) this.#introductions.leases(leased.session, options.holder);
+    return this.#leaseOf(lease, leased);
   }
 
   /**
@@ -159,9 +189,34 @@ export class Leases {
     throw failure(about, outcome, this.#timeoutMs);
   }
 
-  async #renew(lease: string, about: About, holder?: string): Promise<Lease> {
-    const { session, lock, token, ttlMs, sentAt } = await this.#ask(lease, about);
-    if (holder !== undefined) this.#introductions.leases(session, holder);
+  /**
+   * Releases a lease for a holder that seems to have gone, unless the lease was renewed in the last `withinMs`
+   * milliseconds, or another client's `acquire` has joined it after this client's. The leader checks and releases in one step.
+   * A leader that began within that time cannot know, and keeps the lease.
+   *
+   * @returns false if the lease stays; true if it has ended, now or before
+   */
+  async releaseUnlessRenewed(lease: string, withinMs: number): Promise<boolean> {
+    const about = { action: 'Cannot release the lease' };
+    checkLease(lease, about.action);
+    checkWait(withinMs, about.action);
+    const { clock } = this.#channel;
+    const since = clock.now() - withinMs;
+    const ageMs = (): number => Math.min(COUNTER_MAX, Math.ceil(clock.now() - since));
+    try {
+      const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, ageMs).outcome;
+      if (outcome.type === 'response') return false;
+      if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
+      // A leader of an earlier release cannot check. No renewal is likely within a moment, and the TTL ends the rest.
+      if (withinMs > MOMENT_MS) return false;
+      await this.release(lease);
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.reason === 'lease-ended')) throw error;
+    }
+    return true;
+  }
+
+  #leaseOf(lease: string, { lock, token, ttlMs, sentAt }: Leased): Lease {
     const leftMs = sentAt + ttlMs * (1 - CLOCK_DRIFT_MAX) - this.#channel.clock.now();
     const isHeld = token > 0;
     return {
@@ -173,15 +228,17 @@ export class Leases {
     };
   }
 
-  /** Asks for a lease, which renews it. `sentAt`: the lease runs at least from this time on. */
-  async #ask(lease: string, about: About): Promise<Leased & { readonly sentAt: number }> {
+  #start(body: RequestBody, answeredBelow = (): number => 1): Exchange {
     const pace = adaptivePace(this.#channel.entropy);
-    const exchange = this.#channel.start({
-      body: { type: 'lease', lease },
-      pace,
-      timeoutMs: this.#timeoutMs,
-    });
+    return this.#channel.start({ body, answeredBelow, pace, timeoutMs: this.#timeoutMs });
+  }
+
+  /** Requests the state of a lease, which renews it. */
+  async #ask(lease: string, about: About, action?: 'join' | 'join-once'): Promise<Leased> {
+    const exchange = this.#start({ type: 'lease', lease, ...(action === undefined ? {} : { action }) });
     const outcome = await exchange.outcome;
+    const isOlderLeader = outcome.type === 'refused' && outcome.reason === 'malformed';
+    if (isOlderLeader && action !== undefined) return this.#ask(lease, about);
     if (outcome.type !== 'response' || outcome.body.type !== 'leased') throw this.#failure(about, outcome);
     // If the attempt is too old to be remembered, nothing is left of the lease as far as this client knows.
     const sentAt = exchange.sentAt(outcome.body.confirmedAttempt) ?? Number.NEGATIVE_INFINITY;
@@ -189,20 +246,19 @@ export class Leases {
   }
 
   /** The lease if it holds or awaits a lock, or null. */
-  async #find(lease: string, about: About): Promise<Leased | null> {
+  async #find(lease: string, about: About, once: boolean): Promise<Leased | null> {
     try {
-      return await this.#ask(lease, about);
+      return await this.#ask(lease, about, once ? 'join-once' : 'join');
     } catch (error) {
-      if (error instanceof RefusedError && error.reason === 'lease-ended') return null;
-      throw error;
+      const reason = error instanceof RefusedError ? error.reason : null;
+      if (reason === 'lease-ended') return null;
+      throw reason === 'lease-used' ? refusal(about, CODES.notHolder, 'lease-ended') : error;
     }
   }
 
   async #open(lease: string, about: About): Promise<number> {
-    const body = { type: 'open-session', nonce: lease, profile: 'lease' } as const;
-    const pace = adaptivePace(this.#channel.entropy);
-    const exchange = this.#channel.start({ body, answeredBelow: () => 0, pace, timeoutMs: this.#timeoutMs });
-    const outcome = await exchange.outcome;
+    const outcome = await this.#start({ type: 'open-session', nonce: lease, profile: 'lease' }, () => 0)
+      .outcome;
     if (outcome.type !== 'response' || outcome.body.type !== 'opened') throw this.#failure(about, outcome);
     return outcome.body.session;
   }
@@ -210,7 +266,7 @@ export class Leases {
   /** Resolves when the lock is obtained, or at the time `until`. Then the acquire waits on at the servers. */
   async #wait(
     session: number,
-    operation: Extract<Operation, { type: 'acquire' }>,
+    operation: Acquire,
     options: { readonly about: About; readonly until: number; readonly signal: AbortSignal | undefined },
   ): Promise<void> {
     const { about, until, signal } = options;
@@ -259,6 +315,15 @@ export class Leases {
     if (outcome.type === 'withdrawn') return new UsageError(`${about.action}: the client was closed`);
     return failure(about, outcome, this.#timeoutMs);
   }
+}
+
+/** Another client may have used the name for another acquire meanwhile. Servers of earlier releases name no mode. */
+function matching(leased: Leased, asked: Acquire, about: About): Leased {
+  const { lock, sharing = asked } = leased;
+  if (lock !== asked.lock) throw refusal({ ...about, lock }, CODES.badRequest, 'lease-of-another-lock');
+  if (sharing.mode !== asked.mode || sharing.slots !== asked.slots)
+    throw refusal(about, CODES.badRequest, 'lease-of-another-mode');
+  return leased;
 }
 
 function checkLease(lease: string, action: string): void {

@@ -112,14 +112,29 @@ const WORDS: Readonly<Partial<Record<Reason, Words>>> = {
   'too-many-logs': `there are ${LOGS_MAX} logs, which is the most; delete one first`,
   'too-many-keys': `there are ${KEYS_MAX} keys, which is the most; delete one first`,
   'too-many-grants': 'too many locks are held or waited for',
-  'key-of-another-request': 'its idempotency key belongs to another request; take a new key for each request',
+  'key-of-another-request':
+    'its idempotency key or sequence number belongs to another request; use a new one for each request',
   'too-many-idempotency-keys':
-    'the service remembers as many idempotency keys as it can; it forgets each after ten minutes',
+    'the table of idempotency keys has no room for this sender; each key expires after ten minutes, and a client id with sequence numbers needs none',
   'revision-differs': 'it has another revision, or none',
   'not-a-number': 'its value is no whole number',
   'number-too-large': 'the sum is beyond ±9,007,199,254,740,991',
   'values-full': 'all values together have 205 MB, which is the most; delete some first',
   damaged: 'the records are damaged, or cannot be read, on the server that was asked; its log says where',
+  'internal-error':
+    'the server failed while it handled this request; its log has the cause, please report it',
+  'release-pending': 'a new leader has yet to write an earlier release of this lock; retry later',
+  'session-ending': 'the session is ending; retry later',
+  'lease-expiring': 'the lease of the last holder is expiring; retry later',
+  'too-many-faults': 'too many faults are active; clear one first',
+  'too-many-leases': 'the cluster has as many leases as it allows; release one first',
+  'lease-of-another-mode':
+    'the lease holds or awaits the lock in another mode; release it first, or use a new lease',
+  'client-id-unknown': 'its client id has expired, or belongs to another sender; get a new one',
+  'sequence-too-old':
+    'its sequence number is below the window of its client id, so its first response is no longer kept',
+  'too-many-client-ids':
+    'the cluster has no room for another client id; each expires after ten minutes without use',
   'faults-not-allowed': 'this server was started without --allow-fault-injection',
 };
 

@@ -10,6 +10,8 @@ import { KEYS_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
 import { done, refused } from './answers.ts';
 import type { Answer, BatchWrite } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
+import type { KeyExpiryImage } from './image.ts';
+import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Logs } from './logs.ts';
 
@@ -24,6 +26,7 @@ type Step =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'bind'; readonly key: string }
+  | { readonly type: 'expire'; readonly expiry: KeyExpiryImage }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
 interface Refusal {
@@ -37,6 +40,7 @@ const NUMBER_PATTERN = /^-?\d{1,16}$/;
 export class Batch {
   readonly #kv: Kv;
   readonly #logs: Logs;
+  readonly #expiries: KeyExpiries;
   readonly #seen = new Map<string, Seen>();
   readonly #counts = new Map<string, number>();
   readonly #steps: Step[] = [];
@@ -47,7 +51,8 @@ export class Batch {
   #bytes: number;
 
   /** `token`: the grant to which the batch can bind keys. */
-  constructor(kv: Kv, logs: Logs, token: number) {
+  constructor(kv: Kv, logs: Logs, expiries: KeyExpiries, token: number) {
+    this.#expiries = expiries;
     this.#token = token;
     this.#bytes = kv.bytes;
     this.#kv = kv;
@@ -75,6 +80,10 @@ export class Batch {
 
   #take(step: Step, draft: EffectsDraft): Answer {
     if (step.type === 'append') return this.#logs.append(step.log, step.data, draft);
+    if (step.type === 'expire') {
+      this.#expiries.set(step.expiry);
+      return done();
+    }
     if (step.type === 'bind') {
       this.#kv.bind(step.key, this.#token);
       draft.bound.push(this.#token);
@@ -111,8 +120,13 @@ export class Batch {
         this.#results.push(revision);
         return null;
       case 'kv-bind':
+      case 'kv-expire':
         if (value === null) return { code: CODES.notFound, reason: 'no-such-key' };
-        this.#steps.push({ type: 'bind', key });
+        this.#steps.push(
+          write.type === 'kv-bind'
+            ? { type: 'bind', key }
+            : { type: 'expire', expiry: { key, revision, atMs: this.#logs.timeMs + write.ttlMs } },
+        );
         this.#results.push(revision);
         return null;
       case 'kv-add':

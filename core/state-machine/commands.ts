@@ -19,8 +19,11 @@ export interface Sharing {
   readonly mode: LockMode;
   readonly slots?: number;
 }
-/** `lease`: the session stands for a lock that clients hold by its name. Needs cluster version 4. */
-export type SessionProfile = 'default' | 'coursework' | 'lease';
+/**
+ * `lease`: the session stands for a lock that clients hold by its name. Needs cluster version 4. From version 5 on the
+ * leader opens it as `named-lease`, which counts against LEASES_MAX and not against SESSIONS_MAX.
+ */
+export type SessionProfile = 'default' | 'coursework' | 'lease' | 'named-lease';
 
 /**
  * A holder of a lock, or a waiter for it: one handle of one session. The session numbers its handles itself, from 1;
@@ -80,7 +83,13 @@ export type LogOperation =
       readonly keep?: Keep;
     }
   /** Sets what a log keeps from now on. Needs cluster version 4. */
-  | { readonly type: 'keep-log'; readonly log: string; readonly keep: Keep }
+  | {
+      readonly type: 'keep-log';
+      readonly log: string;
+      readonly keep: Keep;
+      /** The records keep their ages. The leader sets this from cluster version 5 on. */
+      readonly keepsAges?: true;
+    }
   | { readonly type: 'delete-log'; readonly log: string }
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number };
 
@@ -96,6 +105,8 @@ export type BatchWrite =
    * ends.
    */
   | { readonly type: 'kv-bind'; readonly key: string }
+  /** Deletes the key after `ttlMs`, unless it changes before. Needs cluster version 5. */
+  | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
 /** What a client can ask for under an idempotency key. */
@@ -106,6 +117,15 @@ export type WriteOperation =
   | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly BatchWrite[] }
   /** Executes the operation only if the fence holds. Needs cluster version 2. */
   | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation };
+
+/** Identifies a write of a client that numbers its writes. Needs cluster version 5. */
+export interface ClientSequence {
+  readonly clientId: number;
+  /** From 1. */
+  readonly sequence: number;
+  /** The sender that the id was issued to. */
+  readonly sender: number;
+}
 
 /** A request of an operator: a change of the members, of the leader or of the cluster version. */
 export type ClusterChange =
@@ -165,11 +185,16 @@ export type Operation =
    */
   | {
       readonly type: 'once';
-      readonly key: string;
-      /** The leader computes it from the operation without its fence, in hexadecimal. A client leaves it empty. */
+      readonly key: string | ClientSequence;
+      /**
+       * In the log: what the leader has computed from the operation, in hexadecimal. In a client's request: the sender
+       * that is charged for the key, or '' for the session. Leaders of earlier releases overwrite it unread.
+       */
       readonly digest: string;
       readonly operation: WriteOperation;
     }
+  /** Issues a client id, which only this sender can use. Needs cluster version 5. */
+  | { readonly type: 'new-client-id'; readonly sender: number }
   /**
    * Does not change the machine's state. The leader that applies this entry first carries the change out, once, and no
    * other leader does. Needs cluster version 3.
@@ -213,6 +238,8 @@ export type Command =
       readonly grants: readonly { readonly lock: string; readonly token: number }[];
       readonly silent: readonly SilentWaiter[];
     }
+  /** Advances the cluster's time, and deletes keys whose TTL is over. Needs cluster version 5. */
+  | { readonly type: 'expire-keys'; readonly timeMs: number }
   /** Removes the records of the log with this id below `before`, since it keeps no more. Needs cluster version 4. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
   /**
@@ -226,6 +253,7 @@ export type Command =
  * - append: the offset
  * - kv-put, kv-delete and kv-cas: the revision
  * - create-log: the log's id
+ * - new-client-id: the id
  * - release: the depth that is left
  * - batch: the revision after it; for a refusal the place of the write that failed, from 1
  * - a refusal that concerns a token: the lock's current exclusive token, or 0
@@ -321,7 +349,7 @@ export interface Effects {
   readonly executed: boolean;
   /** The session that the command opened. A repeated open executes nothing, but returns the same session here. */
   readonly opened: { readonly nonce: string; readonly session: number } | null;
-  /** 'too-many-sessions' or 'malformed' if an open was refused, otherwise 'none'. */
+  /** 'too-many-sessions', 'too-many-leases' or 'malformed' if an open was refused, otherwise 'none'. */
   readonly openRefused: Reason;
   /** Includes re-entries: the same token with a greater depth. */
   readonly granted: readonly Grant[];
@@ -334,6 +362,8 @@ export interface Effects {
   /** Every waiter that left a queue, with or without a grant. */
   readonly unqueued: readonly Waiter[];
   readonly endedSessions: readonly number[];
+  /** The names of the leases whose grants have ended. */
+  readonly endedLeases: readonly string[];
   readonly files: readonly FileEffect[];
   /** Names of logs that were created, deleted or trimmed, or got a record. */
   readonly changedLogs: readonly string[];

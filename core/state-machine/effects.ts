@@ -17,6 +17,7 @@ export function noEffects(): EffectsDraft {
     queued: [],
     unqueued: [],
     endedSessions: [],
+    endedLeases: [],
     files: [],
     changedLogs: [],
     kvChanges: [],

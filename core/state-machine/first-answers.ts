@@ -20,7 +20,7 @@ import {
   FIRST_RESULT_BYTES,
 } from '../base/limits.ts';
 import { refused } from './answers.ts';
-import type { Answer, Operation } from './commands.ts';
+import type { Answer, WriteOperation } from './commands.ts';
 import type { FirstAnswerImage } from './image.ts';
 
 /**
@@ -34,7 +34,16 @@ const FOR_ITS_TOKEN: readonly Reason[] = [
   'not-guarded-by-this-lock',
 ];
 
-type Once = Extract<Operation, { type: 'once' }>;
+interface Keyed {
+  readonly key: string;
+  readonly digest: string;
+  readonly operation: WriteOperation;
+}
+
+/** Whether a retry gets this response, and is not executed. */
+export function isKept({ reason }: Answer): boolean {
+  return !FOR_ITS_TOKEN.includes(reason);
+}
 
 export class FirstAnswers {
   #timeMs = 0;
@@ -55,6 +64,20 @@ export class FirstAnswers {
     return this.#answers.size;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** When the next key expires; Infinity if there is none. */
+  get dueAtMs(): number {
+    return (this.#inOrder[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + FIRST_ANSWER_KEPT_MS;
+  }
+
+  /** The digest of the request that has used this key, or null. */
+  digestOf(key: string): string | null {
+    return this.#answers.get(key)?.digest ?? null;
+  }
+
   /** An entry tells the time. Forgets the answers that are old enough. */
   tell(timeMs: number): void {
     if (timeMs <= this.#timeMs) return;
@@ -72,15 +95,14 @@ export class FirstAnswers {
   }
 
   /** Returns the first answer to this key. If there is none, executes the request and keeps its answer. */
-  once({ key, digest, operation }: Omit<Once, 'type'>, execute: () => Answer): Answer {
+  once({ key, digest, operation }: Keyed, execute: () => Answer): Answer {
     const known = this.#answers.get(key);
     if (known !== undefined)
       return known.digest === digest ? known.answer : refused(CODES.badRequest, 'key-of-another-request');
-    const results = operation.type === 'batch' ? operation.writes : [];
-    if (this.#bytes + sizeOf({ key, answer: { results } }) > FIRST_ANSWERS_BYTES_MAX)
+    if (this.#bytes + sizeFor(key, operation) > FIRST_ANSWERS_BYTES_MAX)
       return refused(CODES.unavailable, 'too-many-idempotency-keys');
     const answer = execute();
-    if (!FOR_ITS_TOKEN.includes(answer.reason)) this.#keep({ key, digest, answer, timeMs: this.#timeMs });
+    if (isKept(answer)) this.#keep({ key, digest, answer, timeMs: this.#timeMs });
     return answer;
   }
 
@@ -98,6 +120,11 @@ export class FirstAnswers {
     this.#inOrder.push(answer);
     this.#bytes += sizeOf(answer);
   }
+}
+
+/** What the first answer to this operation will count at most. */
+export function sizeFor(key: string, operation: WriteOperation): number {
+  return sizeOf({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 
 /** What a first answer counts in memory. */

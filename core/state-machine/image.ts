@@ -55,6 +55,25 @@ export interface FirstAnswerImage {
   readonly timeMs: number;
 }
 
+/** A client id, the time of its last use, and the responses in its window by sequence number. */
+export interface ClientIdImage {
+  readonly clientId: number;
+  readonly sender: number;
+  readonly usedAtMs: number;
+  readonly responses: readonly {
+    readonly sequence: number;
+    readonly digest: string;
+    readonly answer: Answer;
+  }[];
+}
+
+/** A key that expires at `atMs` of the cluster's time, unless it changes after `revision`. */
+export interface KeyExpiryImage {
+  readonly key: string;
+  readonly revision: number;
+  readonly atMs: number;
+}
+
 export interface MachineImage {
   /** The index of the last command that was applied; 0 if there was none. */
   readonly index: number;
@@ -76,4 +95,8 @@ export interface MachineImage {
   readonly timeMs: number;
   /** In the order in which they were given. */
   readonly firstAnswers: readonly FirstAnswerImage[];
+  /** The least recently used first. */
+  readonly clientIds: readonly ClientIdImage[];
+  /** By time, then by key. */
+  readonly keyExpiries: readonly KeyExpiryImage[];
 }

@@ -7,12 +7,14 @@
 import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import {
+  CLIENT_IDS_MAX,
   FIRST_ANSWER_KEPT_MS,
   FIRST_ANSWERS_BYTES_MAX,
   GRANTS_PER_SESSION_MAX,
   KEYS_MAX,
   KV_CHANGES_BYTES_MAX,
   KV_CHANGES_KEPT,
+  LEASES_MAX,
   LOG_MARKS_MAX,
   LOGS_MAX,
   SESSION_SLOTS_MAX,
@@ -66,11 +68,15 @@ export function checkImage(image: MachineImage): void {
   checkKv(image);
   checkBoundKeys(image);
   checkFirstAnswers(image);
+  checkClientIds(image);
+  checkKeyExpiries(image);
 }
 
 /** Returns the pending requests as "session/sequence". Each of them must belong to a waiter. */
 function checkSessions(image: MachineImage): Set<string> {
-  assert(image.sessions.length <= SESSIONS_MAX, 'too many sessions');
+  const leases = image.sessions.filter(({ profile }) => profile === 'named-lease').length;
+  assert(leases <= LEASES_MAX, 'too many leases');
+  assert(image.sessions.length - leases <= SESSIONS_MAX, 'too many sessions');
   const pending = new Set<string>();
   const nonces = new Set<string>();
   let before = 0;
@@ -246,6 +252,23 @@ function checkBoundKeys({ boundKeys, entries, locks }: MachineImage): void {
     assert(tokens.has(token), () => `key ${key} is bound to token ${token}, which is over`);
     before = key;
   }
+}
+
+function checkClientIds({ clientIds, nextSession, timeMs }: MachineImage): void {
+  assert(clientIds.length <= CLIENT_IDS_MAX, 'too many client ids');
+  let before = 0;
+  for (const { clientId, usedAtMs } of clientIds) {
+    assert(clientId < nextSession, () => `client id ${clientId} is above the counter`);
+    assert(usedAtMs >= before && usedAtMs <= timeMs, () => `client id ${clientId} is out of order`);
+    before = usedAtMs;
+  }
+}
+
+function checkKeyExpiries({ keyExpiries, entries }: MachineImage): void {
+  if (keyExpiries.length === 0) return;
+  const revisions = new Map(entries.map(({ key, revision }) => [key, revision]));
+  for (const { key, revision } of keyExpiries)
+    assert(revisions.get(key) === revision, () => `key ${key} has changed since it got its TTL`);
 }
 
 function checkFirstAnswers({ timeMs, firstAnswers }: MachineImage): void {

@@ -12,13 +12,11 @@ import { assert, unreachable } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
 import { done, refused } from './answers.ts';
-import { Batch } from './batch.ts';
+import { ClientIds } from './client-ids.ts';
 import type {
   Answer,
-  BatchWrite,
   Command,
   Effects,
-  Fence,
   Grant,
   Holder,
   LogInfo,
@@ -28,21 +26,23 @@ import type {
   Sharing,
   SilentWaiter,
   Waiter,
-  WriteOperation,
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
 import { FirstAnswers } from './first-answers.ts';
 import type { MachineImage, SessionImage } from './image.ts';
 import { checkImage } from './invariants.ts';
 import type { Keeps } from './keeps.ts';
+import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
 import { type LockState, Locks, type SilentByLock } from './locks.ts';
 import { Logs } from './logs.ts';
 import { Sessions } from './sessions.ts';
+import { type TableUsage, usageOf } from './usage.ts';
 import { NONCE_PATTERN, validateOperation } from './validate.ts';
+import { Writes } from './writes.ts';
 
 type Request = Extract<Command, { type: 'request' }>;
-type Append = Extract<Operation, { type: 'append' }>;
+type Once = Extract<Operation, { type: 'once' }>;
 type TakeBack = Extract<Operation, { type: 'take-back' }>;
 
 export interface MachineCounts {
@@ -62,6 +62,9 @@ export class Machine {
   readonly #logs = new Logs();
   readonly #kv = new Kv();
   readonly #firstAnswers = new FirstAnswers();
+  readonly #clientIds = new ClientIds();
+  readonly #expiries = new KeyExpiries();
+  readonly #writes = new Writes(this.#kv, this.#logs, this.#locks, this.#expiries);
 
   /** Restores the machine from an image. Fails an assertion if no machine can have that image. */
   static fromImage(image: MachineImage): Machine {
@@ -74,6 +77,8 @@ export class Machine {
     machine.#logs.timeMs = image.timeMs;
     machine.#kv.load(image);
     machine.#firstAnswers.load(image.timeMs, image.firstAnswers);
+    machine.#clientIds.load(image.clientIds);
+    for (const expiry of image.keyExpiries) machine.#expiries.set(expiry);
     return machine;
   }
 
@@ -91,6 +96,8 @@ export class Machine {
       ...this.#kv.image(),
       timeMs: this.#firstAnswers.timeMs,
       firstAnswers: this.#firstAnswers.image(),
+      clientIds: this.#clientIds.image(),
+      keyExpiries: this.#expiries.image(),
     };
   }
 
@@ -124,6 +131,11 @@ export class Machine {
           draft.executed = draft.ended.length > 0;
         }
         break;
+      case 'expire-keys':
+        this.#advanceTime(command.timeMs);
+        for (const key of this.#expiries.due(this.timeMs)) this.#kv.delete(key, draft);
+        draft.executed = draft.kvChanges.length > 0;
+        break;
       case 'trim':
         this.#logs.trimKept(command.log, command.before, draft);
         draft.executed = draft.files.length > 0;
@@ -135,7 +147,11 @@ export class Machine {
       default:
         unreachable(command);
     }
-    for (const { token } of draft.ended) this.#kv.endWith(token, draft);
+    for (const { token, session } of draft.ended) {
+      this.#kv.endWith(token, draft);
+      this.#noteEndedLease(session, draft);
+    }
+    this.#expiries.changed(draft.kvChanges);
     for (const { session, sequence, answer } of draft.answers)
       this.#sessions.settle(session, sequence, answer);
     return draft;
@@ -253,7 +269,7 @@ export class Machine {
   /** Read access to the keys and values. */
   get kv(): Pick<
     Kv,
-    'get' | 'list' | 'changesSince' | 'revision' | 'size' | 'bytes' | 'boundTokens' | 'hasBound'
+    'get' | 'list' | 'view' | 'changesSince' | 'revision' | 'size' | 'bytes' | 'boundTokens' | 'hasBound'
   > {
     return this.#kv;
   }
@@ -261,6 +277,34 @@ export class Machine {
   /** How long the cluster has had leaders, in milliseconds, as far as an entry has told it. */
   get timeMs(): number {
     return this.#firstAnswers.timeMs;
+  }
+
+  /** The table of idempotency keys. */
+  get firstAnswers(): Pick<FirstAnswers, 'bytes' | 'dueAtMs' | 'digestOf'> {
+    return this.#firstAnswers;
+  }
+
+  get clientIds(): Pick<ClientIds, 'size' | 'dueAtMs'> {
+    return this.#clientIds;
+  }
+
+  get keyExpiries(): Pick<KeyExpiries, 'dueAtMs'> {
+    return this.#expiries;
+  }
+
+  get usage(): TableUsage[] {
+    const { grants, waiters } = this.#locks.counts;
+    const { size, namedLeases } = this.#sessions;
+    return usageOf({
+      sessions: size - namedLeases,
+      leases: namedLeases,
+      grants: grants + waiters,
+      keys: this.#kv.size,
+      values: this.#kv.bytes,
+      logs: this.#logs.size,
+      'idempotency-keys': this.#firstAnswers.bytes,
+      'client-ids': this.#clientIds.size,
+    });
   }
 
   /** How many fencing tokens were issued so far. */
@@ -301,7 +345,7 @@ export class Machine {
     const known = this.#sessions.openedBy(nonce);
     const session = known ?? this.#sessions.open(nonce, profile, hasTable);
     if (session === null) {
-      draft.openRefused = 'too-many-sessions';
+      draft.openRefused = profile === 'named-lease' ? 'too-many-leases' : 'too-many-sessions';
       return;
     }
     draft.executed = known === null;
@@ -309,15 +353,26 @@ export class Machine {
   }
 
   #endSession(session: number, silent: SilentByLock, draft: EffectsDraft): void {
-    this.#sessions.end(session);
     this.#locks.endSession(session, silent, draft);
+    if (draft.ended.length > 0) this.#noteEndedLease(session, draft);
+    this.#sessions.end(session);
     draft.endedSessions.push(session);
+  }
+
+  #noteEndedLease(session: number, draft: EffectsDraft): void {
+    const lease = this.#sessions.leaseOf(session);
+    if (lease !== null) draft.endedLeases.push(lease);
+  }
+
+  #advanceTime(timeMs: number): void {
+    this.#firstAnswers.tell(timeMs);
+    this.#logs.timeMs = this.timeMs;
+    this.#clientIds.expire(this.timeMs);
   }
 
   #request(request: Request, index: number, draft: EffectsDraft): void {
     const { session, sequence, timeMs = 0 } = request;
-    this.#firstAnswers.tell(timeMs);
-    this.#logs.timeMs = this.#firstAnswers.timeMs;
+    if (timeMs > 0) this.#advanceTime(timeMs);
     if (this.#sessions.requestState(session, request).type !== 'unseen') return;
     this.#sessions.begin(session, request);
     draft.executed = true;
@@ -344,55 +399,24 @@ export class Machine {
       case 'force-release':
         return this.#locks.forceRelease(operation.lock, bySilentLock(request.silent), draft);
       case 'once':
-        return this.#firstAnswers.once(operation, () => this.#write(operation.operation, draft));
+        return this.#once(operation, draft);
+      case 'new-client-id':
+        return this.#clientIds.issue(operation.sender, this.timeMs, () => this.#sessions.draw());
       case 'administer':
         return refused(CODES.inProgress, 'change-under-way');
       case 'close-session':
         this.#endSession(session, bySilentLock(request.silent), draft);
         return done();
       default:
-        return this.#write(operation, draft);
+        return this.#writes.execute(operation, draft);
     }
   }
 
-  #write(operation: WriteOperation, draft: EffectsDraft): Answer {
-    switch (operation.type) {
-      case 'append':
-        return this.#append(operation, draft);
-      case 'create-log':
-        return this.#logs.create(operation.log, operation.guard, draft, operation.keep);
-      case 'keep-log':
-        return this.#logs.keep(operation.log, operation.keep);
-      case 'delete-log':
-        return this.#logs.delete(operation.log, draft);
-      case 'trim-log':
-        return this.#logs.trim(operation.log, operation.before, draft);
-      case 'fenced':
-        return this.#fenced(null, operation.fence, draft) ?? this.#kv.change(operation.operation, draft);
-      case 'batch':
-        return (
-          this.#fencedBatch(operation.writes, operation.fence, draft) ??
-          new Batch(this.#kv, this.#logs, operation.fence?.token ?? 0).run(operation.writes, draft)
-        );
-      default:
-        return this.#kv.change(operation, draft);
-    }
-  }
-
-  /** Returns null if the fence holds for every write. */
-  #fencedBatch(writes: readonly BatchWrite[], fence: Fence | null, draft: EffectsDraft): Answer | null {
-    if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
-      return refused(CODES.notHolder, 'token-required');
-    // Holders that share a lock have no say over what others write, but each may note what ends with its own grant.
-    const grant = fence === null ? null : this.#locks.grant(fence.token);
-    if (grant !== null && grant.lock === fence?.lock && bindsAll(writes)) return null;
-    const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
-    const guards = new Set([null, ...logs.map((log) => this.#logs.one(log)?.guard ?? null)]);
-    for (const guard of guards) {
-      const refusal = this.#fenced(guard, fence, draft);
-      if (refusal !== null) return refusal;
-    }
-    return null;
+  #once({ key, digest, operation }: Once, draft: EffectsDraft): Answer {
+    const execute = (): Answer => this.#writes.execute(operation, draft);
+    return typeof key === 'string'
+      ? this.#firstAnswers.once({ key, digest, operation }, execute)
+      : this.#clientIds.once(key, digest, this.timeMs, execute);
   }
 
   #takeBack(operation: TakeBack, session: number, silent: SilentByLock, draft: EffectsDraft): Answer {
@@ -411,43 +435,6 @@ export class Machine {
     this.#locks.cancel(lock, { session, owner }, silent, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }
-
-  #append(operation: Append, draft: EffectsDraft): Answer {
-    const log = this.#logs.one(operation.log);
-    if (log === null) return refused(CODES.notFound, 'no-such-log');
-    return (
-      this.#fenced(log.guard, operation.fence, draft) ??
-      this.#logs.append(operation.log, operation.data, draft)
-    );
-  }
-
-  /**
-   * Returns null if the fence holds: its token is the current exclusive grant of its lock, in whatever session. Keys,
-   * and logs without a guard, need no fence. But if the client gives one, it must hold.
-   */
-  #fenced(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
-    if (fence === null) {
-      if (guard === null) return null;
-      return refused(CODES.notHolder, 'token-required', this.#locks.exclusiveToken(guard));
-    }
-    if (guard !== null && fence.lock !== guard) return refused(CODES.badRequest, 'not-guarded-by-this-lock');
-    const current = this.#locks.exclusiveToken(fence.lock);
-    if (current !== 0 && fence.token === current) return null;
-    const grant = this.#locks.grant(fence.token);
-    const shared = grant !== null && grant.lock === fence.lock;
-    // The holder of a slot may write beside the others. But a log with a guard has one writer at a time.
-    if (shared && guard === null && grant.slots !== undefined) return null;
-    draft.refusedLate = !shared;
-    return refused(CODES.notHolder, shared ? 'token-is-shared' : 'token-not-current', current);
-  }
-}
-
-/** Whether a batch changes only keys that it binds. */
-function bindsAll(writes: readonly BatchWrite[]): boolean {
-  const bound = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
-  return writes.every(
-    (write) => write.type === 'kv-check' || (write.type !== 'append' && bound.has(write.key)),
-  );
 }
 
 const NOBODY_SILENT: SilentByLock = new Map();

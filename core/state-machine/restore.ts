@@ -8,7 +8,7 @@
  * - Existing keys and logs are renumbered too. They may have been rolled back, and a watch that resumes from an old
  *   revision reports only keys with a higher one.
  * - The change history is compacted, so such a watch lists the keys again.
- * - Sessions, locks, leases and bound keys end.
+ * - Sessions, locks, leases, client ids and bound keys end. Other keys keep the rest of their TTL.
  * - Record offsets stay, because they are positions in a log. A cursor names the cluster and the log id, so it detects
  *   the restore.
  * - Idempotency keys stay, so a retry of a write that the backup contains is not executed twice. It returns the original
@@ -54,5 +54,9 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     boundKeys: [],
     timeMs: image.timeMs,
     firstAnswers: image.firstAnswers,
+    clientIds: [],
+    keyExpiries: image.keyExpiries
+      .filter(({ key }) => !bound.has(key))
+      .map((expiry) => ({ ...expiry, revision: renumbered.get(expiry.revision) as number })),
   };
 }

@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { COUNTER_MAX, SESSIONS_MAX } from '../base/limits.ts';
+import { COUNTER_MAX, LEASES_MAX, SESSIONS_MAX } from '../base/limits.ts';
 import type { Answer, RequestState, SessionProfile } from './commands.ts';
 import type { SessionImage } from './image.ts';
 import { RequestTable } from './request-table.ts';
@@ -22,8 +22,13 @@ interface SessionRecord {
   readonly requests: Requests;
 }
 
+export function isLease(profile: SessionProfile | null): boolean {
+  return profile === 'lease' || profile === 'named-lease';
+}
+
 export class Sessions {
   #next = 1;
+  #namedLeases = 0;
   /** In the order of their numbers, because the counter only grows. */
   readonly #sessions = new Map<number, SessionRecord>();
   readonly #byNonce = new Map<string, number>();
@@ -34,6 +39,23 @@ export class Sessions {
 
   get size(): number {
     return this.#sessions.size;
+  }
+
+  /** How many of the sessions count against LEASES_MAX. */
+  get namedLeases(): number {
+    return this.#namedLeases;
+  }
+
+  /** Draws a number that no session and no client id has had. */
+  draw(): number {
+    assert(this.#next < COUNTER_MAX, 'session counter exhausted');
+    return this.#next++;
+  }
+
+  /** The name of the lease that the session stands for, or null. */
+  leaseOf(session: number): string | null {
+    const record = this.#sessions.get(session);
+    return record !== undefined && isLease(record.profile) ? record.nonce : null;
   }
 
   has(session: number): boolean {
@@ -51,13 +73,21 @@ export class Sessions {
   /** Opens a session and returns its number. Returns null at the limit. */
   open(nonce: string, profile: SessionProfile, hasTable: boolean): number | null {
     assert(!this.#byNonce.has(nonce), () => `session opened twice by nonce ${nonce}`);
-    if (this.#sessions.size >= SESSIONS_MAX) return null;
-    assert(this.#next < COUNTER_MAX, 'session counter exhausted');
-    const session = this.#next++;
+    const room =
+      profile === 'named-lease'
+        ? LEASES_MAX - this.#namedLeases
+        : SESSIONS_MAX - this.size + this.#namedLeases;
+    if (room <= 0) return null;
+    const session = this.draw();
     const requests = hasTable ? new RequestTable() : new RequestWindow();
-    this.#sessions.set(session, { session, nonce, profile, requests });
-    this.#byNonce.set(nonce, session);
+    this.#insert({ session, nonce, profile, requests });
     return session;
+  }
+
+  #insert(record: SessionRecord): void {
+    this.#sessions.set(record.session, record);
+    this.#byNonce.set(record.nonce, record.session);
+    if (record.profile === 'named-lease') this.#namedLeases++;
   }
 
   end(session: number): void {
@@ -65,6 +95,7 @@ export class Sessions {
     assert(record !== undefined, () => `session ended twice: ${session}`);
     this.#sessions.delete(session);
     this.#byNonce.delete(record.nonce);
+    if (record.profile === 'named-lease') this.#namedLeases--;
   }
 
   requestState(session: number, request: RequestNumber): RequestState {
@@ -105,8 +136,7 @@ export class Sessions {
     this.#next = next;
     for (const { session, nonce, profile, answeredBelow, requests: kept } of sessions) {
       const requests = answeredBelow === 0 ? new RequestTable(kept) : new RequestWindow(answeredBelow, kept);
-      this.#sessions.set(session, { session, nonce, profile, requests });
-      this.#byNonce.set(nonce, session);
+      this.#insert({ session, nonce, profile, requests });
     }
   }
 }

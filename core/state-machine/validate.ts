@@ -12,6 +12,7 @@ import {
   COUNTER_MAX,
   IDEMPOTENCY_KEY_PATTERN,
   KEY_PATTERN,
+  KEY_TTL_MAX_MS,
   NAME_PATTERN,
   RECORD_BYTES_MAX,
   RECORD_BYTES_MIN,
@@ -19,7 +20,7 @@ import {
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
 } from '../base/limits.ts';
-import type { BatchWrite, Fence, Keep, Operation, Sharing } from './commands.ts';
+import type { BatchWrite, ClientSequence, Fence, Keep, Operation, Sharing } from './commands.ts';
 
 /** The client's number for an attempt to open a session: 128 random bits in lower-case hexadecimal. */
 export const NONCE_PATTERN = /^[0-9a-f]{32}$/;
@@ -82,15 +83,20 @@ export function validateOperation(operation: Operation): Reason | null {
         validateWrites(operation.writes) ?? (operation.fence === null ? null : validateFence(operation.fence))
       );
     case 'once':
-      if (!IDEMPOTENCY_KEY_PATTERN.test(operation.key)) return 'bad-idempotency-key';
+      if (!isOnceKey(operation.key)) return 'bad-idempotency-key';
       return validateOperation(operation.operation);
     // The leader that carries the change out checks what it asks for.
     case 'administer':
+    case 'new-client-id':
     case 'close-session':
       return null;
     default:
       return unreachable(operation);
   }
+}
+
+function isOnceKey(key: string | ClientSequence): boolean {
+  return typeof key === 'string' ? IDEMPOTENCY_KEY_PATTERN.test(key) : isWhole(key.sequence, 1);
 }
 
 function isKeep({ bytes = 1, ageMs = 1 }: Keep): boolean {
@@ -120,6 +126,9 @@ function validateWrite(write: BatchWrite): Reason | null {
       return isWhole(write.by, -COUNTER_MAX) ? null : 'number-too-large';
     case 'kv-bind':
       return isKey(write.key) ? null : 'bad-key';
+    case 'kv-expire':
+      if (!isKey(write.key)) return 'bad-key';
+      return isWhole(write.ttlMs, 1, KEY_TTL_MAX_MS) ? null : 'bad-ttl';
     case 'kv-check':
       if (!isKey(write.key)) return 'bad-key';
       return isWhole(write.revision, 0) ? null : 'malformed';

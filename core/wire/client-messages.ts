@@ -55,8 +55,15 @@ export type RequestBody =
   /** `slot` is there only in a session with a table of open requests. */
   | { readonly type: 'operation'; readonly operation: Operation; readonly slot?: number }
   | { readonly type: 'renew'; readonly lock: string; readonly owner: number; readonly token: number }
-  /** Renews a lease by its name, or keeps its place in a lock's queue. Needs cluster version 4. */
-  | { readonly type: 'lease'; readonly lease: string }
+  /**
+   * Renews a lease by its name, or keeps its place in a lock's queue. Needs cluster version 4. Servers of earlier
+   * releases refuse an `action` as malformed:
+   * - `join`: the request is part of an acquire
+   * - `join-once`: the same, but refused if a grant of this name has ended
+   * - `end`: ends the lease, unless it was renewed in the last `answeredBelow` milliseconds or another client has
+   *   joined it after this one
+   */
+  | { readonly type: 'lease'; readonly lease: string; readonly action?: 'join' | 'join-once' | 'end' }
   /** Says what this session calls itself. The answer is `kept-alive`. The leader remembers it, no log does. */
   | { readonly type: 'introduce'; readonly names: readonly ClientName[] }
   /**
@@ -221,6 +228,8 @@ export type ResponseBody =
   /** `token` is 0 while the lease waits for the lock. `confirmedAttempt` means the same as in `renewed`. */
   | {
       readonly type: 'leased';
+      /** Only in response to a request with an `action`. */
+      readonly sharing?: Pick<Grant, 'mode' | 'slots'>;
       readonly session: number;
       readonly lock: string;
       readonly token: number;

@@ -12,6 +12,7 @@
  *   8 request in such a session := session varint, sequence varint, slot varint, silent, operation
  *   9 request that tells the time := timeMs varint, then a request as 3 or 8, with its tag
  *  10 trim          := log varint (its id), before varint
+ *  11 expire-keys   := timeMs varint
  *   silent          := count varint, count × (lock text, session varint, owner varint)
  *
  * Torn or flipped bytes are found before a command is decoded, by the checksum of the replicated log.
@@ -42,6 +43,7 @@ const TAGS = {
   expire: 5,
   'pass-over': 6,
   trim: 10,
+  'expire-keys': 11,
 } as const satisfies Record<Command['type'], number>;
 
 /** The tags for sessions that have a table of open requests. */
@@ -51,10 +53,21 @@ const TIME_TAG = 9;
 
 type Request = Extract<Command, { type: 'request' }>;
 
-const PROFILES = ['default', 'coursework', 'lease'] as const satisfies readonly SessionProfile[];
+const PROFILES = [
+  'default',
+  'coursework',
+  'lease',
+  'named-lease',
+] as const satisfies readonly SessionProfile[];
 
 /** The first cluster version that has this command. */
 export function versionOf(command: Command): number {
+  if (command.type === 'request' && isOfFifth(command.operation)) return 5;
+  if (
+    command.type === 'expire-keys' ||
+    (command.type === 'open-session' && command.profile === 'named-lease')
+  )
+    return 5;
   if (command.type === 'request' && (command.timeMs !== undefined || isOfFourth(command.operation))) return 4;
   if (command.type === 'trim' || (command.type === 'open-session' && command.profile === 'lease')) return 4;
   const isNew = command.type === 'request' && ['take-back', 'administer'].includes(command.operation.type);
@@ -62,6 +75,21 @@ export function versionOf(command: Command): number {
   const isOfSecond =
     command.type === 'pass-over' || (command.type === 'request' && command.operation.type === 'fenced');
   return isOfSecond ? 2 : 1;
+}
+
+function isOfFifth(operation: Operation): boolean {
+  switch (operation.type) {
+    case 'new-client-id':
+      return true;
+    case 'once':
+      return typeof operation.key !== 'string' || isOfFifth(operation.operation);
+    case 'keep-log':
+      return operation.keepsAges === true;
+    case 'batch':
+      return operation.writes.some(({ type }) => type === 'kv-expire');
+    default:
+      return false;
+  }
 }
 
 function isOfFourth(operation: Operation): boolean {
@@ -136,6 +164,9 @@ export function encodeCommand(command: Command): Uint8Array {
     case 'trim':
       writer.varint(command.log).varint(command.before);
       break;
+    case 'expire-keys':
+      writer.varint(command.timeMs);
+      break;
     case 'pass-over':
       encodeSilent(writer, command.silent);
       break;
@@ -186,6 +217,8 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
       return { type: 'pass-over', silent: decodeSilent(reader) };
     case TAGS.trim:
       return { type: 'trim', log: reader.varint(), before: reader.varint() };
+    case TAGS['expire-keys']:
+      return { type: 'expire-keys', timeMs: reader.varint() };
     case TIME_TAG: {
       const timeMs = reader.varint();
       const inner = reader.u8();

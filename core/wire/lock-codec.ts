@@ -2,10 +2,14 @@
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX, NAMES_PER_MESSAGE_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import type { Sharing } from '../state-machine/commands.ts';
 import type { LockIncident, RequestBody, ResponseBody } from './client-messages.ts';
+import { decodeLockMode, encodeLockMode } from './operation-codec.ts';
 import { readFloat, writeFloat } from './status-codec.ts';
 
-export const LOCK_TAGS = { 'lock-list': 11, introduce: 29, 'lock-incidents': 30 } as const;
+export const LOCK_TAGS = { 'lock-list': 11, lease: 28, introduce: 29, 'lock-incidents': 30 } as const;
+
+const LEASE_ACTIONS = ['join', 'join-once', 'end'] as const;
 
 export type LockBody = Extract<RequestBody, { type: keyof typeof LOCK_TAGS }>;
 
@@ -15,6 +19,10 @@ export function encodeLockRequest(writer: Writer, body: LockBody): void {
       writer.text(body.after).varint(body.limit);
       // Older servers know fewer of these flags, so the client writes each only if it is set.
       for (const flag of [body.addresses, body.slots, body.names]) if (flag === true) writer.bool(true);
+      return;
+    case 'lease':
+      writer.text(body.lease);
+      if (body.action !== undefined) writer.u8(LEASE_ACTIONS.indexOf(body.action));
       return;
     case 'introduce':
       writer.list(body.names, ({ owner, name }) => writer.varint(owner).text(name));
@@ -38,6 +46,11 @@ export function decodeLockRequest(reader: Reader, tag: number): LockBody | null 
         ...(reader.remaining > 0 ? { slots: reader.bool() } : {}),
         ...(reader.remaining > 0 ? { names: reader.bool() } : {}),
       };
+    case LOCK_TAGS.lease: {
+      const lease = name();
+      if (reader.remaining === 0) return { type: 'lease', lease };
+      return { type: 'lease', lease, action: LEASE_ACTIONS[reader.u8()] ?? reader.fail('unknown action') };
+    }
     case LOCK_TAGS.introduce: {
       const names = reader.list(NAMES_PER_MESSAGE_MAX, () => ({ owner: reader.varint(), name: name() }));
       return { type: 'introduce', names };
@@ -82,6 +95,16 @@ export function encodeHolderAnswer(writer: Writer, body: HolderAnswer): void {
   if (body.type === 'leased') writer.varint(body.session).text(body.lock).varint(body.token);
   if (body.type === 'released-early') writer.varint(body.term);
   else writer.varint(body.ttlMs).varint(body.confirmedAttempt);
+  if (body.type !== 'leased' || body.sharing === undefined) return;
+  const { mode, slots = null } = body.sharing;
+  encodeLockMode(writer, mode);
+  writer.optional(slots, (count) => writer.varint(count));
+}
+
+function decodeSharing(reader: Reader): Sharing {
+  const mode = decodeLockMode(reader);
+  const slots = reader.optional(() => reader.varint());
+  return slots === null ? { mode } : { mode, slots };
 }
 
 export function decodeLeased(reader: Reader): HolderAnswer {
@@ -92,5 +115,6 @@ export function decodeLeased(reader: Reader): HolderAnswer {
     token: reader.varint(),
     ttlMs: reader.varint(),
     confirmedAttempt: reader.varint(),
+    ...(reader.remaining > 0 ? { sharing: decodeSharing(reader) } : {}),
   };
 }

@@ -1,30 +1,24 @@
 /**
- * The bytes of one Operation, one stored Answer and one log's state. Client messages, the replicated log and snapshots
+ * The bytes of one Operation and one log's state. Client messages, the replicated log and snapshots
  * all use them.
  *
  *   operation := tag u8, fields in the order of the type's declaration (text and bytes with a varint length)
  *   batch     := fence, count varint, writes (each: tag u8, fields; an append has no fence)
- *   answer    := code u8, reason varint (its index in REASONS), value varint, ttlMs varint
- *                with 128 in the code: then results (count varint, each signed)
  *   keep      := bytes varint, ageMs varint (0: no limit)
- *   signed    := negative flag, absolute varint
  *   log       := id varint, name text, guard optional text, start, count, bytes (varints), chain u32
  *
  * A decoder limits sizes only to protect memory (DECODED_… in base/limits.ts). So a name that is merely too long still
  * decodes, and the server refuses it with a reason.
  *
  * Invariants:
- * - One value has exactly one encoding, so a repeated answer has the same bytes as the first.
- * - An answer has at most ANSWER_BYTES_MAX bytes, results apart.
+ * - One value has exactly one encoding.
  * - Decoders are total: they fail by DecodeError, which `decode` catches.
- * - Tags are part of the log's format. They are never reused and never renumbered. REASONS only grows at its end.
+ * - Tags are part of the log's format. They are never reused and never renumbered.
  */
 
-import { assert, unreachable } from '../base/assert.ts';
-import { hex, type Reader, unhex, Writer } from '../base/bytes.ts';
-import { isCode, REASONS, type Reason } from '../base/codes.ts';
+import { unreachable } from '../base/assert.ts';
+import { hex, type Reader, unhex, type Writer } from '../base/bytes.ts';
 import {
-  ANSWER_BYTES_MAX,
   DECODED_BATCH_WRITES_MAX,
   DECODED_NAME_BYTES_MAX,
   DECODED_VALUE_BYTES_MAX,
@@ -33,7 +27,6 @@ import {
   NAME_BYTES_MAX,
 } from '../base/limits.ts';
 import type {
-  Answer,
   BatchWrite,
   Fence,
   Keep,
@@ -44,6 +37,9 @@ import type {
   WriteOperation,
 } from '../state-machine/commands.ts';
 import { CHANGE_TAGS, decodeChange, encodeAdmin } from './admin-codec.ts';
+import { decodeSigned, encodeSigned } from './answer-codec.ts';
+
+export { decodeAnswer, decodeReason, encodeAnswer, encodeReason } from './answer-codec.ts';
 
 const TAGS = {
   acquire: 1,
@@ -64,6 +60,7 @@ const TAGS = {
   once: 16,
   batch: 17,
   'keep-log': 22,
+  'new-client-id': 24,
 } as const satisfies Record<Operation['type'], number>;
 
 /** An acquire with slots. Fields: slots varint, then those of an acquire. */
@@ -72,13 +69,25 @@ const SLOTS_TAG = 21;
 /** A create-log that says what the log keeps. Fields: keep, then those of a create-log. */
 const KEPT_LOG_TAG = 23;
 
+/** A once with a sequence number. Fields: clientId, sequence, sender (varints) in place of the key. */
+const SEQUENCE_TAG = 25;
+
+/** A keep-log after which the records keep their ages. Fields: those of a keep-log. */
+const KEEPS_AGES_TAG = 26;
+
 /** Tags that only writes of a batch have. The others have those of their operation. */
-const BATCH_TAGS = { 'kv-add': 18, 'kv-check': 19, 'kv-bind': 20 } as const;
+const BATCH_TAGS = { 'kv-add': 18, 'kv-check': 19, 'kv-bind': 20, 'kv-expire': 27 } as const;
+
+function tagOf(operation: Operation): number {
+  if (operation.type === 'acquire' && operation.slots !== undefined) return SLOTS_TAG;
+  if (operation.type === 'create-log' && operation.keep !== undefined) return KEPT_LOG_TAG;
+  if (operation.type === 'once' && typeof operation.key !== 'string') return SEQUENCE_TAG;
+  if (operation.type === 'keep-log' && operation.keepsAges) return KEEPS_AGES_TAG;
+  return TAGS[operation.type];
+}
 
 export function encodeOperation(writer: Writer, operation: Operation): void {
-  const hasSlots = operation.type === 'acquire' && operation.slots !== undefined;
-  const hasKeep = operation.type === 'create-log' && operation.keep !== undefined;
-  writer.u8(hasSlots ? SLOTS_TAG : hasKeep ? KEPT_LOG_TAG : TAGS[operation.type]);
+  writer.u8(tagOf(operation));
   switch (operation.type) {
     case 'acquire':
       if (operation.slots !== undefined) writer.varint(operation.slots);
@@ -119,8 +128,7 @@ export function encodeOperation(writer: Writer, operation: Operation): void {
     case 'kv-put':
     case 'kv-delete':
     case 'kv-cas':
-      encodeKeyOperation(writer, operation);
-      return;
+      return encodeKeyOperation(writer, operation);
     case 'administer':
       writer.u8(CHANGE_TAGS[operation.change.type]);
       encodeAdmin(writer, operation.change);
@@ -132,8 +140,9 @@ export function encodeOperation(writer: Writer, operation: Operation): void {
       encodeOperation(writer, operation.operation);
       return;
     case 'once':
-      writer.text(operation.key).bytes(unhex(operation.digest) ?? new Uint8Array());
-      encodeOperation(writer, operation.operation);
+      return encodeOnce(writer, operation);
+    case 'new-client-id':
+      writer.varint(operation.sender);
       return;
     case 'batch':
       writer.optional(operation.fence, (fence) => writer.text(fence.lock).varint(fence.token));
@@ -142,6 +151,13 @@ export function encodeOperation(writer: Writer, operation: Operation): void {
     default:
       unreachable(operation);
   }
+}
+
+function encodeOnce(writer: Writer, { key, digest, operation }: Extract<Operation, { type: 'once' }>): void {
+  if (typeof key === 'string') writer.text(key);
+  else writer.varint(key.clientId).varint(key.sequence).varint(key.sender);
+  writer.bytes(unhex(digest) ?? new Uint8Array());
+  encodeOperation(writer, operation);
 }
 
 function encodeKeyOperation(writer: Writer, operation: KeyOperation): void {
@@ -165,6 +181,9 @@ function encodeBatchWrite(writer: Writer, write: BatchWrite): void {
     case 'kv-bind':
       writer.u8(BATCH_TAGS['kv-bind']).text(write.key);
       return;
+    case 'kv-expire':
+      writer.u8(BATCH_TAGS['kv-expire']).text(write.key).varint(write.ttlMs);
+      return;
     default:
       encodeOperation(writer, write);
   }
@@ -182,6 +201,8 @@ function decodeBatchWrite(reader: Reader): BatchWrite {
       return { type: 'kv-check', key: name(), revision: reader.varint() };
     case BATCH_TAGS['kv-bind']:
       return { type: 'kv-bind', key: name() };
+    case BATCH_TAGS['kv-expire']:
+      return { type: 'kv-expire', key: name(), ttlMs: reader.varint() };
     default:
       return decodeKeyOperation(reader, tag);
   }
@@ -194,28 +215,6 @@ export function encodeKeep(writer: Writer, { bytes = 0, ageMs = 0 }: Keep): void
 export function decodeKeep(reader: Reader): Keep {
   const [bytes, ageMs] = [reader.varint(), reader.varint()];
   return { ...(bytes === 0 ? {} : { bytes }), ...(ageMs === 0 ? {} : { ageMs }) };
-}
-
-function encodeSigned(writer: Writer, value: number): void {
-  writer.bool(value < 0).varint(Math.abs(value));
-}
-
-function decodeSigned(reader: Reader): number {
-  const isNegative = reader.bool();
-  const absolute = reader.varint();
-  if (isNegative && absolute === 0) return reader.fail('a negative zero');
-  return isNegative ? -absolute : absolute;
-}
-
-/**
- * The bytes that make out whether two requests ask for the same. The fence is left out: a later holder of the lock may
- * repeat the request of an earlier one.
- */
-export function contentOf(operation: WriteOperation): Uint8Array {
-  const writer = new Writer();
-  if (operation.type === 'fenced') encodeOperation(writer, operation.operation);
-  else encodeOperation(writer, 'fence' in operation ? { ...operation, fence: null } : operation);
-  return writer.finish();
 }
 
 export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
@@ -283,7 +282,7 @@ function decodeAcquire(reader: Reader): Extract<Operation, { type: 'acquire' }> 
   };
 }
 
-/** Decodes the operations that need cluster version 4, and changes of keys. */
+/** Decodes the operations that need cluster version 4 or 5, and changes of keys. */
 function decodeNewer(reader: Reader, tag: number): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
@@ -299,8 +298,14 @@ function decodeNewer(reader: Reader, tag: number): Operation {
         fence: reader.optional(() => decodeFence(reader)),
         writes: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeBatchWrite(reader)),
       };
-    case TAGS.once: {
-      const key = name();
+    case KEEPS_AGES_TAG:
+      return { type: 'keep-log', log: name(), keep: decodeKeep(reader), keepsAges: true };
+    case TAGS['new-client-id']:
+      return { type: 'new-client-id', sender: reader.varint() };
+    case TAGS.once:
+    case SEQUENCE_TAG: {
+      const number = () => reader.varint();
+      const key = tag === TAGS.once ? name() : { clientId: number(), sequence: number(), sender: number() };
       const digest = hex(reader.bytes(DIGEST_BYTES));
       return { type: 'once', key, digest, operation: decodeWrite(reader) };
     }
@@ -313,7 +318,11 @@ const WRITES: readonly WriteOperation['type'][] = [
   ...(['append', 'create-log', 'delete-log', 'trim-log', 'keep-log'] as const),
   ...(['kv-put', 'kv-delete', 'kv-cas', 'fenced', 'batch'] as const),
 ];
-const WRITE_TAGS: ReadonlySet<number> = new Set([...WRITES.map((type) => TAGS[type]), KEPT_LOG_TAG]);
+const WRITE_TAGS: ReadonlySet<number> = new Set([
+  ...WRITES.map((type) => TAGS[type]),
+  KEPT_LOG_TAG,
+  KEEPS_AGES_TAG,
+]);
 
 function decodeWrite(reader: Reader): WriteOperation {
   const tag = reader.u8();
@@ -349,44 +358,6 @@ export function encodeLockMode(writer: Writer, mode: LockMode): void {
 export function decodeLockMode(reader: Reader): LockMode {
   const index = reader.u8();
   return LOCK_MODES[index] ?? reader.fail(`unknown lock mode ${index}`);
-}
-
-const REASON_INDEX: ReadonlyMap<Reason, number> = new Map(REASONS.map((reason, index) => [reason, index]));
-
-export function encodeReason(writer: Writer, reason: Reason): void {
-  const index = REASON_INDEX.get(reason);
-  assert(index !== undefined, () => `reason ${reason} is not in REASONS`);
-  writer.varint(index);
-}
-
-export function decodeReason(reader: Reader): Reason {
-  const index = reader.varint();
-  return REASONS[index] ?? reader.fail(`unknown reason ${index}`);
-}
-
-export function encodeAnswer(writer: Writer, answer: Answer): void {
-  const before = writer.size;
-  const { results } = answer;
-  writer.u8(results === undefined ? answer.code : answer.code | HAS_RESULTS);
-  encodeReason(writer, answer.reason);
-  writer.varint(answer.value).varint(answer.ttlMs);
-  assert(
-    writer.size - before <= ANSWER_BYTES_MAX,
-    () => `an answer of ${writer.size - before} bytes is too large`,
-  );
-  if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));
-}
-
-/** In an answer's code: results follow. */
-const HAS_RESULTS = 0x80;
-
-export function decodeAnswer(reader: Reader): Answer {
-  const first = reader.u8();
-  const code = first & ~HAS_RESULTS;
-  if (!isCode(code)) return reader.fail(`unknown code ${code}`);
-  const answer = { code, reason: decodeReason(reader), value: reader.varint(), ttlMs: reader.varint() };
-  if (first === code) return answer;
-  return { ...answer, results: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeSigned(reader)) };
 }
 
 export function encodeLog(writer: Writer, log: LogInfo): void {

@@ -4,10 +4,13 @@
  * If no leader is named, the text may hold the time after which the client is to ask again: `+` and milliseconds. Older
  * clients do not know this form. They read the text only if the reason is `not-leader`, so with that reason the time is
  * never sent.
+ *
+ * A client drops a response whose reason it does not know. So a reason in FALLBACKS travels as an older one, and the
+ * text holds `=` and the index of the real one.
  */
 
 import type { Reader, Writer } from '../base/bytes.ts';
-import { isCode } from '../base/codes.ts';
+import { CODES, isCode, REASONS, type Reason } from '../base/codes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
 import type { ResponseBody } from './client-messages.ts';
 import { decodeReason, encodeReason } from './operation-codec.ts';
@@ -16,7 +19,27 @@ type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 
 const COME_BACK = /^\+(\d{1,6})$/;
 
+const REAL_REASON = /^=(\d{1,4})$/;
+
+/** What clients of earlier releases read in place of a reason that they do not know. They react to both alike. */
+const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
+  'internal-error': 'none',
+  'release-pending': 'queue-full',
+  'session-ending': 'queue-full',
+  'lease-expiring': 'queue-full',
+  'too-many-faults': 'queue-full',
+  'too-many-leases': 'too-many-sessions',
+  'lease-of-another-mode': 'lease-of-another-lock',
+};
+
 export function encodeRefusal(writer: Writer, { code, reason, leader, comeBackMs = 0 }: Refusal): void {
+  const fallback = FALLBACKS[reason];
+  if (fallback !== undefined) {
+    writer.u8(code === CODES.internalError ? CODES.badRequest : code);
+    encodeReason(writer, fallback);
+    writer.text(`=${REASONS.indexOf(reason)}`);
+    return;
+  }
   const says = leader === '' && comeBackMs > 0 && reason !== 'not-leader';
   writer.u8(code);
   encodeReason(writer, reason);
@@ -28,6 +51,14 @@ export function decodeRefusal(reader: Reader): Refusal {
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);
   const reason = decodeReason(reader);
   const leader = reader.text(DECODED_NAME_BYTES_MAX);
+  const real = REASONS[Number(REAL_REASON.exec(leader)?.[1])];
+  if (real !== undefined)
+    return {
+      type: 'refused',
+      code: real === 'internal-error' ? CODES.internalError : code,
+      reason: real,
+      leader: '',
+    };
   const comeBack = COME_BACK.exec(leader);
   if (comeBack === null) return { type: 'refused', code, reason, leader };
   return { type: 'refused', code, reason, leader: '', comeBackMs: Number(comeBack[1]) };

@@ -28,7 +28,6 @@ export const REQUEST_TAGS = {
   'fault-add': 24,
   'fault-clear': 25,
   'fault-list': 26,
-  lease: 28,
 } as const satisfies Record<RequestBody['type'], number>;
 
 /** Replaces the tag of `operation` in a session with a table of open requests. Fields: slot varint, operation. */
@@ -94,9 +93,6 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
     case 'renew':
       writer.text(body.lock).varint(body.owner).varint(body.token);
       return;
-    case 'lease':
-      writer.text(body.lease);
-      return;
     case 'read-log':
       writer.text(body.log).varint(body.from).varint(body.limit).varint(body.waitMs).bool(body.stale);
       if (body.identity !== undefined) writer.text(body.identity);
@@ -116,6 +112,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
       if (body.stale === true || body.keeps === true) writer.bool(body.stale === true);
       if (body.keeps === true) writer.bool(true);
       return;
+    case 'lease':
     case 'lock-list':
     case 'introduce':
     case 'lock-incidents':
@@ -153,8 +150,6 @@ function readRequestBody(reader: Reader): RequestBody {
       return { type: 'operation', slot: number(), operation: decodeOperation(reader) };
     case REQUEST_TAGS.renew:
       return { type: 'renew', lock: name(), owner: number(), token: number() };
-    case REQUEST_TAGS.lease:
-      return { type: 'lease', lease: name() };
     case REQUEST_TAGS['read-log']:
       return {
         type: 'read-log',

@@ -16,6 +16,7 @@
  *   section 2: bound keys    := key text, token varint
  *   section 3: slots         := waits flag, token or place varint, slots varint (of grants and waiters that have slots)
  *   section 4: kept logs     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
+ *   section 5: client ids, section 6: key expiries, as in version-5-codec.ts
  *
  * A state that has nothing of version 2 is written as version 1, so that servers of earlier programs can read it.
  *
@@ -30,6 +31,7 @@
 import { assert } from '../base/assert.ts';
 import { type Decoded, decode, discard, hex, type Reader, unhex, Writer } from '../base/bytes.ts';
 import {
+  CLIENT_IDS_MAX,
   DIGEST_BYTES,
   FIRST_ANSWER_BYTES,
   FIRST_ANSWERS_BYTES_MAX,
@@ -38,6 +40,7 @@ import {
   KEY_BYTES_MAX,
   KEYS_MAX,
   KV_CHANGES_KEPT,
+  LEASES_MAX,
   LOG_MARKS_MAX,
   LOGS_MAX,
   NAME_BYTES_MAX,
@@ -68,9 +71,18 @@ import {
   encodeLockMode,
   encodeLog,
 } from './operation-codec.ts';
+import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './version-5-codec.ts';
 
 const VERSIONS = { first: 1, withSections: 2 } as const;
-const SECTIONS = { end: 0, firstAnswers: 1, boundKeys: 2, slots: 3, keeps: 4 } as const;
+const SECTIONS = {
+  end: 0,
+  firstAnswers: 1,
+  boundKeys: 2,
+  slots: 3,
+  keeps: 4,
+  clientIds: 5,
+  keyExpiries: 6,
+} as const;
 const FIRST_ANSWERS_MAX = Math.ceil(FIRST_ANSWERS_BYTES_MAX / FIRST_ANSWER_BYTES);
 const NONCE_BYTES = 16;
 /** Each grant belongs to a session, so this limits the locks and the grants of one lock. */
@@ -126,7 +138,9 @@ export function* encodeMachineInSteps(image: MachineImage): Generator<void, Uint
   });
   const hasSections =
     image.timeMs > 0 ||
-    [image.firstAnswers, image.boundKeys, image.keeps, slots].some((items) => items.length > 0);
+    [image.firstAnswers, image.boundKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
+      (items) => items.length > 0,
+    );
   if (hasSections) {
     writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
     yield* list(image.firstAnswers, (answer) => writeFirstAnswer(writer, answer));
@@ -141,6 +155,14 @@ export function* encodeMachineInSteps(image: MachineImage): Generator<void, Uint
     if (image.keeps.length > 0) {
       writer.u8(SECTIONS.keeps);
       yield* list(image.keeps, (keep) => writeKeep(writer, keep));
+    }
+    if (image.clientIds.length > 0) {
+      writer.u8(SECTIONS.clientIds);
+      yield* list(image.clientIds, (clientId) => writeClientId(writer, clientId));
+    }
+    if (image.keyExpiries.length > 0) {
+      writer.u8(SECTIONS.keyExpiries);
+      yield* list(image.keyExpiries, (expiry) => writeKeyExpiry(writer, expiry));
     }
     writer.u8(SECTIONS.end);
   }
@@ -176,7 +198,7 @@ export function decodeMachine(bytes: Uint8Array): Decoded<MachineImage> {
       nextToken: reader.varint(),
       nextLog: reader.varint(),
       revision: reader.varint(),
-      sessions: reader.list(SESSIONS_MAX, () => readSession(reader)),
+      sessions: reader.list(SESSIONS_MAX + LEASES_MAX, () => readSession(reader)),
       locks: reader.list(GRANTS_MAX, () => readLock(reader)),
       logs: reader.list(LOGS_MAX, () => decodeLog(reader)),
       entries: reader.list(KEYS_MAX, () => readEntry(reader)),
@@ -213,7 +235,11 @@ function withSlots(locks: readonly LockImage[], all: readonly Slots[]): LockImag
   }));
 }
 
-interface Sections extends Pick<MachineImage, 'timeMs' | 'firstAnswers' | 'boundKeys' | 'keeps'> {
+interface Sections
+  extends Pick<
+    MachineImage,
+    'timeMs' | 'firstAnswers' | 'boundKeys' | 'keeps' | 'clientIds' | 'keyExpiries'
+  > {
   readonly slots: readonly Slots[];
 }
 
@@ -224,6 +250,8 @@ function readSections(reader: Reader, areThere: boolean): Sections {
     boundKeys: [],
     slots: [],
     keeps: [],
+    clientIds: [],
+    keyExpiries: [],
   };
   let before: number = SECTIONS.end;
   while (areThere) {
@@ -250,6 +278,12 @@ function readSections(reader: Reader, areThere: boolean): Sections {
       }
       case SECTIONS.keeps:
         sections = { ...sections, keeps: reader.list(LOGS_MAX, () => readKeep(reader)) };
+        break;
+      case SECTIONS.clientIds:
+        sections = { ...sections, clientIds: reader.list(CLIENT_IDS_MAX, () => readClientId(reader)) };
+        break;
+      case SECTIONS.keyExpiries:
+        sections = { ...sections, keyExpiries: reader.list(KEYS_MAX, () => readKeyExpiry(reader)) };
         break;
       default:
         reader.fail(`unknown section ${tag}`);

@@ -43,6 +43,9 @@ const list = <T>(prng: Prng, countMax: number, make: () => T): T[] =>
   Array.from({ length: prng.between(0, countMax + 1) }, make);
 const measured = (prng: Prng) => (prng.fraction() - 0.5) * 1e6;
 
+/** A refusal with a newer reason carries no leader (refusal-codec.ts). */
+const OLDER_REASONS = REASONS.slice(0, REASONS.indexOf('internal-error'));
+
 export const OPERATION_TYPES: readonly Operation['type'][] = [
   'acquire',
   'cancel',
@@ -62,6 +65,7 @@ export const OPERATION_TYPES: readonly Operation['type'][] = [
   'once',
   'batch',
   'keep-log',
+  'new-client-id',
 ];
 
 const WRITE_TYPES = [
@@ -123,7 +127,9 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
         ...(prng.chance(0.3) ? { keep: keep(prng) } : {}),
       };
     case 'keep-log':
-      return { type, log: name, keep: keep(prng) };
+      return { type, log: name, keep: keep(prng), ...(prng.chance(0.5) ? { keepsAges: true } : {}) };
+    case 'new-client-id':
+      return { type, sender: counter(prng) };
     case 'delete-log':
       return { type, log: name };
     case 'trim-log':
@@ -147,7 +153,9 @@ export function operation(prng: Prng, type: Operation['type'] = prng.pick(OPERAT
     case 'once':
       return {
         type,
-        key: text(prng),
+        key: prng.chance(0.5)
+          ? name
+          : { clientId: counter(prng), sequence: counter(prng), sender: counter(prng) },
         digest: prng.chance(0.5) ? '' : hex(prng.bytes(16)),
         operation: operation(prng, prng.pick(WRITE_TYPES)) as WriteOperation,
       };
@@ -168,7 +176,9 @@ const keep = (prng: Prng) => ({
 const signed = (prng: Prng): number => (prng.chance(0.3) ? -1 - counter(prng) / 2 : counter(prng));
 
 function batchWrite(prng: Prng): BatchWrite {
-  switch (prng.between(0, 5)) {
+  switch (prng.between(0, 6)) {
+    case 4:
+      return { type: 'kv-expire', key: text(prng), ttlMs: counter(prng) };
     case 0:
       return { type: 'append', log: text(prng), data: prng.bytes(prng.between(0, 50)) };
     case 1:
@@ -498,7 +508,7 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
         }),
       };
     case 'refused':
-      return { type, code: prng.pick(CODE_TABLE).code, reason: prng.pick(REASONS), leader: text(prng) };
+      return { type, code: prng.pick(CODE_TABLE).code, reason: prng.pick(OLDER_REASONS), leader: text(prng) };
     case 'status':
       return {
         type,

@@ -1,5 +1,6 @@
 import test from 'ava';
 import { Reader } from '#core/base/bytes.ts';
+import { REASONS } from '#core/base/codes.ts';
 import { decodeResponse, encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { decodeReason } from '#core/wire/operation-codec.ts';
@@ -30,5 +31,24 @@ test('a refusal carries no time to come back if it names a leader or makes earli
   ]) {
     const decoded = decodeResponse(encoded({ ...body, comeBackMs: body === NO_LEADER ? 0 : 250 }));
     t.deepEqual(decoded.ok && decoded.value.body, body);
+  }
+});
+
+test('a newer reason that an earlier client can get travels as a code and a reason that it knows', (t) => {
+  const cases = [
+    [9, 'internal-error', 4, 'none'],
+    [5, 'release-pending', 5, 'queue-full'],
+    [5, 'session-ending', 5, 'queue-full'],
+    [5, 'lease-expiring', 5, 'queue-full'],
+    [4, 'too-many-faults', 4, 'queue-full'],
+    [4, 'too-many-leases', 4, 'too-many-sessions'],
+    [4, 'lease-of-another-mode', 4, 'lease-of-another-lock'],
+  ] as const;
+  for (const [code, reason, olderCode, olderReason] of cases) {
+    const body = { ...NO_LEADER, code, reason };
+    const bytes = encoded(body);
+    const decoded = decodeResponse(bytes);
+    t.deepEqual(decoded.ok && decoded.value.body, body);
+    t.deepEqual([bytes[4], REASONS[bytes[5] as number]], [olderCode, olderReason]);
   }
 });

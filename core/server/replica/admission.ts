@@ -18,6 +18,8 @@ export function isGrowing(operation: Operation): boolean {
     case 'kv-put':
     case 'kv-cas':
       return true;
+    // A client needs its id to delete something from a full disk.
+    case 'new-client-id':
     case 'cancel':
     case 'take-back':
     case 'release':

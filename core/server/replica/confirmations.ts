@@ -1,5 +1,6 @@
 /** Requests that wait until a majority has confirmed that this server still leads (ReadIndex, dissertation §6.4). */
 
+import { critical } from '../../base/assert.ts';
 import { ChurnMap } from '../../base/churn.ts';
 import type { Ready } from '../../raft/interface.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -19,7 +20,7 @@ export class Confirmations {
   /** If this server does not lead, calls back with null at once and returns false. */
   ask(done: Confirmed): boolean {
     const id = this.#next++;
-    if (!this.#raft.confirm(id)) {
+    if (!critical(() => this.#raft.confirm(id))) {
       done(null);
       return false;
     }

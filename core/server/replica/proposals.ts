@@ -1,5 +1,6 @@
 /** The way of a command into the leader's log: the leader checks whether it may admit the command, then appends it. */
 
+import { critical } from '../../base/assert.ts';
 import type { Reason } from '../../base/codes.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Command } from '../../state-machine/commands.ts';
@@ -42,7 +43,8 @@ export class Proposals {
     const space = !growing || policy.majorityHasRoom() ? 'ok' : 'low';
     const { unpersistedBytes } = storage;
     const refused = admit(growing, { space, unpersistedBytes, stopping: isStopping() });
-    const index = refused === null ? raft.propose('command', encodeCommand(command)) : null;
+    const data = refused === null ? encodeCommand(command) : null;
+    const index = data === null ? null : critical(() => raft.propose('command', data));
     telemetry.proposed(typeof index === 'number');
     // Another voter has room on its disk and is about to lead. So the client is told to look for the leader, not that a
     // disk is full.

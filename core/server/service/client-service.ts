@@ -6,7 +6,7 @@
  * n2 led, would deny what n2 has done, and call live sessions ended.
  */
 
-import { assert } from '../../base/assert.ts';
+import { assert, critical } from '../../base/assert.ts';
 import { discard } from '../../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import type { Clock } from '../../base/ports.ts';
@@ -35,10 +35,13 @@ import { NamedLeases } from './named-leases.ts';
 import { Openings } from './openings.ts';
 import { Operations } from './operations.ts';
 import { mayRequest } from './permissions.ts';
+import { Quotas } from './quotas.ts';
 import type { ReadBody, Reads } from './reads.ts';
+import type { RequestGuard } from './request-guard.ts';
 import type { Leadership } from './serving.ts';
 import type { SessionMemory } from './session-memory.ts';
 import type { TimeWithLeaders } from './time-with-leaders.ts';
+import type { UsedLeases } from './used-leases.ts';
 import { validateRequest } from './validation.ts';
 
 export interface ClientServiceOptions
@@ -48,10 +51,12 @@ export interface ClientServiceOptions
   readonly names: ClientNames;
   readonly incidents: Incidents;
   readonly keeper: LeaseKeeper;
+  readonly usedLeases: UsedLeases;
   readonly early: EarlyReleases;
   readonly term: () => number;
   readonly reads: Reads;
   readonly backups: Backups;
+  readonly guard: RequestGuard;
   readonly counters: Counters;
   readonly clock: Clock;
   readonly time: TimeWithLeaders;
@@ -81,16 +86,23 @@ export class ClientService {
   readonly #administration: Administration;
   readonly #leases: NamedLeases;
   readonly #operations: Operations;
+  readonly #quotas: Quotas;
 
   constructor(options: ClientServiceOptions) {
     this.#options = options;
     const { machine, propose, membership, memory, keeper, clock, version } = options;
     const respond = (to: Caller, body: ResponseBody): void => this.#respond(to, body);
     const refuse = (to: Caller, code: Code, reason: Reason): void => this.#refuse(to, code, reason);
-    this.#administration = new Administration({ membership, respond, refuse });
+    this.#administration = new Administration({
+      membership: (change, done) => critical(() => membership(change, done)),
+      respond,
+      refuse,
+    });
+    this.#quotas = new Quotas(machine, clock);
     this.#operations = new Operations({
       ...options,
       administration: this.#administration,
+      quotas: this.#quotas,
       respond,
       refuse,
       refuseSession: (caller, session) => this.#refuseSession(caller, session),
@@ -101,6 +113,7 @@ export class ClientService {
       machine,
       memory,
       keeper,
+      usedLeases: options.usedLeases,
       clock,
       version,
       respond,
@@ -110,6 +123,8 @@ export class ClientService {
     this.#openings = new Openings({
       machine,
       propose,
+      version,
+      keeper,
       respond,
       refuse,
       touch: (session, caller) => void this.#touch(session, caller),
@@ -186,7 +201,7 @@ export class ClientService {
       case 'renew':
         return this.#renew(caller, request, body);
       case 'lease':
-        return this.#leases.renew(caller, body);
+        return this.#leases.serve(caller, body, request.answeredBelow);
       case 'member-add':
       case 'member-remove':
       case 'transfer-leader':
@@ -222,7 +237,7 @@ export class ClientService {
 
   /** Calls `run` once the state has all releases that were acknowledged early. */
   #afterReleases(caller: Caller, run: () => void): void {
-    const refused = this.#options.early.whenApplied(run);
+    const refused = this.#options.early.whenApplied(() => this.#options.guard.run(caller, run));
     if (refused !== null) this.#refuse(caller, CODES.unavailable, refused);
   }
 
@@ -252,7 +267,7 @@ export class ClientService {
   #confirmed(caller: Caller, run: () => void): void {
     this.#options.confirm((index) => {
       if (index === null) this.#refuse(caller, CODES.unavailable, this.#options.leadership().reason);
-      else run();
+      else this.#options.guard.run(caller, run);
     });
   }
 
@@ -288,6 +303,7 @@ export class ClientService {
   stopServing(): void {
     this.#openings.stopServing();
     this.#administration.stopServing();
+    this.#quotas.stopServing();
     assert(!this.#options.keeper.serving, 'the lease keeper still serves');
   }
 }

@@ -87,7 +87,7 @@ export class Faults {
     if (fault.peer !== null && !members.some(({ node }) => node === fault.peer && node !== this.#self)) {
       return 'no-such-member';
     }
-    if (this.#standing.size >= FAULTS_MAX && !this.#standing.has(id)) return 'queue-full';
+    if (this.#standing.size >= FAULTS_MAX && !this.#standing.has(id)) return 'too-many-faults';
     const present = this.#standing.get(id);
     this.#standing.set(id, { id, fault, endsAt: this.#clock.now() + ttlMs, hits: present?.hits ?? 0 });
     const { kind, peer, direction } = fault;

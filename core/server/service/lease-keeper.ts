@@ -6,6 +6,7 @@
  * was held up. A holder whose renewal lies in the socket's buffer has renewed in time.
  */
 
+import { critical } from '../../base/assert.ts';
 import { ChurnMap } from '../../base/churn.ts';
 import { COMMAND_LIST_MAX, SESSION_TIMEOUT_MS, WAITER_SILENT_INTERVALS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
@@ -19,8 +20,10 @@ import type {
   Waiter,
 } from '../../state-machine/commands.ts';
 import { fitsWith } from '../../state-machine/lock-records.ts';
+import { isLease } from '../../state-machine/sessions.ts';
 import { BACK_WITHIN_MS, type Patience } from '../patience.ts';
 import type { Replicated } from '../replica/offer.ts';
+import { isSpentLease } from './lease-sessions.ts';
 import { LeaseTable } from './leases.ts';
 import type { SessionMemory } from './session-memory.ts';
 
@@ -357,14 +360,14 @@ export class LeaseKeeper {
   #sweepSessions(): void {
     if (!this.#serving) return;
     const machine = this.#options.machine();
-    const { memory, patience, propose } = this.#options;
+    const { memory, patience } = this.#options;
     const now = patience.now();
     // Thousands of sessions that shared a lock may end at once. If each entry named all waiters of that lock, the
     // entries would be gigabytes. So each waiter is named only once.
     const named = new Set<string | Waiter>();
     for (const session of machine.sessions()) {
       if (memory.isEnding(session) || !this.#isOver(session, now)) continue;
-      this.#endSession(session, propose, named);
+      this.endSession(session, named);
     }
     this.#sweepSoon();
   }
@@ -377,24 +380,24 @@ export class LeaseKeeper {
     const { machine, memory } = this.#options;
     if (this.leases.sessionExpiresAt(session) > now) return false;
     const isSilent = now - memory.heardAt(session) > SESSION_TIMEOUT_MS;
-    if (isSilent || machine().profileOf(session) !== 'lease') return isSilent;
+    if (isSilent || !isLease(machine().profileOf(session))) return isSilent;
+    if (isSpentLease(machine(), session)) return true;
     const { grants = [], waiters = [] } = machine().session(session) ?? {};
     if (grants.length > 0) return !grants.some(({ token }) => this.#ending.has(token));
     return waiters.length > 0 && waiters.every((waiter) => this.isSilent(waiter, now));
   }
 
-  /** Proposes the end of a session. From then on its grants cannot be renewed. */
-  #endSession(
-    session: number,
-    propose: (command: Command) => number | null,
-    named: Set<string | Waiter>,
-  ): void {
+  /** Proposes the end of a session, unless that is in the log. From then on its grants cannot be renewed. */
+  endSession(session: number, named = new Set<string | Waiter>()): void {
     const machine = this.#options.machine();
-    const { memory } = this.#options;
+    const { memory, propose } = this.#options;
+    if (memory.isEnding(session)) return;
     const grants = [...machine.grantsOf(session)];
     const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), named);
     if (propose({ type: 'end-session', session, silent }) === null) return;
-    memory.markEnding(session);
-    for (const grant of grants) this.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+    critical(() => {
+      memory.markEnding(session);
+      for (const grant of grants) this.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+    });
   }
 }

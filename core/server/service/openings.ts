@@ -4,15 +4,20 @@
  */
 
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
+import { SESSIONS_MAX, SESSIONS_RESERVED } from '../../base/limits.ts';
 import type { Effects } from '../../state-machine/commands.ts';
+import { isLease } from '../../state-machine/sessions.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import type { Replicated } from '../replica/offer.ts';
 import type { Proposed } from '../replica/proposals.ts';
 import type { Caller } from './client-service.ts';
+import type { LeaseKeeper } from './lease-keeper.ts';
+import { isSpentLease } from './lease-sessions.ts';
 
 type OpenSession = Extract<RequestBody, { type: 'open-session' }>;
 
-export interface OpeningsOptions extends Pick<Replicated, 'machine' | 'propose'> {
+export interface OpeningsOptions extends Pick<Replicated, 'machine' | 'propose' | 'version'> {
+  readonly keeper: Pick<LeaseKeeper, 'endSession'>;
   readonly respond: (to: Caller, body: ResponseBody) => void;
   readonly refuse: (to: Caller, code: Code, reason: Reason) => void;
   /** Notes that the server has heard from a session. */
@@ -35,8 +40,12 @@ export class Openings {
    * is 3 or higher. Otherwise it gets a window.
    */
   ask(caller: Caller, { nonce, profile }: OpenSession, wantsTable: boolean): void {
-    const { machine, propose, respond, refuse, touch } = this.#options;
+    const { machine, propose, version, keeper, respond, refuse, touch } = this.#options;
     const existing = machine().openedBy(nonce);
+    if (existing !== null && isSpentLease(machine(), existing)) {
+      keeper.endSession(existing);
+      return refuse(caller, CODES.unavailable, 'session-ending');
+    }
     if (existing !== null) {
       touch(existing, caller);
       return this.#tell(caller, existing);
@@ -45,7 +54,13 @@ export class Openings {
       this.#callers.set(nonce, caller);
       return respond(caller, { type: 'ack' });
     }
-    const open = { type: 'open-session', nonce, profile } as const;
+    const leaseProfile = version() >= 5 ? 'named-lease' : 'lease';
+    const open = { type: 'open-session', nonce, profile: isLease(profile) ? leaseProfile : profile } as const;
+    if (
+      open.profile === 'lease' &&
+      machine().counts.sessions + this.#callers.size >= SESSIONS_MAX - SESSIONS_RESERVED
+    )
+      return refuse(caller, CODES.badRequest, 'too-many-leases');
     const withTable = wantsTable ? propose({ ...open, hasTable: true }, true) : TOO_EARLY;
     const isTooEarly = 'refused' in withTable && withTable.refused === 'version-too-low';
     const proposed = isTooEarly ? propose(open, true) : withTable;

@@ -6,17 +6,19 @@
  * appended; before a leader denies a request because of the state, a majority confirms that it still leads.
  */
 
-import { hex } from '../../base/bytes.ts';
+import { critical } from '../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
-import { COURSEWORK_TTL_MS, DIGEST_BYTES, HOLDERS_MAX, TTL_MIN_MS } from '../../base/limits.ts';
+import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { Command, Effects, Operation } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/early-release.ts';
-import { contentOf } from '../../wire/operation-codec.ts';
 import { isGrowing } from '../replica/admission.ts';
 import type { Administration } from './administration.ts';
 import type { Caller, ClientServiceOptions } from './client-service.ts';
+import { completed, needsTime } from './completion.ts';
+import { leaseConflict } from './lease-sessions.ts';
+import type { Quotas } from './quotas.ts';
 import { asTold } from './told.ts';
 
 type Acquire = Extract<Operation, { type: 'acquire' }>;
@@ -24,6 +26,7 @@ type OperationBody = Extract<RequestBody, { type: 'operation' }>;
 
 export interface OperationsOptions extends ClientServiceOptions {
   readonly administration: Administration;
+  readonly quotas: Quotas;
   readonly respond: (to: Caller, body: ResponseBody) => void;
   readonly refuse: (to: Caller, code: Code, reason: Reason) => void;
   /** Tells the client that its session has ended. */
@@ -39,24 +42,6 @@ function isOneTooMany(machine: Machine, session: number, { owner, lock }: Acquir
   const { grants, waiters } = machine.counts;
   if (grants + waiters < HOLDERS_MAX) return false;
   return ![...machine.grants(lock)].some((grant) => grant.session === session && grant.owner === owner);
-}
-
-/** Whether what replicas make of an operation depends on how long the cluster has had leaders. */
-function needsTime(operation: Operation, machine: Machine): boolean {
-  const isAged = (log: string): boolean => machine.keeps.get(log).ageMs !== undefined;
-  switch (operation.type) {
-    case 'once':
-      return true;
-    case 'create-log':
-    case 'keep-log':
-      return operation.keep?.ageMs !== undefined;
-    case 'append':
-      return isAged(operation.log);
-    case 'batch':
-      return operation.writes.some((write) => write.type === 'append' && isAged(write.log));
-    default:
-      return false;
-  }
 }
 
 export class Operations {
@@ -79,16 +64,18 @@ export class Operations {
   ): void {
     const { operation, slot } = body;
     const machine = this.#options.machine();
-    const { memory, counters, keeper } = this.#options;
+    const { memory, counters } = this.#options;
     const { session, sequence, answeredBelow } = request;
     const state = machine.requestState(session, sequence, answeredBelow, slot);
     if (state.type === 'no-session') return this.#options.refuseSession(caller, session);
-    const deny = (reason: Reason): void => {
-      if (isConfirmed) this.#options.refuse(caller, CODES.badRequest, reason);
+    const deny = (reason: Reason, code: Code = CODES.badRequest): void => {
+      if (isConfirmed) this.#options.refuse(caller, code, reason);
       else this.#options.confirmed(caller, () => this.receive(caller, request, body, onCopied, true));
     };
     this.#options.touch(session, caller);
     if (slot === undefined) memory.forgetBelow(session, answeredBelow);
+    const conflict = operation.type === 'acquire' ? leaseConflict(machine, session, operation) : null;
+    if (conflict !== null) return deny(conflict);
     switch (state.type) {
       case 'below':
         counters.add('dropped.below-window');
@@ -116,6 +103,20 @@ export class Operations {
       case 'unseen':
         break;
     }
+    this.#begin(caller, request, body, onCopied, deny);
+  }
+
+  /** Proposes a request that the state machine has not seen, unless something speaks against it. */
+  #begin(
+    caller: Caller,
+    request: ClientRequest,
+    body: OperationBody,
+    onCopied: () => void,
+    deny: (reason: Reason, code?: Code) => void,
+  ): void {
+    const { operation, slot } = body;
+    const { session, sequence, answeredBelow } = request;
+    const { memory, counters, keeper, quotas } = this.#options;
     // The state machine has not seen the request, but it may be in the log and not applied yet.
     if (memory.pending(session, sequence) !== null) {
       counters.add('repeated.pending');
@@ -124,15 +125,23 @@ export class Operations {
     }
     // An earlier leader has acknowledged this client's release of the lock. The client repeats that release first.
     if (slot !== undefined && !mayBeginIn(this.#options.term(), answeredBelow))
-      return this.#options.refuse(caller, CODES.unavailable, 'queue-full');
+      return this.#options.refuse(caller, CODES.unavailable, 'release-pending');
     // The session's end is in the log, and nothing behind it is executed. The client's next attempt learns why.
-    if (memory.isEnding(session)) return this.#options.refuse(caller, CODES.unavailable, 'queue-full');
+    if (memory.isEnding(session)) return this.#options.refuse(caller, CODES.unavailable, 'session-ending');
     // The holder seems to be gone, and this client does not wait. Its next attempt may find the lock free.
     if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn({ session, ...operation }))
-      return this.#options.refuse(caller, CODES.unavailable, 'queue-full');
-    if (operation.type === 'acquire' && isOneTooMany(machine, session, operation))
+      return this.#options.refuse(caller, CODES.unavailable, 'lease-expiring');
+    if (operation.type === 'acquire' && isOneTooMany(this.#options.machine(), session, operation))
       return deny('too-many-grants');
-    const refused = this.#propose(caller, request, body);
+    const noRoom = quotas.refusal(session, operation);
+    if (noRoom !== null) return deny(noRoom, CODES.unavailable);
+    let refused: Reason | null = 'internal-error';
+    try {
+      refused = this.#propose(caller, request, body);
+    } finally {
+      // Otherwise the client's retry would be acknowledged, and never answered.
+      if (refused !== null) memory.withdraw(session, sequence);
+    }
     if (refused === null) onCopied();
     else if (refused === 'version-too-low') deny(refused);
     else this.#options.refuse(caller, CODES.unavailable, refused);
@@ -154,34 +163,41 @@ export class Operations {
     const machine = this.#options.machine();
     const { keeper, early, propose } = this.#options;
     const { session, sequence, answeredBelow } = request;
-    const completed = this.#completed(session, operation);
     const silent = keeper.silentWaiters(this.#passesOn(session, operation));
-    // This attempt is noted first, since it came before the entry that may grant it.
-    this.#note(caller, request, slot);
     const command: Command = {
       type: 'request',
       session,
       sequence,
       answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
-      operation: completed,
+      operation: completed(operation, session, this.#options),
       silent,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
     };
+    // This attempt is noted first, since it came before the entry that may grant it.
+    this.#note(caller, request, slot);
     const willRepeat = slot !== undefined && answeredBelow === WILL_REPEAT;
     const mayBeEarly = willRepeat && operation.type === 'release' && keeper.isUnthreatened(operation.token);
     if (mayBeEarly && early.mayKeep(session, operation)) {
-      early.keep(operation.token, command);
-      keeper.noteEnding(operation.token, 1);
-      this.#options.counters.add('releases.early');
-      this.#acknowledge(caller, request, operation);
-      return null;
+      return critical(() => {
+        early.keep(operation.token, command);
+        keeper.noteEnding(operation.token, 1);
+        this.#options.counters.add('releases.early');
+        this.#acknowledge(caller, request, operation);
+        return null;
+      });
     }
     const proposed = propose(command, isGrowing(operation));
-    if ('refused' in proposed) {
-      this.#options.memory.withdraw(session, sequence);
-      return proposed.refused;
-    }
+    if ('refused' in proposed) return proposed.refused;
+    critical(() => this.#proposed(session, operation));
+    return null;
+  }
+
+  /** Notes what an operation in the log will end, and what it will take up. */
+  #proposed(session: number, operation: Operation): void {
+    const machine = this.#options.machine();
+    const { keeper, quotas } = this.#options;
+    quotas.charge(session, operation);
     if (operation.type === 'release') keeper.noteEnding(operation.token, 1);
     if (operation.type === 'force-release') {
       for (const grant of machine.grants(operation.lock))
@@ -191,23 +207,6 @@ export class Operations {
       this.#options.memory.markEnding(session);
       for (const grant of machine.grantsOf(session)) keeper.noteEnding(grant.token, Number.POSITIVE_INFINITY);
     }
-    return null;
-  }
-
-  /**
-   * Adds what the leader decides. It raises a short ttl to one that survives a failover; sessions of the coursework may
-   * have theirs shorter. It computes the digest that goes with an idempotency key.
-   */
-  #completed(session: number, operation: Operation): Operation {
-    if (operation.type === 'once') {
-      const digest = this.#options.crypto.digest(contentOf(operation.operation));
-      return { ...operation, digest: hex(digest.subarray(0, DIGEST_BYTES)) };
-    }
-    if (operation.type !== 'acquire') return operation;
-    const { ttlMs } = operation;
-    const isExact = this.#options.machine().profileOf(session) === 'coursework';
-    const floor = isExact ? COURSEWORK_TTL_MS : TTL_MIN_MS;
-    return ttlMs >= floor ? operation : { ...operation, ttlMs: floor };
   }
 
   /** The locks that an operation may pass on to a waiter. */
@@ -228,7 +227,11 @@ export class Operations {
   #note(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
     const { memory, clock, positions } = this.#options;
     const { lastIndex, appliedIndex } = positions();
-    memory.received({ session, sequence, slot }, caller, { now: clock.now(), lastIndex, appliedIndex });
+    memory.received({ session, sequence, slot }, caller, {
+      now: clock.now(),
+      lastIndex,
+      appliedIndex,
+    });
   }
 
   /** A command was applied at `index`: sends its answers to the clients that wait for them here. */

@@ -6,7 +6,7 @@
  * Reads have no numbers and leave nothing behind: if a client repeats a read, the server reads again.
  */
 
-import { unreachable } from '../../base/assert.ts';
+import { critical, unreachable } from '../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import { DamageError } from '../../base/errors.ts';
 import {
@@ -26,6 +26,7 @@ import type { ClientNames } from './client-names.ts';
 import type { Caller } from './client-service.ts';
 import type { LeaseTable } from './leases.ts';
 import { listLocks } from './lock-list.ts';
+import type { RequestGuard } from './request-guard.ts';
 import type { SessionMemory } from './session-memory.ts';
 
 /**
@@ -67,6 +68,7 @@ interface Parked {
 
 export interface ReadsOptions extends Pick<Replicated, 'machine' | 'appliedIndex' | 'confirm'> {
   readonly storage: Storage;
+  readonly guard: RequestGuard;
   readonly clusterId: string;
   /** Called with a text that says which log cannot be read, and why. */
   readonly onDamage: (problem: string) => void;
@@ -130,6 +132,10 @@ export class Reads {
   }
 
   #run(caller: Caller, body: ReadBody, respond: Respond): void {
+    this.#options.guard.run(caller, () => this.#read(caller, body, respond));
+  }
+
+  #read(caller: Caller, body: ReadBody, respond: Respond): void {
     const machine = this.#options.machine();
     switch (body.type) {
       case 'read-log':
@@ -182,7 +188,7 @@ export class Reads {
     if (caller.remote.isBusy === true) return respond(QUEUE_FULL);
     if (this.#readingBytes >= READING_BYTES_MAX) {
       if (this.#turns.length >= FILE_READS_WAITING_MAX) return respond(QUEUE_FULL);
-      this.#turns.push(() => this.#readLog(caller, body, respond));
+      this.#turns.push(() => this.#run(caller, body, respond));
       return;
     }
     const to = Math.min(log.count, body.from + Math.min(Math.max(1, body.limit), PAGE_RECORDS_MAX));
@@ -190,12 +196,12 @@ export class Reads {
     const pageBytes = Math.min(PAGE_BYTES_MAX, recordBytes * (to - body.from));
     const bytes = Math.ceil(Math.max(READING_BYTES_EACH_MIN, recordBytes, pageBytes));
     this.#readingBytes += bytes;
-    storage
-      .readRecords(log.id, { from: body.from, to, bytesMax: PAGE_BYTES_MAX })
+    critical(() => storage.readRecords(log.id, { from: body.from, to, bytesMax: PAGE_BYTES_MAX }))
       .then(
         (records) => respond({ type: 'records', from: body.from, count: log.count, records, ...told }),
         (error: unknown) => this.#readFailed(body.log, error, respond),
       )
+      .catch((error: unknown) => this.#options.guard.failed(caller, error))
       .finally(() => {
         this.#readingBytes -= bytes;
         while (this.#readingBytes < READING_BYTES_MAX && this.#turns.length > 0) this.#turns.shift()?.();

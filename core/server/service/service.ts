@@ -9,6 +9,7 @@ import { isVoter } from '../../raft/configuration.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
 import type { ServerStatus } from '../../wire/client-messages.ts';
+import { requestHead } from '../../wire/message-head.ts';
 import type { Counters } from '../counters.ts';
 import type { Patience } from '../patience.ts';
 import type { Replicated } from '../replica/offer.ts';
@@ -24,11 +25,14 @@ import { Incidents } from './incidents.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LongAnswers } from './long-answers.ts';
 import { Reads } from './reads.ts';
+import { RequestGuard } from './request-guard.ts';
 import { Serving } from './serving.ts';
 import { SessionMemory } from './session-memory.ts';
 import { TimeWithLeaders } from './time-with-leaders.ts';
+import { Timekeeper } from './timekeeper.ts';
 import { Trimmer } from './trimmer.ts';
 import { TurnedAway } from './turned-away.ts';
+import { UsedLeases } from './used-leases.ts';
 
 export interface ServiceOptions {
   readonly server: ServerOptions;
@@ -56,6 +60,9 @@ export class Service {
   readonly #longAnswers: LongAnswers;
   readonly #turnedAway: TurnedAway;
   readonly #trimmer: Trimmer;
+  readonly #timekeeper: Timekeeper;
+  readonly #guard: RequestGuard;
+  readonly #usedLeases = new UsedLeases();
 
   constructor(options: ServiceOptions) {
     this.#options = options;
@@ -75,7 +82,11 @@ export class Service {
     this.keeper = this.#makeKeeper();
     const { machine } = replica.offer;
     this.#incidents = new Incidents({ machine, names: this.#names, clock: patience });
+    this.#longAnswers = new LongAnswers(endpoint, counters);
+    const send = (to: Remote, message: Uint8Array): void => this.#longAnswers.reply(to, message);
+    this.#guard = new RequestGuard({ send, counters, logger, clock });
     this.reads = new Reads({
+      guard: this.#guard,
       ...replica.offer,
       storage,
       clusterId: server.clusterId,
@@ -90,9 +101,9 @@ export class Service {
     });
     const hands = server.faultHands ?? null;
     this.#faults = new Faults({ hands, clock, logger, self: node, configuration: () => raft.configuration });
-    this.#longAnswers = new LongAnswers(endpoint, counters);
     this.#requests = this.#makeRequests();
     this.#trimmer = new Trimmer({ ...this.#offer, storage, clock: patience, time: this.#time });
+    this.#timekeeper = new Timekeeper({ ...this.#offer, clock: patience, time: this.#time });
     this.serving = new Serving({
       self: node,
       raft,
@@ -101,7 +112,15 @@ export class Service {
       memory,
       clock: patience,
       logger,
-      parts: [early, this.reads, this.#requests, this.#trimmer, replica.membership, replica.snapshots],
+      parts: [
+        early,
+        this.reads,
+        this.#requests,
+        this.#trimmer,
+        this.#timekeeper,
+        replica.membership,
+        replica.snapshots,
+      ],
       telemetry,
       isStopping: () => replica.isStopping,
     });
@@ -109,7 +128,7 @@ export class Service {
       leadership: () => this.serving.leadership,
       lagMs: () => replica.lagMs,
       clock,
-      send: (to, message) => this.#longAnswers.reply(to, message),
+      send,
       counters,
     });
   }
@@ -144,6 +163,8 @@ export class Service {
       early: this.early,
       term: () => raft.term,
       reads: this.reads,
+      guard: this.#guard,
+      usedLeases: this.#usedLeases,
       faults: this.#faults,
       counters,
       telemetry,
@@ -171,7 +192,12 @@ export class Service {
 
   receive(remote: Remote, message: Uint8Array): void {
     if (this.#longAnswers.holdsOff(remote, message)) return;
-    if (!this.#turnedAway.refuses(remote, message)) this.#requests.receive(remote, message);
+    if (this.#turnedAway.refuses(remote, message)) return;
+    try {
+      this.#requests.receive(remote, message);
+    } catch (error) {
+      this.#guard.failed({ remote, request: 0, attempt: 0, ...requestHead(message) }, error);
+    }
   }
 
   /** This server leads, and has applied the first entry of its own term, at `index`. */
@@ -181,6 +207,7 @@ export class Service {
     this.#names.keep((session) => machine.hasSession(session));
     this.serving.begin(index);
     this.#trimmer.startServing();
+    this.#timekeeper.schedule();
   }
 
   /** The replica has applied a command: answers the clients that wait for it here. */
@@ -194,9 +221,11 @@ export class Service {
       this.#requests.applied(index, command, effects);
       this.keeper.applied(effects);
       this.early.applied(index, command);
+      this.#timekeeper.schedule();
       for (const { lock, token, cause } of effects.ended)
         if (cause === 'forced') server.logger.log('warn', `lock "${lock}" was taken by force`, { token });
     }
+    this.#usedLeases.add(effects.endedLeases);
     this.reads.applied(effects);
   }
 
@@ -205,6 +234,7 @@ export class Service {
     this.early.stopServing();
     this.reads.stopServing();
     this.#trimmer.stopServing();
+    this.#timekeeper.stopServing();
     this.#faults.stop();
   }
 }

@@ -32,6 +32,10 @@ export interface SessionRecord {
   address: string | null;
   /** When a client last asked for the session's lease by name. */
   leaseHeardAt: number;
+  /** When the lease was last renewed by a request that was not part of an acquire. */
+  leaseRenewedAt: number;
+  /** The boots of the clients that have joined the lease by an acquire, in the order of their first request. */
+  joiners: readonly string[];
   /** An entry that ends the session is in the log. */
   ending: boolean;
   readonly pending: ChurnMap<number, PendingRequest>;
@@ -43,6 +47,8 @@ export interface SessionRecord {
   /** The attempts of all sequence numbers below this one are forgotten. */
   forgottenBelow: number;
 }
+
+const JOINERS_MAX = 8;
 
 export class SessionMemory {
   readonly #records = new Map<number, SessionRecord>();
@@ -66,6 +72,8 @@ export class SessionMemory {
         heardAt: this.#servingSince,
         address: null,
         leaseHeardAt: Number.NEGATIVE_INFINITY,
+        leaseRenewedAt: Number.NEGATIVE_INFINITY,
+        joiners: [],
         ending: false,
         pending: new ChurnMap(),
         grantAttempts: new ChurnMap(),
@@ -83,9 +91,22 @@ export class SessionMemory {
   }
 
   /** A client has asked for the lease that this session stands for. It speaks for the waiter as well. */
-  heardLease(session: number, now: number, address: string): void {
-    this.heard(session, now, address);
-    this.#record(session).leaseHeardAt = now;
+  heardLease(session: number, now: number, from: Remote, isJoin: boolean): void {
+    this.heard(session, now, from.address);
+    const record = this.#record(session);
+    record.leaseHeardAt = now;
+    if (!isJoin) record.leaseRenewedAt = now;
+    else if (!record.joiners.includes(from.boot))
+      record.joiners = [...record.joiners, from.boot].slice(-JOINERS_MAX);
+  }
+
+  /**
+   * Whether the lease was renewed since that time, or another client has joined it after this one. The previous leader
+   * may have renewed it until this one began.
+   */
+  isLeaseUsedElsewhere(session: number, { boot }: Remote, since: number): boolean {
+    const { leaseRenewedAt, joiners } = this.#record(session);
+    return Math.max(this.#servingSince, leaseRenewedAt) >= since || (joiners.at(-1) ?? boot) !== boot;
   }
 
   /** When the client of a waiting acquire was last heard. */

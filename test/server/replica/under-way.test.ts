@@ -13,6 +13,7 @@ import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { UNGUARDED } from '../service/unguarded.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 const ENTER: Operation = {
@@ -37,6 +38,7 @@ function leader() {
     propose: (command) => log.push(command),
   });
   const service = new ClientService({
+    guard: UNGUARDED,
     ...parts,
     keeper,
     counters: new Counters(),

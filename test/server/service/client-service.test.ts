@@ -12,6 +12,7 @@ import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { UNGUARDED } from './unguarded.ts';
 
 /**
  * A server that thinks that it leads, and whose log is empty. `confirm` gives the majority's verdict on that: null
@@ -29,7 +30,9 @@ function thinksThatItLeads(): {
   const confirmations: ((index: number | null) => void)[] = [];
   let reason: Reason = 'none';
   const options = {
+    guard: UNGUARDED,
     machine: () => new Machine(),
+    version: () => 5,
     counters: new Counters(),
     send: (_to: Remote, message: Uint8Array) => {
       const response = decodeResponse(message);
@@ -124,6 +127,7 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
   });
   const answers: string[] = [];
   const service = new ClientService({
+    guard: UNGUARDED,
     machine: () => machine,
     memory,
     keeper,
@@ -160,6 +164,7 @@ test('ClientService: a large append that becomes valid during the confirmation i
   };
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
   const service = new ClientService({
+    guard: UNGUARDED,
     machine: () => machine,
     memory: new SessionMemory(),
     clock: new ManualClock(),
@@ -200,6 +205,7 @@ test('ClientService: an observer that names a session neither keeps it alive nor
   const memory = new SessionMemory();
   let writes = 0;
   const options = {
+    guard: UNGUARDED,
     machine: () => machine,
     clock,
     memory,
@@ -243,6 +249,7 @@ test('ClientService: the leader limits grants and waiters across all sessions, a
   const proposed: string[] = [];
   const refused: string[] = [];
   const service = new ClientService({
+    guard: UNGUARDED,
     machine: () => machine,
     memory: new SessionMemory(),
     clock: new ManualClock(),
@@ -285,6 +292,7 @@ test('ClientService: an append under the wrong lock gets code 2, while the state
     return { index, effects: machine.apply({ index, term: 1, command }) };
   };
   const service = new ClientService({
+    guard: UNGUARDED,
     machine: () => machine,
     memory,
     clock,

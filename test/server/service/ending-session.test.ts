@@ -90,7 +90,7 @@ test('the leader refuses a request of a session whose end is in the log, and the
     REMOTE,
     encodeRequest({ request: 2, attempt: 1, session: 2, sequence: 2, answeredBelow: 1, body }),
   );
-  t.deepEqual(answers, ['queue-full']);
+  t.deepEqual(answers, ['session-ending']);
   t.deepEqual(proposed, []);
   const [grant] = machine.grants('a');
   t.is(keeper.endsInLog(grant?.token ?? 0), 0, 'its holder still renews');

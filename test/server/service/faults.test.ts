@@ -86,7 +86,7 @@ test('Faults: the server refuses an invalid fault with a reason that names the p
   t.is(add('a', { peer: 'n7' }), 'no-such-member');
   t.is(add('a', { peer: 'n1' }), 'no-such-member');
   for (let count = 0; count < FAULTS_MAX; count++) t.true(Array.isArray(add(`f${count}`)));
-  t.is(add('more'), 'queue-full');
+  t.is(add('more'), 'too-many-faults');
 });
 
 test('Faults: a fault expires even while the server is paused', (t) => {

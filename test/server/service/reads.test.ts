@@ -13,6 +13,7 @@ import { Machine } from '#core/state-machine/machine.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { UNGUARDED } from './unguarded.ts';
 
 /** A client watches the keys under "mine/". `put` changes a key, each time with the next sequence number. */
 function watched() {
@@ -20,6 +21,7 @@ function watched() {
   const machine = new Machine();
   let index = 0;
   const reads = new Reads({
+    guard: UNGUARDED,
     machine: () => machine,
     clock,
     counters: new Counters(),
@@ -88,6 +90,7 @@ test('Reads: each page of a lock list fits into a message, however many holders 
     return { locks: locks.slice(0, limit), more: locks.length > limit };
   };
   const reads = new Reads({
+    guard: UNGUARDED,
     machine: () => ({ locksAfter }),
     clock: new ManualClock(),
     leases: { get: () => null },
@@ -125,6 +128,7 @@ test('Reads: the server reports a read error of the disk as damaged, not as trim
   const log = { id: 1, name: 'log', start: 0, count: 5 };
   let error = new Error('EIO: i/o error, read');
   const reads = new Reads({
+    guard: UNGUARDED,
     machine: () => ({ log: () => log }),
     counters: new Counters(),
     logger: SILENT_LOGGER,
@@ -149,6 +153,7 @@ function slowFiles() {
   const log = { id: 1, name: 'log', start: 0, count: 100, bytes: 100 * RECORD_BYTES_MAX };
   const reading: (() => void)[] = [];
   const reads = new Reads({
+    guard: UNGUARDED,
     machine: () => ({ log: () => log }),
     counters: new Counters(),
     logger: SILENT_LOGGER,

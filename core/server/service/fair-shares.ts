@@ -1,0 +1,51 @@
+/**
+ * Keeps one sender from filling a table whose entries expire, such as that of idempotency keys.
+ *
+ * Any sender may fill the table up to its last sixteenth. Beyond that a sender is admitted only while it holds less than
+ * half of what is still free, so each sender leaves room for the next.
+ *
+ * Only the leader counts, and only what it has admitted itself. After a failover a heavy sender can therefore take a
+ * third of the free room once more.
+ */
+
+const RESERVE_FRACTION = 1 / 16;
+/** What a sender holds is counted in this many periods of an entry's lifetime, and expires a period at a time. */
+const PERIODS = 10;
+
+export class FairShares {
+  readonly #limit: number;
+  readonly #periodMs: number;
+  /** What each sender has added, by period, the oldest first. */
+  readonly #periods = new Map<number, Map<string, number>>();
+
+  constructor(limit: number, lifetimeMs: number) {
+    this.#limit = limit;
+    this.#periodMs = lifetimeMs / PERIODS;
+  }
+
+  admits(sender: string, used: number, nowMs: number): boolean {
+    const free = this.#limit - used;
+    if (free > this.#limit * RESERVE_FRACTION) return true;
+    this.#expire(nowMs);
+    let held = 0;
+    for (const added of this.#periods.values()) held += added.get(sender) ?? 0;
+    return held < free / 2;
+  }
+
+  charge(sender: string, amount: number, nowMs: number): void {
+    const period = this.#expire(nowMs);
+    const added = this.#periods.get(period) ?? new Map<string, number>();
+    this.#periods.set(period, added.set(sender, (added.get(sender) ?? 0) + amount));
+  }
+
+  clear(): void {
+    this.#periods.clear();
+  }
+
+  /** Returns the current period. */
+  #expire(nowMs: number): number {
+    const current = Math.floor(nowMs / this.#periodMs);
+    for (const period of this.#periods.keys()) if (period < current - PERIODS) this.#periods.delete(period);
+    return current;
+  }
+}

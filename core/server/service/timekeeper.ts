@@ -1,0 +1,72 @@
+/**
+ * Writes the cluster's time into the log when something depends on it and no client's entry carries it: a key's TTL is
+ * over, or a table that is more than half full has expired entries. Otherwise an idle cluster writes nothing.
+ *
+ * A new leader continues from the last time in the log. So while a key has a TTL, the leader also writes the time after
+ * each quarter of what is left of it, which bounds how much a failover extends the TTL.
+ */
+
+import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_TOLD_EVERY_MS } from '../../base/limits.ts';
+import type { Clock, Timer } from '../../base/ports.ts';
+import type { Replicated } from '../replica/offer.ts';
+import type { TimeWithLeaders } from './time-with-leaders.ts';
+
+/** The shortest time between two entries that only record the time. */
+const INTERVAL_MS_MIN = 5_000;
+const RETRY_MS = 100;
+const NEVER = Number.POSITIVE_INFINITY;
+
+export interface TimekeeperOptions extends Omit<Replicated, 'confirm'> {
+  readonly clock: Clock;
+  readonly time: TimeWithLeaders;
+}
+
+export class Timekeeper {
+  readonly #options: TimekeeperOptions;
+  #timer: Timer | null = null;
+  #timerAtMs = NEVER;
+  /** The last entry that was proposed. The next one waits until it is applied. */
+  #proposedIndex = 0;
+
+  constructor(options: TimekeeperOptions) {
+    this.#options = options;
+  }
+
+  /** Call this when the server begins to serve, and after each entry that it applies as the leader. */
+  schedule(): void {
+    if (this.#options.appliedIndex() >= this.#proposedIndex) this.#wakeAt(this.#dueAtMs());
+  }
+
+  stopServing(): void {
+    this.#timer?.cancel();
+    this.#timerAtMs = NEVER;
+    this.#proposedIndex = 0;
+  }
+
+  #dueAtMs(): number {
+    const { timeMs, keyExpiries, firstAnswers, clientIds } = this.#options.machine();
+    const keyMs = keyExpiries.dueAtMs;
+    const progressMs = keyMs === NEVER ? NEVER : timeMs + Math.min((keyMs - timeMs) / 4, TIME_TOLD_EVERY_MS);
+    const answersMs = firstAnswers.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? firstAnswers.dueAtMs : NEVER;
+    const idsMs = clientIds.size > CLIENT_IDS_MAX / 2 ? clientIds.dueAtMs : NEVER;
+    return Math.min(keyMs, Math.max(timeMs + INTERVAL_MS_MIN, Math.min(progressMs, answersMs, idsMs)));
+  }
+
+  #wakeAt(atMs: number): void {
+    if (atMs >= this.#timerAtMs) return;
+    const { clock, time } = this.#options;
+    this.#timer?.cancel();
+    this.#timerAtMs = atMs;
+    this.#timer = clock.after(Math.max(1, atMs - time.now()), () => this.#wake());
+  }
+
+  #wake(): void {
+    const { time, version, propose } = this.#options;
+    this.#timerAtMs = NEVER;
+    const timeMs = time.now();
+    if (this.#dueAtMs() > timeMs) return this.schedule();
+    const proposed = propose(version() >= 5 ? { type: 'expire-keys', timeMs } : time.told(), false);
+    if ('index' in proposed) this.#proposedIndex = proposed.index;
+    else this.#wakeAt(timeMs + RETRY_MS);
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * When keys with a TTL expire, in the cluster's time. Only an `expire-keys` entry deletes them, so all replicas delete
+ * the same keys at the same revision.
+ *
+ * Invariant: after each command, every key here exists and has not changed since it got its TTL.
+ */
+
+import { ChurnMap } from '../base/churn.ts';
+import { KEYS_EXPIRED_AT_ONCE } from '../base/limits.ts';
+import type { KvChange } from './commands.ts';
+import type { KeyExpiryImage } from './image.ts';
+import { SortedNames } from './sorted-names.ts';
+
+/** The digits of Number.MAX_SAFE_INTEGER. With this width, times sort as strings as they do as numbers. */
+const TIME_DIGITS = 16;
+
+const rankOf = ({ atMs, key }: KeyExpiryImage): string => String(atMs).padStart(TIME_DIGITS, '0') + key;
+
+export class KeyExpiries {
+  readonly #byKey = new ChurnMap<string, KeyExpiryImage>();
+  readonly #byTime = new SortedNames();
+
+  /** When the next key expires; Infinity if no key has a TTL. */
+  get dueAtMs(): number {
+    if (this.#byKey.size > 0) for (const { atMs } of this.#inOrder()) return atMs;
+    return Number.POSITIVE_INFINITY;
+  }
+
+  set(expiry: KeyExpiryImage): void {
+    this.#clear(expiry.key);
+    this.#byKey.set(expiry.key, expiry);
+    this.#byTime.add(rankOf(expiry));
+  }
+
+  /** A later change of a key removes its TTL. */
+  changed(changes: readonly KvChange[]): void {
+    if (this.#byKey.size === 0) return;
+    for (const { key, revision } of changes)
+      if ((this.#byKey.get(key)?.revision ?? revision) < revision) this.#clear(key);
+  }
+
+  /** The keys that one entry deletes at this time. */
+  due(timeMs: number): string[] {
+    const keys: string[] = [];
+    for (const { key, atMs } of this.#inOrder()) {
+      if (atMs > timeMs || keys.length === KEYS_EXPIRED_AT_ONCE) break;
+      keys.push(key);
+    }
+    return keys;
+  }
+
+  image(): KeyExpiryImage[] {
+    return [...this.#inOrder()];
+  }
+
+  *#inOrder(): Generator<KeyExpiryImage> {
+    for (const rank of this.#byTime.from(''))
+      yield this.#byKey.get(rank.slice(TIME_DIGITS)) as KeyExpiryImage;
+  }
+
+  #clear(key: string): void {
+    const expiry = this.#byKey.get(key);
+    if (expiry === undefined) return;
+    this.#byKey.delete(key);
+    this.#byTime.remove(rankOf(expiry));
+  }
+}

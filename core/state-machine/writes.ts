@@ -1,0 +1,107 @@
+/** Executes writes to keys and logs, after it has checked their fencing tokens. */
+
+import { CODES } from '../base/codes.ts';
+import { refused } from './answers.ts';
+import { Batch } from './batch.ts';
+import type { Answer, BatchWrite, Fence, WriteOperation } from './commands.ts';
+import type { EffectsDraft } from './effects.ts';
+import type { KeyExpiries } from './key-expiries.ts';
+import type { Kv } from './kv.ts';
+import type { Locks } from './locks.ts';
+import type { Logs } from './logs.ts';
+
+type Append = Extract<WriteOperation, { type: 'append' }>;
+
+export class Writes {
+  readonly #kv: Kv;
+  readonly #logs: Logs;
+  readonly #locks: Locks;
+  readonly #expiries: KeyExpiries;
+
+  constructor(kv: Kv, logs: Logs, locks: Locks, expiries: KeyExpiries) {
+    this.#kv = kv;
+    this.#logs = logs;
+    this.#locks = locks;
+    this.#expiries = expiries;
+  }
+
+  execute(operation: WriteOperation, draft: EffectsDraft): Answer {
+    switch (operation.type) {
+      case 'append':
+        return this.#append(operation, draft);
+      case 'create-log':
+        return this.#logs.create(operation.log, operation.guard, draft, operation.keep);
+      case 'keep-log':
+        return this.#logs.keep(operation.log, operation.keep);
+      case 'delete-log':
+        return this.#logs.delete(operation.log, draft);
+      case 'trim-log':
+        return this.#logs.trim(operation.log, operation.before, draft);
+      case 'fenced':
+        return this.#fenced(null, operation.fence, draft) ?? this.#kv.change(operation.operation, draft);
+      case 'batch':
+        return (
+          this.#fencedBatch(operation.writes, operation.fence, draft) ??
+          new Batch(this.#kv, this.#logs, this.#expiries, operation.fence?.token ?? 0).run(
+            operation.writes,
+            draft,
+          )
+        );
+      default:
+        return this.#kv.change(operation, draft);
+    }
+  }
+
+  /** Returns null if the fence holds for every write. */
+  #fencedBatch(writes: readonly BatchWrite[], fence: Fence | null, draft: EffectsDraft): Answer | null {
+    if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
+      return refused(CODES.notHolder, 'token-required');
+    // Holders that share a lock have no say over what others write, but each may note what ends with its own grant.
+    const grant = fence === null ? null : this.#locks.grant(fence.token);
+    if (grant !== null && grant.lock === fence?.lock && bindsAll(writes)) return null;
+    const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
+    const guards = new Set([null, ...logs.map((log) => this.#logs.one(log)?.guard ?? null)]);
+    for (const guard of guards) {
+      const refusal = this.#fenced(guard, fence, draft);
+      if (refusal !== null) return refusal;
+    }
+    return null;
+  }
+
+  #append(operation: Append, draft: EffectsDraft): Answer {
+    const log = this.#logs.one(operation.log);
+    if (log === null) return refused(CODES.notFound, 'no-such-log');
+    return (
+      this.#fenced(log.guard, operation.fence, draft) ??
+      this.#logs.append(operation.log, operation.data, draft)
+    );
+  }
+
+  /**
+   * Returns null if the fence holds: its token is the current exclusive grant of its lock, in whatever session. Keys,
+   * and logs without a guard, need no fence. But if the client gives one, it must hold.
+   */
+  #fenced(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
+    if (fence === null) {
+      if (guard === null) return null;
+      return refused(CODES.notHolder, 'token-required', this.#locks.exclusiveToken(guard));
+    }
+    if (guard !== null && fence.lock !== guard) return refused(CODES.badRequest, 'not-guarded-by-this-lock');
+    const current = this.#locks.exclusiveToken(fence.lock);
+    if (current !== 0 && fence.token === current) return null;
+    const grant = this.#locks.grant(fence.token);
+    const shared = grant !== null && grant.lock === fence.lock;
+    // The holder of a slot may write beside the others. But a log with a guard has one writer at a time.
+    if (shared && guard === null && grant.slots !== undefined) return null;
+    draft.refusedLate = !shared;
+    return refused(CODES.notHolder, shared ? 'token-is-shared' : 'token-not-current', current);
+  }
+}
+
+/** Whether a batch changes only keys that it binds. */
+function bindsAll(writes: readonly BatchWrite[]): boolean {
+  const bound = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
+  return writes.every(
+    (write) => write.type === 'kv-check' || (write.type !== 'append' && bound.has(write.key)),
+  );
+}

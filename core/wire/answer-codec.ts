@@ -1,0 +1,67 @@
+/**
+ * The bytes of a stored Answer, in responses and in snapshots.
+ *
+ *   answer := code u8, reason varint (its index in REASONS), value varint, ttlMs varint
+ *             with 128 in the code: then results (count varint, each signed)
+ *   signed := negative flag, absolute varint
+ *
+ * Invariants:
+ * - One answer has exactly one encoding, so a repeated answer has the same bytes as the first.
+ * - An answer has at most ANSWER_BYTES_MAX bytes, results apart.
+ * - REASONS only grows at its end.
+ */
+
+import { assert } from '../base/assert.ts';
+import type { Reader, Writer } from '../base/bytes.ts';
+import { isCode, REASONS, type Reason } from '../base/codes.ts';
+import { ANSWER_BYTES_MAX, DECODED_BATCH_WRITES_MAX } from '../base/limits.ts';
+import type { Answer } from '../state-machine/commands.ts';
+
+const REASON_INDEX: ReadonlyMap<Reason, number> = new Map(REASONS.map((reason, index) => [reason, index]));
+
+export function encodeReason(writer: Writer, reason: Reason): void {
+  const index = REASON_INDEX.get(reason);
+  assert(index !== undefined, () => `reason ${reason} is not in REASONS`);
+  writer.varint(index);
+}
+
+export function decodeReason(reader: Reader): Reason {
+  const index = reader.varint();
+  return REASONS[index] ?? reader.fail(`unknown reason ${index}`);
+}
+
+export function encodeAnswer(writer: Writer, answer: Answer): void {
+  const before = writer.size;
+  const { results } = answer;
+  writer.u8(results === undefined ? answer.code : answer.code | HAS_RESULTS);
+  encodeReason(writer, answer.reason);
+  writer.varint(answer.value).varint(answer.ttlMs);
+  assert(
+    writer.size - before <= ANSWER_BYTES_MAX,
+    () => `an answer of ${writer.size - before} bytes is too large`,
+  );
+  if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));
+}
+
+/** In an answer's code: results follow. */
+const HAS_RESULTS = 0x80;
+
+export function decodeAnswer(reader: Reader): Answer {
+  const first = reader.u8();
+  const code = first & ~HAS_RESULTS;
+  if (!isCode(code)) return reader.fail(`unknown code ${code}`);
+  const answer = { code, reason: decodeReason(reader), value: reader.varint(), ttlMs: reader.varint() };
+  if (first === code) return answer;
+  return { ...answer, results: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeSigned(reader)) };
+}
+
+export function encodeSigned(writer: Writer, value: number): void {
+  writer.bool(value < 0).varint(Math.abs(value));
+}
+
+export function decodeSigned(reader: Reader): number {
+  const isNegative = reader.bool();
+  const absolute = reader.varint();
+  if (isNegative && absolute === 0) return reader.fail('a negative zero');
+  return isNegative ? -absolute : absolute;
+}

@@ -1,0 +1,113 @@
+import test from 'ava';
+import { SESSIONS_MAX, SESSIONS_RESERVED } from '#core/base/limits.ts';
+import { inCluster, reasonOf } from '../support/simulated.ts';
+
+const lease = 'ab'.repeat(16);
+
+for (const version of [4, 5]) {
+  test(`version ${version}: a lease is refused in any mode but the one it holds or awaits`, async (t) => {
+    const reasons = await inCluster(async ({ a, b }) => {
+      const waiting = 'cd'.repeat(16);
+      await a.leases.acquire('data', { lease, slots: 2, ttlMs: 60_000 });
+      await a.leases.acquire('data', { lease: waiting, ttlMs: 60_000, waitMs: 0 });
+      const asked = [
+        { lease },
+        { lease, shared: true },
+        { lease, slots: 3 },
+        { lease: waiting, shared: true },
+        { lease, slots: 2 },
+      ];
+      const reasons = [];
+      for (const options of asked)
+        reasons.push(await reasonOf(b.leases.acquire('data', { ...options, waitMs: 0 })));
+      return reasons;
+    }, version);
+    t.deepEqual(reasons, [...Array(4).fill('lease-of-another-mode'), 'done']);
+  });
+
+  test(`version ${version}: a lease that lost its lock or its place takes the lock again at its next acquire`, async (t) => {
+    const tokens = await inCluster(async ({ a, b, pause }) => {
+      const take = async () => (await a.leases.acquire('valve', { lease })).token;
+      const tokens = [await take()];
+      await (await b.lock('valve')).release({ durable: true });
+      tokens.push(await take());
+      await b.locks.forceRelease('valve');
+      tokens.push(await take());
+      await a.leases.release(lease);
+      const held = await b.lock('valve');
+      await a.leases.acquire('valve', { lease, waitMs: 0 });
+      await pause(2_100);
+      await held.release({ durable: true });
+      return [...tokens, await take()];
+    }, version);
+    t.true(
+      tokens.every((token, at) => token !== null && token > (tokens[at - 1] ?? 0)),
+      String(tokens),
+    );
+  });
+}
+
+test('of two concurrent acquires of one lease, only the one whose mode was granted succeeds', async (t) => {
+  const [reasons, mode] = await inCluster(async ({ a, b }) => {
+    const reasons = await Promise.all([
+      reasonOf(a.leases.acquire('data', { lease, shared: true })),
+      reasonOf(b.leases.acquire('data', { lease })),
+    ]);
+    return [reasons, (await a.locks.list())[0]?.grants[0]?.mode];
+  });
+  t.deepEqual(
+    reasons,
+    mode === 'shared' ? ['done', 'lease-of-another-mode'] : ['lease-of-another-mode', 'done'],
+  );
+});
+
+test('below version 5 leases leave sessions for other clients', async (t) => {
+  const reasons = await inCluster(async ({ cluster, a, b }) => {
+    await a.leases.acquire('first', { ttlMs: 60_000 });
+    const machine = cluster.leader?.server?.inside.machine;
+    const counts = { ...machine?.counts, sessions: SESSIONS_MAX - SESSIONS_RESERVED };
+    Object.defineProperty(machine, 'counts', { value: counts });
+    return [await reasonOf(a.leases.acquire('second')), await reasonOf(b.locks.forceRelease('first'))];
+  }, 4);
+  t.deepEqual(reasons, ['too-many-leases', 'done']);
+});
+
+test('a renewal with a token and an acquire with once report the loss of the lock, also after a failover', async (t) => {
+  const reasons = await inCluster(async ({ cluster, a, b }) => {
+    const token = (await a.leases.acquire('oven', { lease, once: true, ttlMs: 60_000 })).token as number;
+    const held = [
+      await reasonOf(b.leases.renew(lease, { token })),
+      await reasonOf(b.leases.acquire('oven', { lease, once: true })),
+    ];
+    await b.leases.release(lease);
+    cluster.leader?.kill();
+    const once = await reasonOf(a.leases.acquire('oven', { lease, once: true }));
+    await a.leases.acquire('oven', { lease });
+    return [...held, once, await reasonOf(a.leases.renew(lease, { token }))];
+  });
+  t.deepEqual(reasons, ['done', 'done', 'lease-ended', 'lease-ended']);
+});
+
+test('releaseUnlessRenewed keeps a lease that was renewed within the time, or joined by another client', async (t) => {
+  const results = await inCluster(async ({ a, b, pause }) => {
+    await a.leases.acquire('oven', { lease, ttlMs: 60_000 });
+    await pause(5_000);
+    await b.leases.renew(lease);
+    await pause(1_000);
+    const results = [
+      await a.leases.releaseUnlessRenewed(lease, 2_000),
+      await a.leases.releaseUnlessRenewed(lease, 500),
+    ];
+    const left = (await a.locks.list()).length;
+    await a.leases.acquire('oven', { lease, ttlMs: 60_000 });
+    await b.leases.acquire('oven', { lease });
+    await a.leases.acquire('oven', { lease });
+    return [
+      ...results,
+      left,
+      await a.leases.releaseUnlessRenewed(lease, 0),
+      await b.leases.releaseUnlessRenewed(lease, 0),
+    ];
+  });
+  t.deepEqual(results, [false, true, 0, false, true]);
+});
