@@ -112,6 +112,21 @@ export const ALERTS: readonly Alert[] = [
     summary: 'A disk of node {{ $labels.node }} is nearly full',
   },
   {
+    name: 'BrambleTableNearlyFull',
+    severity: 'warning',
+    expression: `${ask.tableUse} > 0.8`,
+    forSeconds: 30,
+    summary:
+      'Table {{ $labels.table }} of cluster {{ $labels.cluster }} is at {{ $value | humanizePercentage }} of its limit',
+  },
+  {
+    name: 'BrambleInternalErrors',
+    severity: 'warning',
+    expression: `${ask.internalErrors} > 0`,
+    forSeconds: 0,
+    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} failed a request with an internal error',
+  },
+  {
     name: 'BrambleGatewayDown',
     severity: 'warning',
     expression: `${ask.gatewayUp} == 0`,

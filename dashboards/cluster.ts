@@ -224,6 +224,32 @@ export const cluster = dashboard({
       ],
     },
     {
+      title: 'Limits and errors',
+      panels: [
+        lines({
+          title: 'Table use',
+          description:
+            'How much of its limit each table of the replicated state uses. Above 80 % is bad: at 100 % the table refuses new entries.',
+          unit: 'percentunit',
+          width: 12,
+          min: 0,
+          softMax: 1,
+          queries: [{ expression: ask.tableUse, legend: '{{table}}' }],
+          thresholds: ['green', [0.8, 'orange'], [1, 'red']],
+        }),
+        lines({
+          title: 'Internal errors',
+          description:
+            'Client requests that failed because of a bug in the server. Anything but 0 is bad: the server’s journal has the stack trace.',
+          unit: 'short',
+          width: 12,
+          min: 0,
+          softMax: 5,
+          queries: [{ expression: all(ask.internalErrors), legend: '{{node}}' }],
+        }),
+      ],
+    },
+    {
       title: 'Links',
       panels: [
         matrix({

@@ -173,6 +173,17 @@ function ofRequests(promql: Promql) {
   };
 }
 
+/** Refusals that no client can avoid: full tables and the server's own bugs. */
+function ofLimits(promql: Promql) {
+  const { series, byNode, window } = promql;
+  const share = `${series('bramble_table_used')} / ${series('bramble_table_limit')}`;
+  return {
+    /** A server without a leader may be cut off or removed, and its tables out of date. */
+    tableUse: `max by (cluster, table) (${share} and on (cluster, node) ${series('bramble_has_leader')} == 1)`,
+    internalErrors: byNode('sum', `increase(${series('bramble_internal_errors_total')}[${window}])`),
+  };
+}
+
 /** The links between the nodes. */
 function ofNetwork(promql: Promql) {
   const { series, rate, byNode, highest, zero } = promql;
@@ -333,6 +344,7 @@ export function expressions(scope: Scope) {
     ...ofQuorum(promql),
     ...ofRoles(promql),
     ...ofRequests(promql),
+    ...ofLimits(promql),
     ...ofNetwork(promql),
     ...ofDisks(promql),
     ...ofMachines(promql),

@@ -130,7 +130,12 @@ function putServer(sample: Sample, status: ServerStatus, numbers: Numbers): void
   for (const [outcome, count] of numbers.under('proposals.')) {
     sample.put('bramble_proposals_total', count, { outcome });
   }
+  for (const [table, used] of numbers.under('table_used.')) {
+    sample.put('bramble_table_used', used, { table });
+    sample.put('bramble_table_limit', numbers.get(`table_limit.${table}`), { table });
+  }
   // The server does not report a counter that never moved: its value is 0.
+  sample.put('bramble_internal_errors_total', numbers.get('internal-errors') ?? 0);
   sample.put('bramble_lease_expiries_total', numbers.get('grant.expired') ?? 0);
   sample.put('bramble_late_appends_refused_total', numbers.get('append.refused') ?? 0);
   sample.putHistogram('bramble_election_duration_seconds', numbers, 'election_ms');

@@ -7,6 +7,7 @@
  * - role: leader, follower, candidate, learner
  * - outcome of a scenario's operations: ok, refused, unknown
  * - peer of a fault: a node's id, `all` if it acts towards all peers, `none` if it is not a network fault
+ * - table: sessions, leases, grants, keys, values, logs, idempotency-keys, client-ids
  * - condition: under-voltage, frequency-capped, throttled, temperature-limit
  */
 
@@ -71,6 +72,12 @@ export const METRICS = {
   bramble_sessions: gauge('Open client sessions.'),
   bramble_locks_held: gauge('Grants of locks that stand.'),
   bramble_lock_waiters: gauge('Requests that wait for a lock.'),
+  bramble_table_used: gauge(
+    'Use of a table that has a limit: bytes for values and idempotency-keys, entries for the others.',
+    'table',
+  ),
+  bramble_table_limit: gauge('The limit of that table, at which it refuses new entries.', 'table'),
+  bramble_internal_errors_total: counter('Client requests that failed because of a bug in the server.'),
   bramble_lease_expiries_total: counter('Locks taken from a holder whose lease was over.'),
   bramble_late_appends_refused_total: counter(
     'Appends and writes to keys refused because their fencing token was out of date.',

@@ -44,6 +44,13 @@ function fsyncs(fast: number, slow: number): Record<string, string> {
   };
 }
 
+/** One table with a limit of 100 on each node. */
+function table(name: string, used: readonly string[]): Record<string, string> {
+  const label = `,table="${name}"`;
+  const limits = used.map(() => always(100));
+  return { ...each('bramble_table_used', used, label), ...each('bramble_table_limit', limits, label) };
+}
+
 export const ALERT_CASES: readonly AlertCase[] = [
   {
     alert: 'BrambleNoLeader',
@@ -409,6 +416,46 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_filesystem_size_bytes${exporter('n1', ',fstype="tmpfs",mountpoint="/run"')}`]: always(1e8),
       [`bramble_disk_space_state${node('n1')}`]: always(0),
     },
+    at: '10m',
+    tells: [],
+  },
+  {
+    alert: 'BrambleTableNearlyFull',
+    when: 'an import fills the idempotency keys, and the other tables have room',
+    series: {
+      ...each('bramble_has_leader', [always(1), always(1)]),
+      ...table('idempotency-keys', ['0+25x3 99+0x100', '0+25x3 98+0x100']),
+      ...table('keys', [always(80), always(80)]),
+    },
+    at: '60s',
+    tells: [
+      {
+        labels: { ...cluster, table: 'idempotency-keys' },
+        summary: 'Table idempotency-keys of cluster c is at 99% of its limit',
+      },
+    ],
+  },
+  {
+    alert: 'BrambleTableNearlyFull',
+    when: 'only a server that is cut off still has a full table',
+    series: {
+      ...each('bramble_has_leader', [always(1), always(0)]),
+      ...table('sessions', [always(5), always(100)]),
+    },
+    at: '10m',
+    tells: [],
+  },
+  {
+    alert: 'BrambleInternalErrors',
+    when: 'one request fails on one node',
+    series: each('bramble_internal_errors_total', ['0+0x4 1+0x100', always(0)]),
+    at: '40s',
+    tells: [{ labels: n1, summary: 'Node n1 of c failed a request with an internal error' }],
+  },
+  {
+    alert: 'BrambleInternalErrors',
+    when: 'the last error was long ago, and the server has restarted since',
+    series: each('bramble_internal_errors_total', ['0+0x4 3+0x100 0+0x100']),
     at: '10m',
     tells: [],
   },

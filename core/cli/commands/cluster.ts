@@ -4,6 +4,7 @@ import type { ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { describeSize, pathSizes } from '../io/path-sizes.ts';
 import { columns } from '../io/record-text.ts';
+import { tableRows, tableUses } from '../io/tables.ts';
 import { dueRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
@@ -40,9 +41,10 @@ export const PING: Command = {
 export const STATUS: Command = {
   words: ['status'],
   family: 'client',
-  summary: 'Show members, leader, term, indexes and health',
+  summary: 'Show members, leader, term, indexes, health and table use',
   details: [
-    'With --json it is one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…]}; leader is null where there is none.',
+    'With --json it is one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null where there is none.',
+    'A table is a part of the replicated state that has a limit. A full table refuses new entries.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -52,8 +54,9 @@ export const STATUS: Command = {
     const { output, settings } = context;
     return withClient(context, async (client) => {
       const status = await client.status({ everyMember: true });
+      const tables = tableUses(status);
       if (settings.switch('json')) {
-        await output.json(status);
+        await output.json({ ...status, tables });
         return EXIT.fine;
       }
       const leader = status.leader ?? output.colour('red', 'none');
@@ -61,6 +64,7 @@ export const STATUS: Command = {
         `cluster ${status.cluster} (${status.clusterId}), leader ${leader}, term ${status.term}`,
       );
       for (const line of columns(memberRows(status))) await output.line(line);
+      for (const line of columns(tableRows(tables))) await output.line(line);
       for (const server of status.servers) {
         if (server.status === null) {
           await output.line(`${server.address}: ${output.colour('red', server.problem ?? 'no answer')}`);

@@ -106,6 +106,22 @@ groups:
         annotations:
           summary: A disk of node {{ $labels.node }} is nearly full
           runbook: dashboards/RUNBOOK.md#bramblestoragenearlyfull
+      - alert: BrambleTableNearlyFull
+        expr: max by (cluster, table) (bramble_table_used{} / bramble_table_limit{} and on (cluster, node) bramble_has_leader{} == 1) > 0.8
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: Table {{ $labels.table }} of cluster {{ $labels.cluster }} is at {{ $value | humanizePercentage }} of its limit
+          runbook: dashboards/RUNBOOK.md#brambletablenearlyfull
+      - alert: BrambleInternalErrors
+        expr: sum by (cluster, node) (increase(bramble_internal_errors_total{}[5m])) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} of {{ $labels.cluster }} failed a request with an internal error
+          runbook: dashboards/RUNBOOK.md#brambleinternalerrors
       - alert: BrambleGatewayDown
         expr: max by (cluster, node) (bramble_gateway_up{}) == 0
         for: 60s

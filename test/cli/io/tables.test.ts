@@ -1,0 +1,35 @@
+import test from 'ava';
+import { tableRows, tableUses } from '#core/cli/io/tables.ts';
+import type { ServerStatus } from '#core/index.ts';
+
+function server(numbers: Record<string, number> | null) {
+  const metrics = Object.entries(numbers ?? {}).map(([name, value]) => ({ name, value }));
+  return { address: '', problem: null, status: numbers === null ? null : ({ metrics } as unknown as ServerStatus) };
+}
+
+const reporting = (appliedIndex: number, sessions: number) =>
+  server({
+    applied_index: appliedIndex,
+    'table_used.sessions': sessions,
+    'table_limit.sessions': 10,
+    'table_used.values': 1_999,
+    'table_limit.values': 2_000,
+  });
+
+test('tableUses: takes the most current server that reports tables, and none from an earlier release', (t) => {
+  const older = server({ applied_index: 9, sessions: 5 });
+  t.deepEqual(tableUses({ servers: [server(null), reporting(3, 1), older, reporting(8, 2)] }), [
+    { table: 'sessions', used: 2, limit: 10, unit: 'entries' },
+    { table: 'values', used: 1_999, limit: 2_000, unit: 'bytes' },
+  ]);
+  t.deepEqual(tableRows(tableUses({ servers: [older, server(null)] })), []);
+});
+
+test('tableRows: marks a table that is full or nearly full', (t) => {
+  const rows = (sessions: number) => tableRows(tableUses({ servers: [reporting(1, sessions)] })).slice(1);
+  t.deepEqual(rows(8), [
+    ['sessions', '8', '10', '80%'],
+    ['values (bytes)', '1999', '2000', '99%, nearly full'],
+  ]);
+  t.is(rows(10)[0]?.[3], '100%, full');
+});
