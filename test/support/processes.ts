@@ -45,6 +45,8 @@ function preloaded(): NodeJS.ProcessEnv {
 }
 
 export interface RunOptions {
+  /** The first file of another bramble program, such as an earlier release (releases.ts). */
+  readonly entry?: string | undefined;
   readonly environment?: Readonly<Record<string, string>>;
   readonly folder?: string;
   /** Given on stdin; without it stdin is empty. */
@@ -187,7 +189,7 @@ export async function takeTurn(t: Teardown, place: string): Promise<() => Promis
 
 /** Starts `bramble ARGS`. */
 export function startBramble(t: Teardown, args: readonly string[], options: RunOptions = {}): Running {
-  return startProgram(t, process.execPath, [ENTRY, ...args], options);
+  return startProgram(t, process.execPath, [options.entry ?? ENTRY, ...args], options);
 }
 
 /** Runs `bramble ARGS` to its end. */
@@ -214,7 +216,7 @@ export interface TestServer {
   kill(): Promise<void>;
 }
 
-export interface ServerOptions {
+export interface ServerOptions extends Pick<RunOptions, 'entry'> {
   readonly dataDir?: string;
   /** The address of an earlier server, so that its clients find the new one. */
   readonly listen?: string;
@@ -258,7 +260,11 @@ export async function startServer(t: Teardown, options: ServerOptions = {}): Pro
     t,
     ['server', '--listen', listen, '--data', dataDir, ...(options.flags ?? [])],
     // A test run that is killed leaves no server behind: it ends with the pipe.
-    { environment: { BRAMBLE_PARENT_PIPE: '1', ...security, ...options.environment }, keepStdin: true },
+    {
+      environment: { BRAMBLE_PARENT_PIPE: '1', ...security, ...options.environment },
+      keepStdin: true,
+      entry: options.entry,
+    },
   );
   const { address, pid } = JSON.parse(await running.line(/"event":"listening"/)) as {
     address: string;

@@ -4,7 +4,11 @@ import type { ServerStatus } from '#core/index.ts';
 
 function server(numbers: Record<string, number> | null) {
   const metrics = Object.entries(numbers ?? {}).map(([name, value]) => ({ name, value }));
-  return { address: '', problem: null, status: numbers === null ? null : ({ metrics } as unknown as ServerStatus) };
+  return {
+    address: '',
+    problem: null,
+    status: numbers === null ? null : ({ metrics } as unknown as ServerStatus),
+  };
 }
 
 const reporting = (appliedIndex: number, sessions: number) =>
