@@ -87,6 +87,9 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['network_bytes_received', endpoint.counters.bytesReceived],
     ['fragments_resent', endpoint.counters.fragmentsResent],
   ];
+  // As named numbers they need no new field, which earlier clients could not decode.
+  for (const { table, used, limit } of machine.usage)
+    numbers.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);
   for (const [reason, count] of Object.entries(endpoint.counters.refused))
     numbers.push([`datagrams_refused.${reason}`, count]);
   for (const [reason, count] of Object.entries(endpoint.counters.dropped))
