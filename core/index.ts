@@ -52,6 +52,7 @@ export { afterDoubt } from './client/doubt.ts';
 export type { FenceOptions, WriteOptions } from './client/fence.ts';
 export type { KeyValues } from './client/kv.ts';
 export type { HolderOptions, Lease, LeaseOptions, Leases, RenewOptions } from './client/leases.ts';
+export type { KvSnapshot, SnapshotOptions } from './client/listing.ts';
 export type { LockHandle } from './client/lock.ts';
 export type { ReleaseOptions } from './client/lock-handle.ts';
 export type { LockOptions } from './client/locks.ts';

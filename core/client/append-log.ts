@@ -2,7 +2,13 @@
 
 import { CODES } from '../base/codes.ts';
 import { RefusedError, UnreachableError, UsageError } from '../base/errors.ts';
-import { COUNTER_MAX, PAGE_RECORDS_MAX, PARK_MS_DEFAULT, READ_RECORDS_DEFAULT } from '../base/limits.ts';
+import {
+  COUNTER_MAX,
+  LOGS_MAX,
+  PAGE_RECORDS_MAX,
+  PARK_MS_DEFAULT,
+  READ_RECORDS_DEFAULT,
+} from '../base/limits.ts';
 import type { Keep, LogInfo } from '../state-machine/commands.ts';
 import {
   checkFunction,
@@ -15,6 +21,7 @@ import {
 } from './arguments.ts';
 import { performFenced, type WriteOptions } from './fence.ts';
 import { leavable } from './leavable.ts';
+import { listing } from './listing.ts';
 import { type From, LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
 import { type OnceOptions, once } from './once.ts';
@@ -95,6 +102,8 @@ export interface CreateLogOptions extends OnceOptions {
   /** The name of a lock. The log then takes appends only under that lock's current exclusive token. */
   readonly guard?: string | undefined;
 }
+
+const LIST = { action: 'Cannot list the logs' };
 
 export class AppendLogs {
   readonly #sessions: Sessions;
@@ -197,17 +206,16 @@ export class AppendLogs {
   // --- the logs themselves -------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
-    checkOptions(options, '{ stale: true }', 'Cannot list the logs');
-    const { stale = false } = options;
+    checkOptions(options, '{ stale: true }', LIST.action);
+    return listing(this.#reader, LIST, (number) => this.#list(number, options.stale ?? false));
+  }
+
+  async #list(number: number, stale: boolean): Promise<ListedLog[]> {
     const logs: ListedLog[] = [];
     for (let after = ''; ; ) {
-      const body = { type: 'log-list', after, limit: PAGE_RECORDS_MAX, ...(stale ? { stale } : {}) } as const;
-      const page = await this.#reader.askMore(
-        { action: 'Cannot list the logs' },
-        body,
-        { keeps: true },
-        'logs',
-      );
+      const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
+      const all = { ...body, keeps: true };
+      const page = await this.#reader.askNewest(LIST, [{ ...all, listing: number }, all, body], 'logs');
       const keeps = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
       for (const log of page.logs) {
         const keep = keeps.get(log.name);

@@ -8,10 +8,11 @@
  * begins `since` that revision misses nothing.
  */
 
-import { RefusedError, UnreachableError } from '../base/errors.ts';
-import { KV_CHANGES_KEPT, PAGE_RECORDS_MAX, PARK_MS_DEFAULT } from '../base/limits.ts';
+import { UnreachableError } from '../base/errors.ts';
+import { KV_CHANGES_KEPT, PARK_MS_DEFAULT } from '../base/limits.ts';
 import type { KvChange } from '../state-machine/commands.ts';
-import type { KvEntry } from '../wire/client-messages.ts';
+import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
+import type { About } from './outcome.ts';
 import type { Reader } from './reader.ts';
 
 /**
@@ -44,45 +45,10 @@ export interface WatchOptions {
   readonly onGap?: (() => void) | undefined;
 }
 
-interface Page {
-  readonly entries: readonly KvEntry[];
-  readonly revision: number;
-}
-
-export interface ListPagesOptions {
-  readonly stale?: boolean | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** All entries whose keys begin with `prefix`, page by page, in the order of their keys. */
-export async function* listPages(
-  reader: Reader,
-  prefix: string,
-  { stale = false, signal }: ListPagesOptions,
-): AsyncGenerator<Page, void, undefined> {
-  for (let after = ''; ; ) {
-    const body = { type: 'kv-list', prefix, after, limit: PAGE_RECORDS_MAX, stale } as const;
-    const page = await reader.ask({ action: `Cannot list "${prefix}"` }, body, 'kv-entries', signal);
-    yield page;
-    const last = page.entries.at(-1);
-    if (!page.more || last === undefined) return;
-    after = last.key;
-  }
-}
-
-/**
- * A list of entries, read in several pages. `revision` is that of the first page and `until` that of the last: keys may
- * have changed in between.
- */
-interface Listed {
-  readonly entries: readonly KvEntry[];
-  readonly revision: number;
-  readonly until: number;
-}
-
 export class KeyWatch {
   readonly #reader: Reader;
   readonly #prefix: string;
+  readonly #about: About;
   readonly #signal: AbortSignal;
   /** For each key that the caller knows, the revision of its value. */
   readonly #known = new Map<string, number>();
@@ -97,6 +63,7 @@ export class KeyWatch {
   constructor(reader: Reader, prefix: string, options: WatchOptions & { readonly signal: AbortSignal }) {
     this.#reader = reader;
     this.#prefix = prefix;
+    this.#about = { action: `Cannot watch "${prefix}"` };
     this.#signal = options.signal;
     this.#since = options.since ?? 0;
     for (const key of options.keys ?? []) this.#known.set(key, this.#since);
@@ -109,11 +76,12 @@ export class KeyWatch {
     let isListed = options.since === undefined || options.keys !== undefined;
     if (options.since === undefined) {
       const first = await this.#list();
-      const there = first.entries.filter(({ revision }) => revision <= first.revision);
-      for (const { key, revision } of there) this.#known.set(key, revision);
+      for (const { key, revision } of first.entries) this.#known.set(key, revision);
       this.#since = first.revision;
-      if (initial) yield* this.#whileWanted(there.sort((a, b) => a.revision - b.revision));
+      if (initial) yield* this.#whileWanted([...first.entries].sort((a, b) => a.revision - b.revision));
     }
+    // The caller's revision may be ahead of this cluster's. A request that waits would reveal that late, or never.
+    let waitMs = options.since === undefined ? PARK_MS_DEFAULT : 0;
     let isOut = false;
     for (let isTrimmed = false; ; ) {
       if (clusters !== this.#reader.clusters) {
@@ -130,16 +98,14 @@ export class KeyWatch {
           const changes = await this.#differences();
           isTrimmed = false;
           isOut = false;
-          // A key that was deleted while the list was read may be missing from `known`; its deletion is among the next
-          // changes. If the caller gave `since` without `keys`, it may know that key, so the deletion must still count
-          // as news.
-          this.#isWhole = isListed;
+          this.#isWhole = true;
           isListed = true;
           yield* this.#whileWanted(changes);
           // The caller may have taken long, and another cluster may answer by now. So check that first.
           continue;
         }
-        const answer = await this.#changesSince(this.#since, PARK_MS_DEFAULT);
+        const answer = await this.#changesSince(this.#since, waitMs);
+        waitMs = PARK_MS_DEFAULT;
         isOut = false;
         if (answer.revision < this.#since) {
           // Revisions only grow within a cluster, so the caller's belong to another one.
@@ -161,19 +127,11 @@ export class KeyWatch {
 
   #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
     const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
-    return this.#reader.ask({ action: `Cannot watch "${this.#prefix}"` }, body, 'kv-changes', this.#signal);
+    return this.#reader.ask(this.#about, body, 'kv-changes', this.#signal);
   }
 
-  async #list(): Promise<Listed> {
-    const entries: KvEntry[] = [];
-    let first: number | null = null;
-    let until = 0;
-    for await (const page of listPages(this.#reader, this.#prefix, { signal: this.#signal })) {
-      first ??= page.revision;
-      until = page.revision;
-      entries.push(...page.entries);
-    }
-    return { entries, revision: first ?? 0, until };
+  #list(): Promise<KvSnapshot> {
+    return readSnapshot(this.#reader, this.#prefix, { signal: this.#signal });
   }
 
   /** Yields the changes one by one, until the caller aborts the signal. */
@@ -190,12 +148,10 @@ export class KeyWatch {
     this.#since = -1;
   }
 
-  /** Remembers a change. Returns false if the caller knows it already, from a list that was read a little later. */
+  /** Remembers a change. Returns false for the deletion of a key that the caller does not know. */
   #isNews({ key, value, revision }: KvChange): boolean {
-    const last = this.#known.get(key);
-    if (last === undefined ? value === null && this.#isWhole : revision <= last) return false;
-    if (value === null) this.#known.delete(key);
-    else this.#known.set(key, revision);
+    if (value === null) return this.#known.delete(key) || !this.#isWhole;
+    this.#known.set(key, revision);
     return true;
   }
 
@@ -207,19 +163,18 @@ export class KeyWatch {
    */
   async #differences(): Promise<KvChange[]> {
     const list = await this.#list();
-    const deletions = await this.#recentDeletions(list);
+    const deletions = await this.#recentDeletions(list.revision);
     const before = this.#since;
     const changes: KvChange[] = [];
     const there = new Set(list.entries.map(({ key }) => key));
     const gone = this.#isWhole ? this.#known.keys() : [...this.#known.keys(), ...deletions.keys()];
     for (const key of new Set(gone)) {
       const revision = deletions.get(key) ?? Math.max(0, before);
-      // A key that changed while the list was read is among the next changes.
-      if (there.has(key) || revision > list.revision) continue;
+      if (there.has(key)) continue;
       if (this.#known.delete(key) || revision > before) changes.push({ key, value: null, revision });
     }
     for (const entry of list.entries) {
-      if (entry.revision > list.revision || this.#known.get(entry.key) === entry.revision) continue;
+      if (this.#known.get(entry.key) === entry.revision) continue;
       this.#known.set(entry.key, entry.revision);
       if (entry.revision > before) changes.push(entry);
     }
@@ -227,26 +182,22 @@ export class KeyWatch {
     return changes.sort((a, b) => a.revision - b.revision);
   }
 
-  /** The last deletion of each key, as far as the servers still keep it. */
-  async #recentDeletions({ until }: Listed): Promise<ReadonlyMap<string, number>> {
+  /** The last deletion of each key up to the revision `until`, as far as the servers still keep it. */
+  async #recentDeletions(until: number): Promise<ReadonlyMap<string, number>> {
     const deletions = new Map<string, number>();
-    let since = Math.max(0, this.#since, until - RECENT_CHANGES);
-    while (since < until) {
+    const range = { prefix: this.#prefix, until, signal: this.#signal };
+    for (
+      let since = Math.max(0, this.#since, until - RECENT_CHANGES);
+      ;
+      since = Math.ceil((since + until) / 2)
+    ) {
       try {
-        const { changes, revision } = await this.#changesSince(since, 0);
-        for (const change of changes) if (change.value === null) deletions.set(change.key, change.revision);
-        // Another cluster answers by now.
-        if (revision <= since) break;
-        since = revision;
+        for await (const change of changesBetween(this.#reader, this.#about, { ...range, since }))
+          if (change.value === null) deletions.set(change.key, change.revision);
+        return deletions;
       } catch (error) {
         if (!isHistoryTrimmed(error)) throw error;
-        since = Math.ceil((since + until) / 2);
       }
     }
-    return deletions;
   }
-}
-
-function isHistoryTrimmed(error: unknown): boolean {
-  return error instanceof RefusedError && error.reason === 'history-trimmed';
 }

@@ -13,8 +13,9 @@ import {
   revisionCheck,
 } from './batch.ts';
 import { performFenced, type WriteOptions } from './fence.ts';
-import { KeyWatch, listPages, type WatchOptions } from './kv-watch.ts';
+import { KeyWatch, type WatchOptions } from './kv-watch.ts';
 import { leavable } from './leavable.ts';
+import { type KvSnapshot, readSnapshot, type SnapshotOptions } from './listing.ts';
 import type { About } from './outcome.ts';
 import type { Reader } from './reader.ts';
 import type { Sessions } from './sessions.ts';
@@ -134,18 +135,23 @@ export class KeyValues {
   }
 
   /**
-   * Iterates over the entries whose keys begin with `prefix`, in the order of their keys. The client reads them page by
-   * page.
+   * Reads the entries whose keys begin with `prefix`, all as of one revision.
+   *
+   * @throws UnavailableError with reason history-trimmed if the keys change faster than a server of an earlier release
+   *   can report it
    */
-  async *list(
-    prefix = '',
-    options: { readonly stale?: boolean | undefined } = {},
-  ): AsyncGenerator<KvEntry, void, undefined> {
+  async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
     const action = `Cannot list "${prefix}"`;
     checkPrefix(prefix, action);
     checkOptions(options, STALE, action);
-    const { stale } = options;
-    for await (const page of listPages(this.#reader, prefix, { stale })) yield* page.entries;
+    checkSignal(options.signal, action);
+    checkFunction(options.onProgress, 'onProgress', action);
+    return readSnapshot(this.#reader, prefix, options);
+  }
+
+  /** Iterates over the entries of a `snapshot`, in the order of their keys. The first `next()` reads all of them. */
+  async *list(prefix = '', options: SnapshotOptions = {}): AsyncGenerator<KvEntry, void, undefined> {
+    yield* (await this.snapshot(prefix, options)).entries;
   }
 
   /**

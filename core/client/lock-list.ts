@@ -1,11 +1,11 @@
 /** Looks at locks: who holds them and who waits, and which clients were late. */
 
-import { RefusedError } from '../base/errors.ts';
-import { PAGE_RECORDS_MAX } from '../base/limits.ts';
+import { HOLDERS_MAX } from '../base/limits.ts';
 import type { LockIncident, LockInfo } from '../wire/client-messages.ts';
 import { checkOffset } from './arguments.ts';
 import { adaptivePace } from './backoff.ts';
 import type { Channel } from './channel.ts';
+import { listing } from './listing.ts';
 import { readFailure } from './outcome.ts';
 import type { Reader } from './reader.ts';
 
@@ -14,29 +14,31 @@ interface Page {
   readonly more: boolean;
 }
 
+const LIST = { action: 'Cannot list the locks' };
+
 /** The locks in the order of their names, at most `limit`. */
 export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
-  if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', 'Cannot list the locks');
-  const locks: LockInfo[] = [];
-  for (let after = ''; ; ) {
-    const wanted = Math.min(limit - locks.length, PAGE_RECORDS_MAX);
-    const page = await ask(reader, after, wanted);
-    locks.push(...page.locks);
-    const last = page.locks.at(-1);
-    if (!page.more || last === undefined || locks.length >= limit) return locks;
-    after = last.lock;
-  }
+  if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', LIST.action);
+  return listing(reader, LIST, async (number) => {
+    const locks: LockInfo[] = [];
+    for (let after = ''; ; ) {
+      const page = await ask(reader, number, after, Math.min(limit - locks.length, HOLDERS_MAX));
+      locks.push(...page.locks);
+      const last = page.locks.at(-1);
+      if (!page.more || last === undefined || locks.length >= limit) return locks;
+      after = last.lock;
+    }
+  });
 }
 
-async function ask(reader: Reader, after: string, limit: number): Promise<Page> {
+async function ask(reader: Reader, number: number, after: string, limit: number): Promise<Page> {
   const body = { type: 'lock-list', after, limit } as const;
-  const about = { action: 'Cannot list the locks' };
   const all = { ...body, addresses: true, slots: true, names: true } as const;
-  const answer = await reader.ask(about, all, 'locks').catch((error: unknown) => {
-    // An older server knows of neither slots nor names, and perhaps not of addresses.
-    if (!(error instanceof RefusedError && error.reason === 'malformed')) throw error;
-    return reader.askMore(about, body, { addresses: true }, 'locks');
-  });
+  const answer = await reader.askNewest(
+    LIST,
+    [{ ...all, listing: number }, all, { ...body, addresses: true }, body],
+    'locks',
+  );
   const { addresses = [], slots = [], names = [], locks, more } = answer;
   const addressOf = new Map(addresses.map(({ session, address }) => [session, address]));
   const slotsOf = new Map(slots.map((holder) => [holder.token, holder.slots]));

@@ -23,8 +23,9 @@ const OLDER_MS = 30_000;
 export class Reader {
   readonly #channel: Channel;
   readonly #timeoutMs: number;
-  /** For each type of request, until when the client leaves out the fields that older servers do not know. */
-  readonly #olderUntil = new Map<RequestBody['type'], number>();
+  /** For each type of request that an older server has refused: the form to send instead, and until when. */
+  readonly #older = new Map<RequestBody['type'], { readonly form: number; readonly until: number }>();
+  #listings = 0;
 
   constructor(channel: Channel, timeoutMs: number) {
     this.#channel = channel;
@@ -67,26 +68,39 @@ export class Reader {
     return outcome.body as Answer<T>;
   }
 
-  /**
-   * Asks with the additional fields in `more`. If an older server does not understand them, asks again without them.
-   */
-  async askMore<T extends ResponseBody['type'], R extends RequestBody['type']>(
+  /** Sends `body` with the additional fields in `more`, or without them if the server is too old to know them. */
+  askMore<T extends ResponseBody['type'], R extends RequestBody['type']>(
     about: About,
     body: Request<R>,
     more: Partial<Request<R>>,
     type: T,
     signal?: AbortSignal,
   ): Promise<Answer<T>> {
+    return this.askNewest(about, [{ ...body, ...more } as RequestBody, body], type, signal);
+  }
+
+  /** Sends the first of several forms of one request that the server understands. `forms` begins with the newest. */
+  async askNewest<T extends ResponseBody['type']>(
+    about: About,
+    forms: readonly [RequestBody, ...RequestBody[]],
+    type: T,
+    signal?: AbortSignal,
+  ): Promise<Answer<T>> {
     const { clock } = this.#channel;
-    const olderUntil = this.#olderUntil.get(body.type) ?? Number.NEGATIVE_INFINITY;
-    if (clock.now() >= olderUntil) {
+    const older = this.#older.get(forms[0].type);
+    for (let form = older !== undefined && clock.now() < older.until ? older.form : 0; ; form++) {
       try {
-        return await this.ask(about, { ...body, ...more } as RequestBody, type, signal);
+        return await this.ask(about, forms[form] as RequestBody, type, signal);
       } catch (error) {
-        if (!(error instanceof RefusedError && error.reason === 'malformed')) throw error;
-        this.#olderUntil.set(body.type, clock.now() + OLDER_MS);
+        const isUnknown = error instanceof RefusedError && error.reason === 'malformed';
+        if (!isUnknown || form === forms.length - 1) throw error;
+        this.#older.set(forms[0].type, { form: form + 1, until: clock.now() + OLDER_MS });
       }
     }
-    return this.ask(about, body, type, signal);
+  }
+
+  /** A number for a listing that this client has not used before. */
+  nextListing(): number {
+    return ++this.#listings;
   }
 }

@@ -44,6 +44,14 @@ export interface ClientRequest {
   readonly body: RequestBody;
 }
 
+/**
+ * The client's number for one listing, the same in the requests for all its pages. The server then answers them from one
+ * moment (server/service/listings.ts). Without it, each page shows the present state.
+ */
+type ListingNumber = number;
+
+export type ListBody = Extract<RequestBody, { type: 'kv-list' | 'lock-list' | 'log-list' }>;
+
 export type RequestBody =
   | { readonly type: 'ping' }
   | { readonly type: 'status' }
@@ -91,6 +99,7 @@ export type RequestBody =
       readonly after: string;
       readonly limit: number;
       readonly stale: boolean;
+      readonly listing?: ListingNumber;
     }
   /** Asks for the changes above revision `since`. Waits like read-log. */
   | { readonly type: 'kv-changes'; readonly prefix: string; readonly since: number; readonly waitMs: number }
@@ -104,6 +113,7 @@ export type RequestBody =
       readonly slots?: boolean;
       /** True if the answer is to tell the clients' names, and the addresses of waiters too. Only beside `slots`. */
       readonly names?: boolean;
+      readonly listing?: ListingNumber;
     }
   /** Asks one server, whether it leads or not, what it has seen go wrong with locks since its incident `since`. */
   | { readonly type: 'lock-incidents'; readonly since: number }
@@ -115,6 +125,7 @@ export type RequestBody =
       readonly stale?: boolean;
       /** True if the answer is to tell what the logs keep. Absent means no. */
       readonly keeps?: boolean;
+      readonly listing?: ListingNumber;
     }
   /** A cluster change without a number, as older clients send it. Repeating it changes nothing. */
   | ClusterChange

@@ -33,6 +33,9 @@ export const REQUEST_TAGS = {
 /** Replaces the tag of `operation` in a session with a table of open requests. Fields: slot varint, operation. */
 export const SLOT_OPERATION_TAG = 27;
 
+/** Precedes the tag of a request for a page of a numbered listing. Field: listing varint. */
+const LISTING_TAG = 41;
+
 type RequestHead = Omit<ClientRequest, 'body'>;
 export type DecodedRequest =
   | { readonly ok: true; readonly value: ClientRequest }
@@ -43,7 +46,9 @@ export function encodeRequest(request: ClientRequest): Uint8Array {
   const writer = new Writer();
   writer.u8(MESSAGE_FAMILIES.clientRequest).varint(request.request).varint(request.attempt);
   writer.varint(request.session).varint(request.sequence).varint(request.answeredBelow);
-  writeRequestBody(writer, request.body);
+  const { body } = request;
+  if ('listing' in body && body.listing !== undefined) writer.u8(LISTING_TAG).varint(body.listing);
+  writeRequestBody(writer, body);
   return writer.finish();
 }
 
@@ -60,7 +65,8 @@ export function decodeRequest(bytes: Uint8Array): DecodedRequest {
       sequence: reader.varint(),
       answeredBelow: reader.varint(),
     };
-    const body = readRequestBody(reader);
+    const tag = reader.u8();
+    const body = tag === LISTING_TAG ? readListing(reader) : readRequestBody(reader, tag);
     reader.end();
     const { request, attempt, session, sequence, answeredBelow } = head;
     return { ok: true, value: { request, attempt, session, sequence, answeredBelow, body } };
@@ -129,10 +135,17 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
   }
 }
 
-function readRequestBody(reader: Reader): RequestBody {
+function readListing(reader: Reader): RequestBody {
+  const listing = reader.varint();
+  const body = readRequestBody(reader, reader.u8());
+  if (body.type === 'kv-list' || body.type === 'lock-list' || body.type === 'log-list')
+    return { ...body, listing };
+  return reader.fail(`${body.type} is no listing`);
+}
+
+function readRequestBody(reader: Reader, tag: number): RequestBody {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   const number = () => reader.varint();
-  const tag = reader.u8();
   switch (tag) {
     case REQUEST_TAGS.ping:
       return { type: 'ping' };

@@ -210,7 +210,7 @@ export const KV_LIST: Command = {
   family: 'client',
   summary: 'List the keys that begin with PREFIX and their values',
   details: [
-    'Prints a key, a tab and its value in each line, sorted by key. If values have several lines, use --json.',
+    'Prints a key, a tab and its value in each line, sorted by key. All lines show the same revision of the store. If values have several lines, use --json.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
   flags: CLIENT_FLAGS,

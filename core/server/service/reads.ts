@@ -3,7 +3,7 @@
  * the read came (ReadIndex, Raft dissertation §6.4). A read that asks for news is parked until there is some, or until
  * its time is over.
  *
- * Reads have no numbers and leave nothing behind: if a client repeats a read, the server reads again.
+ * Reads have no sequence numbers: if a client repeats a read, the server reads again.
  */
 
 import { critical, unreachable } from '../../base/assert.ts';
@@ -18,6 +18,7 @@ import {
 } from '../../base/limits.ts';
 import type { Clock, Logger, Timer } from '../../base/ports.ts';
 import type { Effects } from '../../state-machine/commands.ts';
+import type { Machine } from '../../state-machine/machine.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import type { Counters } from '../counters.ts';
@@ -25,6 +26,7 @@ import type { Replicated } from '../replica/offer.ts';
 import type { ClientNames } from './client-names.ts';
 import type { Caller } from './client-service.ts';
 import type { LeaseTable } from './leases.ts';
+import { Listings } from './listings.ts';
 import { listLocks } from './lock-list.ts';
 import type { RequestGuard } from './request-guard.ts';
 import type { SessionMemory } from './session-memory.ts';
@@ -94,9 +96,11 @@ export class Reads {
   #readingBytes = 0;
   /** Reads of files that wait for their turn, in the order in which they came. */
   readonly #turns: (() => void)[] = [];
+  readonly #listings: Listings;
 
   constructor(options: ReadsOptions) {
     this.#options = options;
+    this.#listings = new Listings(options.clock, options.counters);
   }
 
   get parkedCount(): number {
@@ -126,6 +130,7 @@ export class Reads {
     const appliedIndex = this.#options.appliedIndex();
     while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= appliedIndex)
       this.#waiting.shift()?.run();
+    if (effects !== null && effects.kvChanges.length > 0) this.#listings.limitRetained();
     if (effects === null || this.#parked.size === 0) return;
     for (const log of effects.changedLogs) this.#wake(logTopic(log));
     if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);
@@ -137,25 +142,24 @@ export class Reads {
 
   #read(caller: Caller, body: ReadBody, respond: Respond): void {
     const machine = this.#options.machine();
+    const client = caller.remote.boot;
     switch (body.type) {
       case 'read-log':
         return this.#readLog(caller, body, respond);
       case 'kv-get':
         return respond({ type: 'kv-value', entry: machine.kv.get(body.key), revision: machine.kv.revision });
-      case 'kv-list':
-        return this.#list(body, respond);
+      case 'kv-list': {
+        const limit = Math.min(body.limit, PAGE_RECORDS_MAX);
+        return respond(this.#listings.keys(client, { ...body, limit }, machine.kv));
+      }
       case 'kv-changes':
         return this.#changes(caller, body, respond);
       case 'lock-list':
-        return respond(listLocks({ ...this.#options, machine }, body));
-      case 'log-list': {
-        const page = machine.logsAfter(body.after, Math.min(body.limit, LIST_LOGS_MAX));
-        if (!body.keeps) return respond({ type: 'logs', ...page });
-        const keeps = page.logs
-          .map(({ name: log }) => ({ log, keep: machine.keeps.get(log) }))
-          .filter(({ keep }) => Object.keys(keep).length > 0);
-        return respond({ type: 'logs', ...page, keeps });
-      }
+        return respond(
+          this.#listings.page(client, body, (page) => listLocks({ ...this.#options, machine }, page)),
+        );
+      case 'log-list':
+        return respond(this.#listings.page(client, body, (page) => listLogs(machine, page)));
       default:
         return unreachable(body);
     }
@@ -229,12 +233,6 @@ export class Reads {
     else refuse(CODES.unavailable, 'damaged');
   }
 
-  #list(body: Extract<ReadBody, { type: 'kv-list' }>, respond: Respond): void {
-    const { kv } = this.#options.machine();
-    const page = kv.list(body.prefix, body.after, Math.min(body.limit, PAGE_RECORDS_MAX));
-    respond({ type: 'kv-entries', ...page, revision: kv.revision });
-  }
-
   #changes(caller: Caller, body: Extract<ReadBody, { type: 'kv-changes' }>, respond: Respond): void {
     const found = this.#options.machine().kv.changesSince(body.since, body.prefix);
     if (found === 'trimmed') {
@@ -299,5 +297,18 @@ export class Reads {
       });
     }
     this.#waiting = [];
+    this.#listings.closeAll();
   }
+}
+
+function listLogs(
+  machine: Machine,
+  body: Extract<ReadBody, { type: 'log-list' }>,
+): Extract<ResponseBody, { type: 'logs' }> {
+  const page = machine.logsAfter(body.after, Math.min(body.limit, LIST_LOGS_MAX));
+  if (!body.keeps) return { type: 'logs', ...page };
+  const keeps = page.logs
+    .map(({ name: log }) => ({ log, keep: machine.keeps.get(log) }))
+    .filter(({ keep }) => Object.keys(keep).length > 0);
+  return { type: 'logs', ...page, keeps };
 }
