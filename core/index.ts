@@ -10,8 +10,8 @@
 
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
-import { checkOptions } from './client/arguments.ts';
 import { Client } from './client/client.ts';
+import { knownOptions } from './client/options.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';
@@ -106,6 +106,20 @@ export interface ConnectOptions {
   readonly loseArriving?: (() => boolean) | undefined;
 }
 
+const checkOptions = knownOptions<ConnectOptions>('{ servers: ["10.0.0.11:7700"], keyFile: "client.key" }', {
+  servers: 'value',
+  keyFile: 'value',
+  key: 'value',
+  observer: 'value',
+  gateway: 'value',
+  insecure: 'value',
+  timeoutMs: 'value',
+  name: 'value',
+  logger: 'value',
+  localAddress: 'value',
+  loseArriving: 'value',
+});
+
 /**
  * Opens a socket and returns a client. Nothing is sent yet: the first request shows whether servers answer. The open
  * client keeps the process running until it is closed.
@@ -115,7 +129,7 @@ export interface ConnectOptions {
  * @throws UnreachableError if no server's name can be resolved
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
-  checkOptions(options, '{ servers: ["10.0.0.11:7700"], keyFile: "client.key" }', 'Cannot connect');
+  checkOptions(options, 'Cannot connect');
   if (!Array.isArray(options.servers)) {
     throw new UsageError('Cannot connect: servers must be a list, such as ["10.0.0.11:7700"]');
   }

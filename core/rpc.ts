@@ -15,8 +15,8 @@
 import type { Code } from './base/codes.ts';
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
-import { checkOptions } from './client/arguments.ts';
 import { checkClientName } from './client/introductions.ts';
+import { knownOptions } from './client/options.ts';
 import { RpcCalls, type RpcProfile } from './client/rpc.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeClock } from './node/clock.ts';
@@ -55,6 +55,15 @@ export interface RpcOptions {
   readonly logger?: Logger | undefined;
 }
 
+const checkOptions = knownOptions<RpcOptions>('{ insecure: true, profile: "coursework" }', {
+  keyFile: 'value',
+  key: 'value',
+  insecure: 'value',
+  profile: 'value',
+  name: 'value',
+  logger: 'value',
+});
+
 /**
  * One client of one server or cluster. It has one lock, "files". It makes one call at a time; further calls wait for
  * their turn.
@@ -63,7 +72,7 @@ export class RpcConnection {
   readonly calls: RpcCalls;
 
   constructor(options: RpcOptions) {
-    checkOptions(options, '{ insecure: true, profile: "coursework" }', 'Cannot connect');
+    checkOptions(options, 'Cannot connect');
     const { profile = 'default', name = ownProgramName(), logger = SILENT_LOGGER } = options;
     checkClientName(name, 'name', 'Cannot connect');
     if (profile !== 'default' && profile !== 'coursework') {

@@ -1,5 +1,18 @@
 /** The public entry of the command line (`bramble/cli`), for a program that adds commands to those of core. */
 
+export { CLIENT_NAME_CHARACTERS_MAX } from '../base/client-name.ts';
+export { parseJson } from '../base/json.ts';
+export {
+  BATCH_WRITES_MAX,
+  KEY_CHARACTERS_MAX,
+  KEY_PATTERN,
+  KEY_TTL_MAX_MS,
+  NAME_PATTERN,
+  RECORD_BYTES_MAX,
+  SLOTS_MAX,
+  TTL_MAX_MS,
+  VALUE_BYTES_MAX,
+} from '../base/limits.ts';
 export { escapeControls } from '../base/printable.ts';
 export { nodeClock } from '../node/clock.ts';
 export { openToOthers } from '../node/keys-file.ts';

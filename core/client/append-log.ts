@@ -10,21 +10,14 @@ import {
   READ_RECORDS_DEFAULT,
 } from '../base/limits.ts';
 import type { Keep, LogInfo } from '../state-machine/commands.ts';
-import {
-  checkFunction,
-  checkName,
-  checkOffset,
-  checkOptions,
-  checkSignal,
-  recordOf,
-  shown,
-} from './arguments.ts';
-import { performFenced, type WriteOptions } from './fence.ts';
+import { checkFunction, checkName, checkOffset, checkSignal, recordOf, shown } from './arguments.ts';
+import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
 import { leavable } from './leavable.ts';
 import { listing } from './listing.ts';
 import { type From, LogPages } from './log-pages.ts';
 import type { LogRecord } from './log-record.ts';
 import { type OnceOptions, once } from './once.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { refusal } from './outcome.ts';
 import type { Reader } from './reader.ts';
 import type { Sessions } from './sessions.ts';
@@ -62,6 +55,8 @@ export interface TailOptions {
   readonly from?: From | undefined;
   /** In place of `from`: begins with this many of the last records. With 0 and `follow`, yields only records to come. */
   readonly last?: number | undefined;
+  /** True: any server may answer, with what it has applied so far. */
+  readonly stale?: boolean | undefined;
   /** Ends the iteration, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -122,6 +117,7 @@ export class AppendLogs {
     const action = `Cannot append to "${log}"`;
     checkName(log, action);
     const bytes = recordOf(data, action);
+    checkWriteOptions(options, CHECK_OPTIONS.append, action);
     const answer = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
       type: 'append',
       log,
@@ -133,7 +129,7 @@ export class AppendLogs {
 
   async read(log: string, options: ReadOptions = {}): Promise<ReadResult> {
     const action = `Cannot read "${log}"`;
-    checkOptions(options, '{ from: 0, limit: 10 }', action);
+    CHECK_OPTIONS.read(options, action);
     const { last, stale = false } = options;
     const limit = Math.min(options.limit ?? READ_RECORDS_DEFAULT, last ?? Number.POSITIVE_INFINITY);
     checkName(log, action);
@@ -171,12 +167,12 @@ export class AppendLogs {
     signal: AbortSignal,
   ): AsyncGenerator<LogRecord, void, undefined> {
     const action = `Cannot read "${log}"`;
-    checkOptions(options, '{ from: 0 }', action);
-    const { follow = false, onOutage } = options;
+    CHECK_OPTIONS.tail(options, action);
+    const { follow = false, stale = false, onOutage } = options;
     checkSignal(options.signal, action);
     checkFunction(onOutage, 'onOutage', action);
     checkName(log, action);
-    const pages = await this.#pages(log, options, { stale: false, signal });
+    const pages = await this.#pages(log, options, { stale, signal });
     let isHeard = options.last !== undefined;
     let isOut = false;
     for (;;) {
@@ -185,7 +181,7 @@ export class AppendLogs {
       const waitMs = follow && (isHeard || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
       let records: LogRecord[];
       try {
-        records = await pages.page({ limit: PAGE_RECORDS_MAX, stale: false, waitMs, signal });
+        records = await pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });
       } catch (error) {
         if (!follow || !isHeard || onOutage === undefined || !(error instanceof UnreachableError))
           throw error;
@@ -206,7 +202,7 @@ export class AppendLogs {
   // --- the logs themselves -------------------------------------------------------------------------------------------
 
   async list(options: ListOptions = {}): Promise<ListedLog[]> {
-    checkOptions(options, '{ stale: true }', LIST.action);
+    CHECK_OPTIONS.get(options, LIST.action);
     return listing(this.#reader, LIST, (number) => this.#list(number, options.stale ?? false));
   }
 
@@ -231,7 +227,7 @@ export class AppendLogs {
   async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
     const action = `Cannot create log "${log}"`;
     checkName(log, action);
-    checkOptions(options, '{ guard: "files" }', action);
+    CHECK_OPTIONS.createLog(options, action);
     const guard = options.guard ?? null;
     if (guard !== null) checkName(guard, `${action} guarded by "${guard}"`);
     const keep = options.keep === undefined ? {} : { keep: keepOf(options.keep, action) };
@@ -245,6 +241,7 @@ export class AppendLogs {
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot set what log "${log}" keeps`;
     checkName(log, action);
+    CHECK_OPTIONS.once(options, action);
     const operation = once({ type: 'keep-log', log, keep: keepOf(keep, action) }, options, action);
     const answer = await this.#sessions.perform({ action, log }, operation);
     if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
@@ -253,6 +250,7 @@ export class AppendLogs {
   async delete(log: string, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot delete log "${log}"`;
     checkName(log, action);
+    CHECK_OPTIONS.once(options, action);
     const operation = once({ type: 'delete-log', log }, options, action);
     const answer = await this.#sessions.perform({ action, log }, operation);
     if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
@@ -263,6 +261,7 @@ export class AppendLogs {
     const action = `Cannot trim log "${log}" below ${before}`;
     checkName(log, action);
     checkOffset(before, 'before', action);
+    CHECK_OPTIONS.once(options, action);
     const operation = once({ type: 'trim-log', log, before }, options, action);
     const answer = await this.#sessions.perform({ action, log }, operation);
     if (answer.code === CODES.done) return;
@@ -291,7 +290,7 @@ export class AppendLogs {
 }
 
 function keepOf(keep: KeepOptions, action: string): Keep {
-  checkOptions(keep, '{ ageMs: 86_400_000 }', action);
+  CHECK_OPTIONS.keep(keep, action);
   const { bytes, ageMs } = keep;
   for (const [what, limit] of Object.entries({ bytes, ageMs })) {
     if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 1)) continue;

@@ -44,10 +44,10 @@ export function checkIdempotencyKey(key: string, action: string): void {
   );
 }
 
-export function checkTtl(ttlMs: number, action: string): void {
-  if (Number.isSafeInteger(ttlMs) && ttlMs >= 1 && ttlMs <= TTL_MAX_MS) return;
+export function checkTtl(ttlMs: number, action: string, maxMs = TTL_MAX_MS): void {
+  if (Number.isSafeInteger(ttlMs) && ttlMs >= 1 && ttlMs <= maxMs) return;
   throw new UsageError(
-    `${action}: ttlMs is ${shown(ttlMs)}, not a whole number from 1 to ${TTL_MAX_MS}`,
+    `${action}: ttlMs is ${shown(ttlMs)}, not a whole number from 1 to ${maxMs}`,
     'bad-ttl',
   );
 }

@@ -3,6 +3,7 @@
  * a definite error would tell the caller that nothing happened, so it becomes an UnknownOutcomeError.
  */
 
+import type { Reason } from '../base/codes.ts';
 import { BrambleError, UnknownOutcomeError } from '../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../base/limits.ts';
 import type { Channel } from './channel.ts';
@@ -37,6 +38,13 @@ export async function keepingDoubt<T>(call: (doubt: Doubt) => Promise<T>): Promi
     throw doubt.isRaised ? afterDoubt(error) : error;
   }
 }
+
+/** Answers to a retry that are not the stored first answer, and so say nothing about an earlier attempt. */
+export const NOT_REMEMBERED: readonly Reason[] = [
+  'sequence-too-old',
+  'client-id-unknown',
+  'too-many-idempotency-keys',
+];
 
 /** The latest retry under an idempotency key. The rest of the key's lifetime is left for the retry to arrive. */
 const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;

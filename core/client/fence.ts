@@ -6,9 +6,10 @@
 import { CODES } from '../base/codes.ts';
 import { UsageError } from '../base/errors.ts';
 import type { Answer, Fence, WriteOperation } from '../state-machine/commands.ts';
-import { checkName, checkOffset, checkOptions } from './arguments.ts';
+import { checkName, checkOffset } from './arguments.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
 import { type OnceOptions, once } from './once.ts';
+import type { OptionsCheck } from './options.ts';
 import { type About, refusal } from './outcome.ts';
 import type { Sessions } from './sessions.ts';
 
@@ -21,6 +22,12 @@ export interface FenceOptions {
 
 /** The options of every write. */
 export interface WriteOptions extends FenceOptions, OnceOptions {}
+
+/** Every write calls this before `performFenced`. */
+export function checkWriteOptions(options: WriteOptions, check: OptionsCheck, action: string): void {
+  if (options instanceof HeldLock) throw new UsageError(`${action}: give the lock as { lock }`);
+  check(options, action);
+}
 
 /**
  * Builds the operation with `under` and performs it. `under` gets the fence, or null if the caller gave neither a lock
@@ -41,8 +48,6 @@ export async function performFenced(
   under: (fence: Fence | null) => WriteOperation,
   failed: (answer: Answer) => string | null = () => null,
 ): Promise<Answer> {
-  checkOptions(options, '{ lock }', action);
-  if (options instanceof HeldLock) throw new UsageError(`${action}: give the lock as { lock }`);
   const { lock: handle = null } = options;
   if (handle !== null && !(handle instanceof HeldLock)) {
     throw new UsageError(`${action}: lock is no handle of this library's lock()`);

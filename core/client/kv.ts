@@ -1,26 +1,25 @@
 /** Keys and values: get, put, delete, compare and set, list, and watch. */
 
 import { UsageError } from '../base/errors.ts';
-import type { Answer, KeyOperation, KvChange } from '../state-machine/commands.ts';
+import type { Answer, KvChange } from '../state-machine/commands.ts';
 import type { KvEntry } from '../wire/client-messages.ts';
-import { checkFunction, checkKey, checkOffset, checkOptions, checkSignal, checkValue } from './arguments.ts';
+import { checkFunction, checkKey, checkOffset, checkSignal } from './arguments.ts';
 import {
-  checkSummand,
+  checked,
+  type KeyChange,
+  keySteps,
   type PutOptions,
   performBatch,
-  putSteps,
   type RevisionOptions,
-  revisionCheck,
 } from './batch.ts';
-import { performFenced, type WriteOptions } from './fence.ts';
+import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
 import { KeyWatch, type WatchOptions } from './kv-watch.ts';
 import { leavable } from './leavable.ts';
 import { type KvSnapshot, readSnapshot, type SnapshotOptions } from './listing.ts';
-import type { About } from './outcome.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
+import type { OptionsCheck } from './options.ts';
 import type { Reader } from './reader.ts';
 import type { Sessions } from './sessions.ts';
-
-const STALE = '{ stale: true }';
 
 function checkPrefix(prefix: string, action: string): void {
   if (prefix !== '') checkKey(prefix, action);
@@ -39,33 +38,25 @@ export class KeyValues {
   async get(key: string, options: { readonly stale?: boolean | undefined } = {}): Promise<KvEntry | null> {
     const action = `Cannot get "${key}"`;
     checkKey(key, action);
-    checkOptions(options, STALE, action);
+    CHECK_OPTIONS.get(options, action);
     const body = { type: 'kv-get', key, stale: options.stale ?? false } as const;
     return (await this.#reader.ask({ action, key }, body, 'kv-value')).entry;
   }
 
   /**
-   * Sets a key to a value. A key has 1 to 128 characters, none of them a control character, [ or ]. A value is a text of
-   * at most 65,536 bytes of UTF-8.
+   * Sets a key to a value. A key has 1 to 128 characters, none of them a control character, [ or ]. A value is a string
+   * of at most 65,536 bytes of UTF-8.
    *
-   * @throws RefusedError code 2 if the given lock or token is not that of the current exclusive holder; also thrown by
-   *   `delete`, `cas` and `add`
-   * @throws RefusedError code 6 if the key does not have the revision `ifRevision`; also thrown by `delete`
+   * @throws RefusedError code 2 if the given lock or token is not that of the current exclusive holder, or code 6 if the
+   *   key does not have the revision `ifRevision`; also thrown by `delete`, `cas` and `add`
    */
   async put(
     key: string,
     value: string,
     options: WriteOptions & PutOptions = {},
   ): Promise<{ readonly revision: number }> {
-    const action = `Cannot put "${key}"`;
-    checkKey(key, action);
-    checkValue(value, action);
-    checkOptions(options, '{ lock }', action);
-    const steps = putSteps(key, value, options, { under: options, action });
-    const answer = await (steps.length > 1
-      ? performBatch(this.#sessions, { action, key }, steps, options)
-      : this.#perform({ action, key }, { type: 'kv-put', key, value }, options));
-    return { revision: answer.value };
+    const change = { type: 'kv-put', key, value } as const;
+    return { revision: (await this.#write(`Cannot put "${key}"`, change, options, CHECK_OPTIONS.put)).value };
   }
 
   /**
@@ -76,18 +67,17 @@ export class KeyValues {
   async add(
     key: string,
     by = 1,
-    options: WriteOptions = {},
+    options: WriteOptions & PutOptions = {},
   ): Promise<{ readonly value: number; readonly revision: number }> {
-    const action = `Cannot add to "${key}"`;
-    checkKey(key, action);
-    checkSummand(by, action);
-    const answer = await performBatch(
-      this.#sessions,
-      { action, key },
-      [{ type: 'kv-add', key, by }],
+    const change = { type: 'kv-add', key, by } as const;
+    const { results, value } = await this.#write(
+      `Cannot add to "${key}"`,
+      change,
       options,
+      CHECK_OPTIONS.put,
     );
-    return { value: answer.results?.[0] as number, revision: answer.value };
+    // The check of a revision comes first, and has a result of its own.
+    return { value: results?.[options.ifRevision === undefined ? 0 : 1] as number, revision: value };
   }
 
   /**
@@ -99,15 +89,15 @@ export class KeyValues {
     key: string,
     options: WriteOptions & RevisionOptions = {},
   ): Promise<{ readonly revision: number }> {
-    const action = `Cannot delete "${key}"`;
-    checkKey(key, action);
-    const answer = await this.#perform({ action, key }, { type: 'kv-delete', key }, options);
-    return { revision: answer.value };
+    const change = { type: 'kv-delete', key } as const;
+    return {
+      revision: (await this.#write(`Cannot delete "${key}"`, change, options, CHECK_OPTIONS.delete)).value,
+    };
   }
 
   /**
-   * Compares and sets: puts `value` if the key's present value is `expect`. If `expect` is null, puts `value` if the
-   * key is absent.
+   * Compare-and-swap: puts `value` if the key's present value is `expect`. If `expect` is null, puts `value` if the key
+   * is absent.
    *
    * @throws RefusedError code 6 if the key is not as expected
    */
@@ -115,22 +105,28 @@ export class KeyValues {
     key: string,
     expect: string | null,
     value: string,
-    options: WriteOptions = {},
+    options: WriteOptions & PutOptions = {},
   ): Promise<{ readonly revision: number }> {
-    const action = `Cannot change "${key}"`;
-    checkKey(key, action);
-    if (expect !== null) checkValue(expect, action);
-    checkValue(value, action);
-    const answer = await this.#perform({ action, key }, { type: 'kv-cas', key, expect, value }, options);
-    return { revision: answer.value };
+    const change = { type: 'kv-cas', key, expect, value } as const;
+    return {
+      revision: (await this.#write(`Cannot change "${key}"`, change, options, CHECK_OPTIONS.cas)).value,
+    };
   }
 
-  #perform(about: About, operation: KeyOperation, options: WriteOptions & RevisionOptions): Promise<Answer> {
-    checkOptions(options, '{ lock }', about.action);
-    const checks = revisionCheck(operation.key, options, about.action);
-    if (checks.length > 0) return performBatch(this.#sessions, about, [...checks, operation], options);
+  /** A plain change is sent as an operation of its own, which clusters without transactions also accept. */
+  #write(
+    action: string,
+    change: KeyChange,
+    options: WriteOptions & PutOptions,
+    check: OptionsCheck,
+  ): Promise<Answer> {
+    const about = { action, key: checked(change, action).key };
+    checkWriteOptions(options, check, action);
+    const steps = keySteps(change, options, { under: options, action });
+    if (steps.length > 1 || change.type === 'kv-add')
+      return performBatch(this.#sessions, about, steps, options);
     return performFenced(this.#sessions, about, options, (fence) =>
-      fence === null ? operation : { type: 'fenced', fence, operation },
+      fence === null ? change : { type: 'fenced', fence, operation: change },
     );
   }
 
@@ -143,7 +139,7 @@ export class KeyValues {
   async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
     const action = `Cannot list "${prefix}"`;
     checkPrefix(prefix, action);
-    checkOptions(options, STALE, action);
+    CHECK_OPTIONS.snapshot(options, action);
     checkSignal(options.signal, action);
     checkFunction(options.onProgress, 'onProgress', action);
     return readSnapshot(this.#reader, prefix, options);
@@ -171,7 +167,7 @@ export class KeyValues {
   ): AsyncGenerator<KvChange, void, undefined> {
     const action = `Cannot watch "${prefix}"`;
     checkPrefix(prefix, action);
-    checkOptions(options, '{ initial: true }', action);
+    CHECK_OPTIONS.watch(options, action);
     checkSignal(options.signal, action);
     checkFunction(options.onOutage, 'onOutage', action);
     checkFunction(options.onGap, 'onGap', action);

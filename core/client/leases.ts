@@ -7,8 +7,8 @@
  */
 
 import { hex } from '../base/bytes.ts';
-import { CODES } from '../base/codes.ts';
-import { RefusedError, UnavailableError, UnknownOutcomeError, UsageError } from '../base/errors.ts';
+import { CODES, type Reason } from '../base/codes.ts';
+import { RefusedError, UsageError } from '../base/errors.ts';
 import {
   CLOCK_DRIFT_MAX,
   COUNTER_MAX,
@@ -18,19 +18,13 @@ import {
 } from '../base/limits.ts';
 import type { Operation } from '../state-machine/commands.ts';
 import type { RequestBody, ResponseBody } from '../wire/client-messages.ts';
-import {
-  checkName,
-  checkOffset,
-  checkOptions,
-  checkSignal,
-  checkTtl,
-  checkWait,
-  slotsOf,
-} from './arguments.ts';
+import { checkName, checkOffset, checkSignal, checkTtl, checkWait, slotsOf } from './arguments.ts';
 import { adaptivePace } from './backoff.ts';
 import type { Channel } from './channel.ts';
+import { afterDoubt } from './doubt.ts';
 import type { Exchange, Outcome } from './exchange.ts';
 import { checkClientName, type Introductions } from './introductions.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { type About, failure, refusal } from './outcome.ts';
 
 export interface HolderOptions {
@@ -93,6 +87,8 @@ type Acquire = Extract<Operation, { type: 'acquire' }>;
 const LEASE_PATTERN = /^[0-9a-f]{32}$/;
 const WAIT_DEFAULT_MS = 10_000;
 const MOMENT_MS = 250;
+/** Refusals that say what has become of a lease. Any other failure after its acquire leaves that open. */
+const ABOUT_THE_LEASE: readonly Reason[] = ['lease-ended', 'lease-of-another-lock', 'lease-of-another-mode'];
 const ACQUIRE = { slot: 0, sequence: 1 } as const;
 const CLOSE = { type: 'close-session' } as const;
 const END = { slot: 1, sequence: 2 } as const;
@@ -119,7 +115,7 @@ export class Leases {
     const about: About = { action: `Cannot acquire lock "${lock}" by a lease`, lock };
     const { action } = about;
     checkName(lock, action);
-    checkOptions(options, '{ waitMs: 10_000 }', action);
+    CHECK_OPTIONS.lease(options, action);
     const { ttlMs = TTL_DEFAULT_MS, waitMs = WAIT_DEFAULT_MS, shared = false, signal } = options;
     const slots = slotsOf(options, action);
     checkTtl(ttlMs, action);
@@ -149,8 +145,8 @@ export class Leases {
     } catch (error) {
       // The lock may be obtained, now or later. If the caller does not know the lease, it ends here.
       if (options.lease === undefined && !this.#channel.closed) this.#begin(session, CLOSE, END);
-      if (!isAsked || !(error instanceof UnavailableError)) throw error;
-      throw new UnknownOutcomeError(`${action}: it may be obtained, and no server answers: ${error.message}`);
+      const isSettled = error instanceof RefusedError && ABOUT_THE_LEASE.includes(error.reason);
+      throw isAsked && !isSettled ? afterDoubt(error) : error;
     }
   }
 
@@ -163,7 +159,7 @@ export class Leases {
   async renew(lease: string, options: RenewOptions = {}): Promise<Lease> {
     const action = 'Cannot renew the lease';
     checkLease(lease, action);
-    checkOptions(options, '{ holder: "backup" }', action);
+    CHECK_OPTIONS.renew(options, action);
     checkClientName(options.holder, 'holder', action);
     if (options.token !== undefined) checkOffset(options.token, 'the token', action);
     const leased = await this.#ask(lease, { action });
@@ -206,6 +202,7 @@ export class Leases {
     try {
       const outcome = await this.#start({ type: 'lease', lease, action: 'end' }, ageMs).outcome;
       if (outcome.type === 'response') return false;
+      if (outcome.type === 'withdrawn') throw failure(about, outcome, this.#timeoutMs);
       if (outcome.type !== 'refused' || outcome.reason !== 'malformed') throw this.#failure(about, outcome);
       // A leader of an earlier release cannot check. No renewal is likely within a moment, and the TTL ends the rest.
       if (withinMs > MOMENT_MS) return false;
@@ -286,6 +283,7 @@ export class Leases {
     signal?.removeEventListener('abort', stop);
     signal?.throwIfAborted();
     if (outcome.type === 'withdrawn' && isQueued && !this.#channel.closed) return;
+    if (outcome.type === 'withdrawn' && outcome.inDoubt) throw failure(about, outcome, this.#timeoutMs);
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') throw this.#failure(about, outcome);
     const { code, reason, value } = outcome.body.answer;
     if (code !== CODES.done) throw refusal({ ...about, currentToken: value }, code, reason);

@@ -30,12 +30,13 @@ import {
 import { CLOCK_DRIFT_MAX, NO_LEADER_PAUSE_MS, RENEW_FRACTION } from '../base/limits.ts';
 import type { Timer } from '../base/ports.ts';
 import type { Answer, LockMode } from '../state-machine/commands.ts';
-import { checkFunction, checkMode, checkOptions } from './arguments.ts';
+import { checkFunction, checkMode } from './arguments.ts';
 import { callBack, telling } from './callbacks.ts';
 import type { Channel } from './channel.ts';
 import { afterDoubt } from './doubt.ts';
 import type { Exchange } from './exchange.ts';
 import type { LockHandle, ReenterOptions, ReleaseOptions } from './lock-handle.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { type About, refusal } from './outcome.ts';
 import type { Session } from './session.ts';
 import { type PerformOptions, RELEASED_EARLY, type Sessions } from './sessions.ts';
@@ -362,7 +363,7 @@ export class HeldLock implements LockHandle {
 
   async reenter(options: ReenterOptions = {}): Promise<LockHandle> {
     const action = `Cannot enter lock "${this.name}" again`;
-    checkOptions(options, '{ shared: true }', action);
+    CHECK_OPTIONS.reenter(options, action);
     this.assertHeld(action);
     const { owner, sessions } = this.#options;
     const { shared = this.mode === 'shared', mode = shared ? 'shared' : 'exclusive' } = options;
@@ -398,8 +399,16 @@ export class HeldLock implements LockHandle {
   }
 
   release(options?: ReleaseOptions): Promise<void> {
-    if (options?.durable !== true) return this.#leave(this.#isAnswerCertain);
-    return this.#leave(false).then(() => this.#makeDurable());
+    // As a listener or a callback, this method gets arguments that are no options.
+    if (typeof options !== 'object' || options === null) return this.#leave(this.#isAnswerCertain);
+    return this.#releaseWith(options);
+  }
+
+  async #releaseWith(options: ReleaseOptions): Promise<void> {
+    CHECK_OPTIONS.release(options, this.#about.action);
+    if (options.durable !== true) return this.#leave(this.#isAnswerCertain);
+    await this.#leave(false);
+    await this.#makeDurable();
   }
 
   /** Releases one entry, or joins the last release if that is in flight. */

@@ -21,7 +21,6 @@ import {
   checkFunction,
   checkMode,
   checkName,
-  checkOptions,
   checkSignal,
   checkTtl,
   checkWait,
@@ -33,6 +32,7 @@ import type { Channel } from './channel.ts';
 import type { Outcome } from './exchange.ts';
 import { checkClientName, type Introductions } from './introductions.ts';
 import { HeldLock, type LockHandle } from './lock.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { type About, failure, refusal } from './outcome.ts';
 import type { Begun, Session } from './session.ts';
 import type { Sessions } from './sessions.ts';
@@ -165,7 +165,7 @@ export class Locks {
 
   #operation(name: string, options: LockOptions, { action }: About): Acquire {
     checkName(name, action);
-    checkOptions(options, '{ waitMs: 10_000 }', action);
+    CHECK_OPTIONS.lock(options, action);
     checkSignal(options.signal, action);
     checkFunction(options.onQueued, 'onQueued', action);
     checkClientName(options.holder, 'holder', action);

@@ -4,7 +4,8 @@ import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { RefusedError, UsageError } from '../base/errors.ts';
 import type { BatchWrite, Operation, WriteOperation } from '../state-machine/commands.ts';
-import { checkIdempotencyKey, checkOptions, shown } from './arguments.ts';
+import { checkIdempotencyKey, shown } from './arguments.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { refusal } from './outcome.ts';
 import type { Sessions } from './sessions.ts';
 
@@ -42,7 +43,6 @@ export interface OnceOptions extends SenderOptions {
  * @throws UsageError if these options are malformed
  */
 export function once(operation: WriteOperation, options: OnceOptions, action: string): Operation {
-  checkOptions(options, "{ idempotencyKey: 'order-17' }", action);
   const { idempotencyKey: key, clientId, sequence } = options;
   if (key === undefined && clientId === undefined && sequence === undefined) return operation;
   const sender = senderOf(options, action);
@@ -61,7 +61,7 @@ export function once(operation: WriteOperation, options: OnceOptions, action: st
 
 export async function newClientId(sessions: Sessions, options: SenderOptions): Promise<string> {
   const about = { action: 'Cannot get a client id' };
-  checkOptions(options, "{ sender: 'importer' }", about.action);
+  CHECK_OPTIONS.sender(options, about.action);
   const operation = { type: 'new-client-id', sender: senderOf(options, about.action) } as const;
   const { code, reason, value } = await sessions.perform(about, operation).catch((error: unknown) => {
     const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';

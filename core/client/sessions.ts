@@ -27,11 +27,11 @@ import type { Timer } from '../base/ports.ts';
 import type { Answer, Operation, SessionProfile } from '../state-machine/commands.ts';
 import { adaptivePace, type Pace } from './backoff.ts';
 import type { Channel } from './channel.ts';
-import { afterDoubt, keyedRetry } from './doubt.ts';
+import { afterDoubt, keyedRetry, NOT_REMEMBERED } from './doubt.ts';
 import type { Outcome } from './exchange.ts';
 import { MoreSessions } from './more-sessions.ts';
 import { contentBytes } from './once.ts';
-import { type About, failure, hintOf, inWords, readFailure } from './outcome.ts';
+import { type About, failure, hintOf, inWords, readFailure, refusal } from './outcome.ts';
 import type { Need } from './request-numbers.ts';
 import type { Begun, Session } from './session.ts';
 import { SessionOpener } from './session-opener.ts';
@@ -160,7 +160,12 @@ export class Sessions {
         for (;;) {
           const how = isInDoubt && onRetry !== null ? { ...options, onStart: onRetry } : options;
           const outcome = await this.#performOnce(about, operation, how, { since, bytes });
-          if (outcome.type === 'response' && outcome.body.type === 'answer') return outcome.body.answer;
+          if (outcome.type === 'response' && outcome.body.type === 'answer') {
+            const { answer } = outcome.body;
+            if (isInDoubt && NOT_REMEMBERED.includes(answer.reason))
+              throw refusal(about, answer.code, answer.reason);
+            return answer;
+          }
           if (isEarly(outcome)) return RELEASED_EARLY;
           if (outcome.type === 'response') throw new Error(`unreachable: ${outcome.body.type}`);
           const mayRepeat =

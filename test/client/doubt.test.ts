@@ -67,6 +67,7 @@ const FAILURES: Record<string, Parameters<typeof moving>[0]> = {
   'there is no room for a session': { open: always(refused(5, 'too-many-sessions')) },
   'the disk is full': { write: always(refused(5, 'disk-full')) },
   'there is no leader': { write: always(refused(5, 'no-leader')) },
+  'its client id has expired': { write: always(noAnswer(4, 'client-id-unknown')) },
   'every new session ends': { write: always(ENDED) },
 };
 
@@ -144,6 +145,14 @@ test('doubt: a membership change without a sequence number stays in doubt after 
     (request.request === 2 ? afterLoss : always)(refused(5, 'change-under-way'))(request, ...rest);
   const { clock, client } = scene({ [A]: willing({ 'member-remove': remove }) }, { timeoutMs: TIMEOUT_MS });
   await t.throwsAsync(settled(clock, client.members.remove('n3')), { instanceOf: UnknownOutcomeError });
+});
+
+test('doubt: a lease that was requested stays in doubt when the client closes', async (t) => {
+  const { clock, client, servers } = scene({ [A]: willing({ acquire: silent }) });
+  const failing = t.throwsAsync(client.leases.acquire('a'), { instanceOf: UnknownOutcomeError });
+  while (servers.of('acquire').length === 0) await pass(clock, 1);
+  await settled(clock, client.close());
+  await failing;
 });
 
 test('doubt: a fault that was sent stays in doubt when the client closes', async (t) => {

@@ -2,13 +2,14 @@
 
 import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
-import { VALUE_BYTES_MAX } from '../../base/limits.ts';
-import type { RevisionOptions } from '../../index.ts';
+import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../base/limits.ts';
+import type { PutOptions, RevisionOptions } from '../../index.ts';
 import { CONNECTION_EXITS, stillTrying, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
 import { runForChange } from '../job/change-command.ts';
 import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
+import { parseLongDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { isGivenAsText } from '../parsing/given-bytes.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
@@ -71,23 +72,44 @@ const BOUND: Flag = {
   help: 'delete the key when the lock of this write is released or lost',
 };
 
+/** BRAMBLE_TTL and "ttl" in a configuration file are for locks, and must not make keys expire. */
+export const KEY_TTL: Flag = {
+  name: 'ttl',
+  type: 'text',
+  placeholder: 'TIME',
+  help: 'delete the key after this time, such as 30s or 7d, unless it is written again',
+  isFlagOnly: true,
+};
+
+export function keyTtl({ settings, command }: Context): Pick<PutOptions, 'ttlMs'> {
+  const text = settings.text('ttl');
+  if (text === null) return {};
+  const ttlMs = parseLongDuration(text) ?? 0;
+  if (Number.isInteger(ttlMs) && ttlMs >= 1 && ttlMs <= KEY_TTL_MAX_MS) return { ttlMs };
+  throw wrongUsage(
+    `bramble ${command.words.join(' ')}: --ttl must be a time from 1ms to 365d with its unit, such as 30s, 12h or 7d, not ${JSON.stringify(text)}`,
+  );
+}
+
 export const KV_PUT: Command = {
   words: ['kv', 'put'],
   family: 'client',
   summary: 'Set the value of a key and print its revision',
   details: [KEY_FORM, 'Without VALUE, the value is all of stdin.', FENCE_FORM],
   positionals: [{ name: 'KEY' }, { name: 'VALUE', optional: true }],
-  flags: [IF_REVISION, BOUND, ...WRITE_FLAGS],
+  flags: [IF_REVISION, BOUND, KEY_TTL, ...WRITE_FLAGS],
   exits: [...EXITS, EXIT.lockLost],
   examples: [
     'bramble kv put colour green',
     'bramble kv put motd < motd.txt',
+    'bramble kv put sensors/kitchen online --ttl 90s',
     'bramble kv put colour green --lock painter',
     'bramble lock web --shared -- sh -c "bramble kv put web/$(hostname) up --bound; exec ./server"',
   ],
   async run(context) {
     const key = context.positionals[0] as string;
     const fence = readFence(context);
+    const ttl = keyTtl(context);
     const value = context.positionals[1] ?? (await readValue(context));
     checkText(value);
     const bound = context.settings.switch('bound');
@@ -99,7 +121,7 @@ export const KV_PUT: Command = {
       const { revision } = await asAnswer(
         () =>
           underFence(context, client, fence, (options) =>
-            client.kv.put(key, value, { ...options, ...ifRevision(context), bound }),
+            client.kv.put(key, value, { ...options, ...ifRevision(context), ...ttl, bound }),
           ),
         [CODES.comparisonFailed],
       );
@@ -166,6 +188,7 @@ export const KV_CAS: Command = {
   positionals: [{ name: 'KEY' }, { name: 'EXPECT' }, { name: 'NEW', optional: true }],
   flags: [
     { name: 'absent', type: 'switch', help: 'set the key only if it does not exist; leave EXPECT out' },
+    KEY_TTL,
     ...WRITE_FLAGS,
   ],
   exits: [...EXITS, EXIT.lockLost],
@@ -182,10 +205,14 @@ export const KV_CAS: Command = {
     const expect = absent ? null : second;
     checkText(value);
     if (expect !== null) checkText(expect);
+    const ttl = keyTtl(context);
     const fence = readFence(context);
     return withClient(context, async (client) => {
       const { revision } = await asAnswer(
-        () => underFence(context, client, fence, (options) => client.kv.cas(key, expect, value, options)),
+        () =>
+          underFence(context, client, fence, (options) =>
+            client.kv.cas(key, expect, value, { ...options, ...ttl }),
+          ),
         [CODES.comparisonFailed],
       );
       await print(context, { key, value, revision }, String(revision));

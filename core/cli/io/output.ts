@@ -75,9 +75,7 @@ export function streamOutput(
     if (closed) return;
     closed = true;
     failed = (error as NodeJS.ErrnoException).code !== 'EPIPE';
-    if (failed) {
-      stderr.write(`bramble: cannot write to stdout: ${error.message}\n`, () => {});
-    }
+    if (failed) stderr.write(`bramble: cannot write to stdout: ${error.message}\n`, () => {});
     closedListener(failed);
   };
   stdout.on('error', onError);
@@ -113,10 +111,9 @@ export function streamOutput(
     progress(text) {
       if (!errorIsTerminal) return;
       clearProgress();
-      if (text === '') return;
-      // A text that goes on in a second line could not be removed again.
-      stderr.write(escapeControls(text).slice(0, (stderr.columns || 80) - 1), () => {});
-      progressShown = true;
+      progressShown = text !== '';
+      // A text that wraps into a second line could not be removed again.
+      if (progressShown) stderr.write(escapeControls(text).slice(0, (stderr.columns || 80) - 1), () => {});
     },
     colour(colour, text) {
       if (!isTerminal || noColour) return text;

@@ -20,6 +20,8 @@ export interface Flag {
   readonly default?: string;
   /** The environment variable, if it is not `BRAMBLE_` and the flag's name. */
   readonly variable?: string;
+  /** True: only the command line sets it, because its name means something else in the environment and in files. */
+  readonly isFlagOnly?: boolean;
 }
 
 export interface Positional {

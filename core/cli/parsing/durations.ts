@@ -3,17 +3,22 @@
  * since it could mean seconds or milliseconds.
  */
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 export const DURATION_FORM = 'a number with its unit, such as 250ms, 2s or 1m, and at most 596h';
 
 /** Returns milliseconds, at most 2^31 - 1 (the longest that a timer can wait); null if `text` is not a duration. */
 export function parseDuration(text: string): number | null {
-  const match = /^(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h)$/.exec(text);
+  const durationMs = text.endsWith('d') ? null : parseLongDuration(text);
+  return durationMs !== null && durationMs <= 0x7fff_ffff ? durationMs : null;
+}
+
+/** The same for a time that no timer waits for. It has no upper limit, and may be in days: `7d`. */
+export function parseLongDuration(text: string): number | null {
+  const match = /^(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h|d)$/.exec(text);
   if (match === null) return null;
   // Rounded to a microsecond, since 4.1 * 60,000 gives a little less than 246,000.
-  const durationMs = Math.round(Number(match[1]) * (UNIT_MS[match[2] as string] as number) * 1_000) / 1_000;
-  return durationMs <= 0x7fff_ffff ? durationMs : null;
+  return Math.round(Number(match[1]) * (UNIT_MS[match[2] as string] as number) * 1_000) / 1_000;
 }
 
 /** The shortest exact form: 90000 is `90s`, 60000 is `1m`, 1500 is `1500ms`. */

@@ -119,6 +119,7 @@ function flagForm(flag: Flag): string {
 function flagText(flag: Flag): string {
   const parts = [flag.help];
   if (flag.default !== undefined) parts.push(`default ${flag.default}`);
+  if (flag.isFlagOnly === true) parts.push('command line only');
   if (flag.variable !== undefined) parts.push(`env ${flag.variable}`);
   return parts.join('; ');
 }

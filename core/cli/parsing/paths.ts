@@ -13,6 +13,7 @@ import type { Logger } from '../../base/ports.ts';
 import { DirectoryInUseError, type DirectoryLock, lockDirectory } from '../../storage/directory-lock.ts';
 import { rootedFileSystem } from '../../storage/file-system.ts';
 import { makeDirectory, realFileSystem } from '../../storage/real-file-system.ts';
+import { decodeText } from '../io/text.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 
 /** `checkout`: the folder of one of the checkout's packages; null in a single binary. */
@@ -72,9 +73,8 @@ export function shellWord(path: string): string {
   return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
-/** Reads a text without the byte order mark that editors on Windows put in front. */
 export function readTextFile(folder: string, path: string): string {
-  return new TextDecoder().decode(readFileSync(resolve(folder, path)));
+  return decodeText(readFileSync(resolve(folder, path)));
 }
 
 /** Makes a directory that the user gave to a command. */

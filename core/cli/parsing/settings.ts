@@ -9,6 +9,7 @@
  */
 
 import { assert, unreachable } from '../../base/assert.ts';
+import { parseJson } from '../../base/json.ts';
 import { badConfiguration, CommandError } from '../process/exit.ts';
 import { badValueExit, name, nearest } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
@@ -145,7 +146,8 @@ export function readSettings(input: SettingsInput): Settings {
         throw new CommandError(message, badValueExit(command));
       }
       values.set(flag.name, { value: parsed.value, source: 'flag' });
-    } else if (inEnvironment !== undefined && inEnvironment !== '') {
+    } else if (flag.isFlagOnly === true) continue;
+    else if (inEnvironment !== undefined && inEnvironment !== '') {
       const parsed = parseValue(flag, inEnvironment);
       if ('problem' in parsed) {
         throw badConfiguration(`${variable} ${parsed.problem}, not ${JSON.stringify(inEnvironment)}`);
@@ -170,7 +172,7 @@ function readConfiguration(input: SettingsInput): Map<string, Value> {
   if (path === '') return values;
   let json: unknown;
   try {
-    json = JSON.parse(input.readFile(path));
+    json = parseJson(input.readFile(path));
   } catch (error) {
     throw badConfiguration(`Cannot read the configuration ${path}: ${(error as Error).message}`);
   }
@@ -181,7 +183,7 @@ function readConfiguration(input: SettingsInput): Map<string, Value> {
   for (const command of input.commands) {
     if (command.family !== input.command.family) continue;
     for (const flag of command.flags) {
-      if (flag.name !== 'config') known.set(camelCase(flag.name), flag);
+      if (flag.name !== 'config' && flag.isFlagOnly !== true) known.set(camelCase(flag.name), flag);
     }
   }
   for (const [key, value] of Object.entries(json)) {

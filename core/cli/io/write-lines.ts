@@ -1,0 +1,51 @@
+/** Reads the input of `bramble write`: one JSON object a line. The library checks the values. */
+
+import { parseJson } from '../../base/json.ts';
+import { RECORD_BYTES_MAX } from '../../base/limits.ts';
+import { VERBS, WRITE_FIELDS } from '../../client/option-names.ts';
+import type { Write } from '../../index.ts';
+import { wrongUsage } from '../process/exit.ts';
+import { decodeText } from './text.ts';
+
+/** JSON takes more bytes than the text that it stands for: up to six for an escaped character. */
+export const WRITE_LINES_BYTES_MAX = 8 * RECORD_BYTES_MAX;
+
+/** @throws CommandError (wrong usage) that names the line and the field */
+export function parseWrites(bytes: Uint8Array): Write[] {
+  if (bytes.length > WRITE_LINES_BYTES_MAX)
+    throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
+  const writes: Write[] = [];
+  let place = '';
+  try {
+    for (const [at, line] of decodeText(bytes)
+      .split(/\r\n?|\n/)
+      .entries()) {
+      place = `line ${at + 1}: `;
+      if (line.trim() !== '') writes.push(parseWrite(line.trim()));
+    }
+  } catch (error) {
+    throw wrongUsage(`bramble write: stdin, ${place}${(error as Error).message}`);
+  }
+  return writes;
+}
+
+function parseWrite(line: string): Write {
+  if (!line.startsWith('{') || !line.endsWith('}')) {
+    const advice = line.startsWith('[')
+      ? 'jq -c ".[]" makes lines of an array'
+      : 'each write takes exactly one line';
+    throw new Error(`this is no JSON object (${advice}): ${line.slice(0, 60)}`);
+  }
+  const write = parseJson(line) as Record<string, unknown>;
+  const names = Object.keys(write);
+  const verbs = VERBS.filter((verb) => names.includes(verb));
+  const [verb] = verbs;
+  if (verb === undefined || verbs.length > 1)
+    throw new Error(`a write has exactly one of ${VERBS.join(', ')}, and this has ${JSON.stringify(names)}`);
+  const known = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
+  const unknown = names.find((name) => name !== verb && !known.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`unknown field ${JSON.stringify(unknown)}; "${verb}" takes ${known.join(', ')}`);
+  if ('bound' in write && typeof write.bound !== 'boolean') throw new Error('"bound" must be true or false');
+  return write as Write;
+}
