@@ -12,11 +12,12 @@ import { parseArgs } from 'node:util';
 import { findCommit } from '../commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../parsing/durations.ts';
 import { addressOf } from './playground.ts';
-import { reportOf, type SeedReport, Summary } from './report.ts';
+import { apiReportOf, reportOf, type SeedReport, Summary } from './report.ts';
+import { runApiSeed } from './run-api-seed.ts';
 import { runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
 
-const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink]
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api]
 
 Runs four or six servers and a handful of clients on a simulated network, disk and clock through faults that the seed
 chooses, and checks Raft's invariants at every step and the clients' history at the end.
@@ -26,6 +27,8 @@ chooses, and checks Raft's invariants at every step and the clients' history at 
   --seed S       the first one; by default it follows from the commit, so that each commit tries others
   --faults 2,5   only these faults of the seed's schedule: what a shrunk failure prints
   --releases     only leaders that are killed, paused and cut off before they write a release that they acknowledged
+  --api          instead: random calls of the whole library with all options, sizes and cluster versions, on full disks
+                 and across restores, judged by a reference model
   --jobs J       processes that work side by side (1)
   --json         one object a seed
   --log          say on stderr what the servers log and which faults strike
@@ -42,6 +45,7 @@ interface Plan {
   readonly untilMs: number;
   readonly faults: readonly number[] | null;
   readonly releasesOnly: boolean;
+  readonly isApi: boolean;
   readonly shrinks: boolean;
   readonly logs: boolean;
 }
@@ -53,6 +57,10 @@ async function* work(plan: Plan): AsyncGenerator<SeedReport> {
   };
   for (let number = 0; number < count && performance.now() < untilMs; number += step) {
     const seed = first + number;
+    if (plan.isApi) {
+      yield apiReportOf(await runApiSeed(seed, logs ? { log } : {}));
+      continue;
+    }
     const run = await runSeed(seed, { faults, releasesOnly, log });
     if (run.failure === null) yield reportOf(run, null);
     else if (releasesOnly) yield reportOf(run, `${replayOf(seed, null)} --releases`);
@@ -96,6 +104,7 @@ function parse() {
       json: { type: 'boolean' },
       'no-shrink': { type: 'boolean' },
       releases: { type: 'boolean' },
+      api: { type: 'boolean' },
       log: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
       step: { type: 'string' },
@@ -137,7 +146,8 @@ async function main(): Promise<number> {
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
   const logs = values.log === true;
   const releasesOnly = values.releases === true;
-  const summary = new Summary({ hasMinimums: !releasesOnly });
+  const isApi = values.api === true;
+  const summary = new Summary({ hasMinimums: !releasesOnly && !isApi });
   const show = (report: SeedReport): void => {
     summary.add(report);
     if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -151,7 +161,8 @@ async function main(): Promise<number> {
     for await (const report of reports) show(report);
   };
   const step = values.step === undefined ? 1 : whole(values.step, 'step');
-  if (jobs === 1) await drain(work({ first, count, step, untilMs, faults, releasesOnly, shrinks, logs }));
+  if (jobs === 1)
+    await drain(work({ first, count, step, untilMs, faults, releasesOnly, isApi, shrinks, logs }));
   else {
     const shared = [
       '--json',
@@ -160,6 +171,7 @@ async function main(): Promise<number> {
       ...(shrinks ? [] : ['--no-shrink']),
       ...(values.for === undefined ? [] : ['--for', values.for]),
       ...(releasesOnly ? ['--releases'] : []),
+      ...(isApi ? ['--api'] : []),
     ];
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
@@ -177,7 +189,7 @@ async function main(): Promise<number> {
 
 /** Says where to watch a failing run, event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
-  if (replay?.endsWith('--releases') === true) return '';
+  if (/ --(releases|api)$/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
   const address = addressOf(seed, faults);
   return address === null ? '' : `  watch:  ${address}\n`;

@@ -3,6 +3,7 @@
  * tested.
  */
 
+import type { ApiRun } from '../../sim/api/simulation.ts';
 import type { Run } from '../../sim/run.ts';
 import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '../../sim/simulation.ts';
 
@@ -33,6 +34,13 @@ export function reportOf(run: Run, replay: string | null): SeedReport {
     faults,
     replay,
   };
+}
+
+export function apiReportOf({ plan: _, ...run }: ApiRun): SeedReport {
+  const { seed, failure } = run;
+  const replay = failure === null ? null : `npm run sim -- --seed ${seed} --api`;
+  const verdict = failure === null ? 'linearizable' : null;
+  return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict, replay };
 }
 
 export class Summary {
@@ -90,7 +98,12 @@ export class Summary {
     ];
     return [
       `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
-      ...(this.#hasMinimums ? reached : [`${this.#leaders} leaders, ${this.#entries} entries committed`]),
+      ...(this.#hasMinimums
+        ? reached
+        : [
+            `${this.#leaders} leaders, ${this.#entries} entries committed, ${this.#operations} operations`,
+            ...(faults.length > 0 ? [`faults by kind: ${faults.join(', ')}`] : []),
+          ]),
       ...(this.#unjudged > 0 ? [`${this.#unjudged} histories were too tangled for the checker to tell`] : []),
       seeds === 0
         ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'

@@ -28,15 +28,19 @@ export function settle(): void {
   throw new Error(`a promise failed and no code handles it: ${(reason as Error)?.stack ?? String(reason)}`);
 }
 
-export function runSeed(seed: number, options: Omit<RunOptions, 'seed' | 'settle'> = {}): Promise<Run> {
-  // The simulation gets a callback of its own, since `settle` cannot run microtasks from within a microtask.
+/** Runs a simulation in a callback of its own, since `settle` cannot run microtasks from within a microtask. */
+export function inCallback<T>(run: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {
       try {
-        resolve(simulate({ ...options, seed, settle }));
+        resolve(run());
       } catch (error) {
         reject(error);
       }
     });
   });
+}
+
+export function runSeed(seed: number, options: Omit<RunOptions, 'seed' | 'settle'> = {}): Promise<Run> {
+  return inCallback(() => simulate({ ...options, seed, settle }));
 }

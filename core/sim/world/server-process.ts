@@ -8,15 +8,17 @@ import { CLUSTER_VERSION, ClusterVersionError } from '../../base/cluster-version
 import type { Logger } from '../../base/ports.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { LogEntry } from '../../raft/types.ts';
-import { Discovery, type Peer } from '../../server/replica/discovery.ts';
+import { type Discovered, Discovery, type Peer } from '../../server/replica/discovery.ts';
 import { FOUNDING_STATE, foundingEntry, storedConfiguration } from '../../server/replica/initial-state.ts';
 import { Server } from '../../server/server.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
+import { FaultyDisk } from '../../storage/faulty-disk.ts';
 import { isNoSpace } from '../../storage/file-system.ts';
 import { DamageError, type Storage } from '../../storage/interface.ts';
 import { BALLAST_NAME } from '../../storage/space.ts';
 import { createEndpoint } from '../../transport/endpoint.ts';
-import type { Endpoint } from '../../transport/interface.ts';
+import type { DatagramSocket, Endpoint } from '../../transport/interface.ts';
+import { Shaper } from '../../transport/shaper.ts';
 import { type KeyRing, type newClusterKey, serverKeyRing } from '../../wire/keys.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
@@ -42,6 +44,10 @@ export interface World {
   readonly files: number;
   /** How many clients' boots a server remembers; BOOTS_MAX unless given. */
   readonly bootsMax?: number;
+  /** The size of each server's reserve, if not RESERVE_BYTES. */
+  readonly reserveBytes?: number;
+  /** True: the servers run as with --allow-fault-injection. */
+  readonly allowsFaults?: boolean;
   readonly log: (who: string, message: string) => void;
 }
 
@@ -179,27 +185,12 @@ export class ServerProcess {
         if (level !== 'debug') world.log(node, `${message} ${JSON.stringify(fields)}`);
       },
     };
-    const storage = await openStorage({
-      directory: DATA,
-      clock,
-      entropy,
-      logger,
-      reserveBytes: RESERVE_BYTES,
-      segmentBytes: world.segmentBytes,
-      // Every second start leaves the logs' files to be put right later, as a start with thousands of logs does.
-      ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
-      fileSystem: mount(this.disk, life),
-      // Only a flipped bit may look like damage. If the simulator flipped none, the server refuses the disk and the run
-      // fails.
-      setsDamageAside: this.disk.isDamaged,
-    });
-    this.storage = storage;
-    this.diskId = storage.recovered.storageId;
-    if (storage.recovered.fresh) this.disk.isDamaged = false;
-    this.#options.onRecovered(storage);
+    const { storage, disk } = await this.#open({ life, clock, entropy, logger });
     const parts = { life, clock, entropy, logger, storage };
     const { clusterId, founding } = await this.#belong(parts);
-    const endpoint = this.#endpoint(parts, clusterId);
+    const socket = world.network.bind(this.address, node, life);
+    const faultHands = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
+    const endpoint = this.#endpoint(parts, faultHands?.shaper ?? socket, clusterId);
     this.#options.onEndpoint(endpoint);
     const server = new Server({
       node,
@@ -221,6 +212,7 @@ export class ServerProcess {
       crypto: simulatedCrypto,
       snapshotAfterEntries: world.snapshotAfterEntries,
       versionMax: this.versionMax,
+      faultHands,
       onFatal: (error) => {
         if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
         // The server was no member when the version was raised, and is one now. An administrator installs the program
@@ -236,8 +228,38 @@ export class ServerProcess {
     await server.start();
   }
 
-  #endpoint({ life, clock, entropy, logger }: Parts, clusterId: string | null): Endpoint {
-    const { world, node } = this.#options;
+  async #open({
+    life,
+    clock,
+    entropy,
+    logger,
+  }: Omit<Parts, 'storage'>): Promise<{ storage: Storage; disk: FaultyDisk | null }> {
+    const { world } = this.#options;
+    const mounted = mount(this.disk, life);
+    const disk = world.allowsFaults === true ? new FaultyDisk(mounted, clock) : null;
+    const storage = await openStorage({
+      directory: DATA,
+      clock,
+      entropy,
+      logger,
+      reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
+      segmentBytes: world.segmentBytes,
+      // Every second start leaves the logs' files to be put right later, as a start with thousands of logs does.
+      ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
+      fileSystem: disk?.fileSystem ?? mounted,
+      // Only a flipped bit may look like damage. If the simulator flipped none, the server refuses the disk and the run
+      // fails.
+      setsDamageAside: this.disk.isDamaged,
+    });
+    this.storage = storage;
+    this.diskId = storage.recovered.storageId;
+    if (storage.recovered.fresh) this.disk.isDamaged = false;
+    this.#options.onRecovered(storage);
+    return { storage, disk };
+  }
+
+  #endpoint({ clock, entropy, logger }: Parts, socket: DatagramSocket, clusterId: string | null): Endpoint {
+    const { world } = this.#options;
     return createEndpoint({
       clock,
       entropy,
@@ -245,23 +267,32 @@ export class ServerProcess {
       crypto: simulatedCrypto,
       keys: this.#keys,
       role: 'server' as const,
-      socket: world.network.bind(this.address, node, life),
+      socket,
       bootsMax: { others: world.bootsMax ?? BOOTS_MAX },
       clusterId: clusterId === null ? null : unhex(clusterId),
     });
   }
 
-  /** Finds out which cluster this server belongs to, and founds the cluster if this server has to. */
-  async #belong(parts: Parts): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
-    const { clock, entropy, logger, storage } = parts;
-    const { node, peers, join } = this.#options;
-    const stored = storedConfiguration(storage.recovered);
-    if (stored !== null) return { clusterId: stored.clusterId, founding: null };
-    const endpoint = this.#endpoint(parts, null);
-    const self = { node, storageId: storage.recovered.storageId };
+  async #discover(parts: Parts): Promise<Discovered> {
+    const { life, clock, logger, storage } = parts;
+    const { world, node, peers, join } = this.#options;
+    const { storageId } = storage.recovered;
+    if (peers.length === 1) return { type: 'found', storageIds: new Map([[node, storageId]]) };
+    const endpoint = this.#endpoint(parts, world.network.bind(this.address, node, life), null);
+    const self = { node, storageId };
     const discovery = new Discovery({ self, peers, join, clusterName: 'bramble', endpoint, clock, logger });
     const result = await discovery.result;
     await endpoint.close();
+    return result;
+  }
+
+  /** Finds out which cluster this server belongs to, and founds the cluster if this server has to. */
+  async #belong(parts: Parts): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
+    const { entropy, storage } = parts;
+    const { node, peers } = this.#options;
+    const stored = storedConfiguration(storage.recovered);
+    if (stored !== null) return { clusterId: stored.clusterId, founding: null };
+    const result = await this.#discover(parts);
     if (result.type === 'wrong-cluster') throw new Error(`${node} found a cluster ${result.clusterName}`);
     if (result.type === 'join') return { clusterId: result.clusterId, founding: null };
     const members = peers.map((peer) => ({

@@ -1,0 +1,67 @@
+/**
+ * Loads a second instance of the simulator and of the code under test, in which the limits are scaled down. A seed then
+ * fills a table, a page or a disk with a few requests. No file changes: the values are replaced while a module loads.
+ */
+
+import { registerHooks } from 'node:module';
+
+const QUERY = '?small-limits';
+
+/** Sizes are mostly 1/128 of the real ones, so they keep their ratios. */
+export const SMALL_LIMITS: Readonly<Record<string, number>> = {
+  RECORD_BYTES_MAX: 8_192,
+  VALUE_BYTES_MAX: 4_096,
+  VALUES_BYTES_MAX: 24_000,
+  KEYS_MAX: 24,
+  LOGS_MAX: 8,
+  SESSIONS_MAX: 24,
+  GRANTS_PER_SESSION_MAX: 8,
+  WAITERS_PER_LOCK_MAX: 6,
+  FIRST_ANSWERS_BYTES_MAX: 6_000,
+  KV_CHANGES_KEPT: 16,
+  KV_CHANGES_BYTES_MAX: 16_384,
+  PAGE_BYTES_MAX: 2_048,
+  PAGE_RECORDS_MAX: 4,
+  SESSION_TIMEOUT_MS: 3_000,
+  KEEP_ALIVE_MS: 1_000,
+  UNPERSISTED_BYTES_MAX: 262_144,
+  BATCH_BYTES_MAX: 32_768,
+  SEGMENT_BYTES: 131_072,
+  RUNWAY_BYTES: 1_024,
+  RUNWAY_RECORD_BYTES_MAX: 256,
+  SNAPSHOT_AFTER_BYTES: 524_288,
+  SNAPSHOT_FREES_BYTES_MIN: 8_192,
+  SNAPSHOT_PART_BYTES: 2_048,
+  RESERVE_BYTES_MAX: 65_536,
+  RESERVE_STEP_BYTES: 512,
+  FILE_CHUNK_BYTES: 8_192,
+  RECORDS_SYNC_BYTES: 8_192,
+};
+
+const DEFINITION = new RegExp(`^export const (${Object.keys(SMALL_LIMITS).join('|')}) = [^;]+;`, 'gm');
+
+/** Imports `url` and everything that it imports, with small limits. */
+export async function importSmall<T>(url: URL): Promise<T> {
+  const missing = new Set(Object.keys(SMALL_LIMITS));
+  const hooks = registerHooks({
+    resolve(specifier, context, next) {
+      const resolved = next(specifier, context);
+      return context.parentURL?.endsWith(QUERY) === true
+        ? { ...resolved, url: resolved.url + QUERY }
+        : resolved;
+    },
+    load(location, context, next) {
+      const loaded = next(location, context);
+      if (!location.endsWith(QUERY)) return loaded;
+      // The padding keeps every position in the file, on which coverage reports rely.
+      const source = String(loaded.source).replace(DEFINITION, (definition, name: string) => {
+        missing.delete(name);
+        return `export const ${name}=${SMALL_LIMITS[name]};`.padEnd(definition.length);
+      });
+      return { ...loaded, source };
+    },
+  });
+  const module = (await import(url.href + QUERY).finally(() => hooks.deregister())) as T;
+  if (missing.size > 0) throw new Error(`Cannot scale down ${[...missing].join(', ')}: no module defines it`);
+  return module;
+}

@@ -1,0 +1,87 @@
+/**
+ * What clients observed, as steps of the reference model, and the search for an order of the steps that the model
+ * accepts (Wing and Gong's linearizability check, with Lowe's memoization).
+ *
+ * A step takes effect at one moment within its interval. A step without an end is optional: a write with an unknown
+ * outcome, or the expiry of a lease, may take effect at any later time or never.
+ */
+
+import type { Model } from './model.ts';
+
+export const NEVER = Number.POSITIVE_INFINITY;
+
+/** The search gives up after trying this many steps. A correct history of the generator needs a few hundred. */
+const TRIES_MAX = 300_000;
+
+export interface Step {
+  readonly label: string;
+  fromMs: number;
+  toMs: number;
+  /** True if `apply` never changes the model. */
+  readonly isRead: boolean;
+  /** Optional steps with the same group are interchangeable, so the search tries only the first one that is left. */
+  readonly group?: unknown;
+  /** Returns why the step is impossible in this state, or null. */
+  readonly apply: (model: Model) => string | null;
+}
+
+/** Returns null if the model explains all steps, or else the step at which the longest explanation ends. */
+export function judge(initial: Model, steps: readonly Step[]): string | null {
+  const numbers = new Map(steps.map((step, number) => [step, number]));
+  /** The states from which no order succeeds, by the steps that are left. */
+  const deadEnds = new Map<string, Set<string>>();
+  let tries = 0;
+  let furthest = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
+
+  const search = (model: Model, given: readonly Step[]): boolean => {
+    const left = withoutReads(model, given);
+    const [due] = left;
+    if (due === undefined || due.toMs === NEVER) return true;
+    const position = (): string => left.map((step) => numbers.get(step)).join();
+    if (deadEnds.size > 0 && deadEnds.get(position())?.has(model.fingerprint()) === true) return false;
+    const groups = new Set<unknown>();
+    for (const step of left) {
+      if (step.isRead || step.fromMs > due.toMs || groups.has(step.group)) continue;
+      if (step.group !== undefined) groups.add(step.group);
+      if (++tries > TRIES_MAX) return false;
+      const next = model.copy();
+      const others = (): Step[] => left.filter((other) => other !== step);
+      if (step.apply(next) === null && search(next, others())) return true;
+    }
+    const problem = due.apply(model.copy());
+    if (problem !== null && due.toMs >= furthest.toMs)
+      furthest = { toMs: due.toMs, problem: `${due.label}, at ${due.toMs.toFixed(3)} ms: ${problem}` };
+    deadEnds.set(position(), (deadEnds.get(position()) ?? new Set<string>()).add(model.fingerprint()));
+    return false;
+  };
+
+  const byEnd = steps.toSorted((a, b) => (a.toMs === b.toMs ? a.fromMs - b.fromMs : a.toMs - b.toMs));
+  if (search(initial, byEnd)) return null;
+  const verdict = tries > TRIES_MAX ? `found no order in ${TRIES_MAX} tries` : 'cannot explain';
+  return `the model ${verdict}: ${furthest.problem}`;
+}
+
+/** Takes every read that is possible now. A read changes nothing, so that never prevents an order. */
+function withoutReads(model: Model, steps: readonly Step[]): Step[] {
+  const left: Step[] = [];
+  for (const step of steps) {
+    const isPossible = step.isRead && step.fromMs <= (left[0]?.toMs ?? NEVER);
+    if (!isPossible || step.apply(model) !== null) left.push(step);
+  }
+  return left;
+}
+
+/** Returns null if both are equal as JSON, or else a message with both. */
+export function differs(expected: unknown, actual: unknown): string | null {
+  if (JSON.stringify(expected) === JSON.stringify(actual)) return null;
+  return `expected ${shown(expected)}, got ${shown(actual)}`;
+}
+
+/** JSON in which long strings are cut short. */
+export function shown(value: unknown): string {
+  const short = (_: string, part: unknown): unknown => {
+    if (part instanceof Uint8Array) return `${part.length} bytes`;
+    return typeof part === 'string' && part.length > 32 ? `${part.slice(0, 12)}…(${part.length})` : part;
+  };
+  return JSON.stringify(value, short)?.slice(0, 600) ?? '';
+}

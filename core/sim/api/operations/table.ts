@@ -1,0 +1,77 @@
+/**
+ * The generator's operations. A new operation or option of the library needs a row here, or a place in one of these
+ * operations: test/sim/api-coverage.integration.ts fails until the generator uses it.
+ */
+
+import type { Feature, Plan } from '../plan.ts';
+import type { User } from '../user.ts';
+import { LOGS } from '../workload.ts';
+import { useCoursework } from './coursework.ts';
+import { callWrongly, requestWrongly } from './invalid.ts';
+import { acquireManyLeases, useLease } from './leases.ts';
+import { acquire, acquireMany, forceRelease, listLocks, reconnect, reenter, release } from './locks.ts';
+import { changeMembers, connectMany, injectFault, monitor, useRestrictedKey } from './operator.ts';
+import { get, list, listLogs, read, tail, watch } from './reads.ts';
+import * as writes from './writes.ts';
+
+type Operation = (user: User) => Promise<unknown>;
+
+const writing =
+  (draw: (user: User) => writes.Request): Operation =>
+  (user) =>
+    writes.write(user, draw(user));
+
+function drawTrim({ prng, workload }: User): writes.Request {
+  const log = prng.pick(LOGS);
+  return writes.trimLog(log, prng.between(0, (workload.offsets.get(log) ?? 0) + 3));
+}
+
+/** Each row: the feature that enables the operation, its weight, and the operation. */
+const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
+  ['keys', 8, writing((user) => writes.single(user, writes.drawChange(user)))],
+  ['keys', 3, get],
+  ['keys', 1, list],
+  ['keys', 1, reconnect],
+  ['transactions', 6, writing(writes.drawTransaction)],
+  ['transactions', 1, list],
+  ['many-keys', 12, writing(writes.drawManyKeys)],
+  ['many-keys', 6, list],
+  ['many-keys', 1, writes.createManyLogs],
+  ['watches', 3, watch],
+  ['logs', 8, writing((user) => writes.single(user, writes.drawAppend(user)))],
+  ['logs', 1, writing(writes.drawCreateLog)],
+  ['logs', 1, writing(({ prng }) => writes.deleteLog(prng.pick(LOGS)))],
+  ['logs', 2, writing(drawTrim)],
+  ['logs', 3, read],
+  ['logs', 1, tail],
+  ['logs', 1, listLogs],
+  ['retention', 1, writing((user) => writes.keepLog(user.prng.pick(LOGS), writes.drawKeep(user)))],
+  ['idempotency', 3, writes.retry],
+  ['bursts', 3, writes.burst],
+  ['locks', 6, acquire],
+  ['locks', 4, release],
+  ['locks', 1, reenter],
+  ['locks', 1, forceRelease],
+  ['locks', 1, listLocks],
+  ['leases', 10, useLease],
+  ['leases', 1, listLocks],
+  ['many-grants', 1, acquireMany],
+  ['many-grants', 1, acquireManyLeases],
+  ['many-grants', 1, reconnect],
+  ['many-clients', 1, connectMany],
+  ['coursework', 2, useCoursework],
+  ['observers', 4, monitor],
+  ['observers', 1, useRestrictedKey],
+  ['observers', 1, injectFault],
+  ['invalid-requests', 4, callWrongly],
+  ['invalid-requests', 3, requestWrongly],
+  ['members', 3, changeMembers],
+  ['injected-faults', 3, injectFault],
+];
+
+/** The operations of a plan, each as often as its weight says. */
+export function operationsOf({ features }: Plan): Operation[] {
+  return OPERATIONS.flatMap(([feature, weight, operation]) =>
+    features.includes(feature) ? Array<Operation>(weight).fill(operation) : [],
+  );
+}
