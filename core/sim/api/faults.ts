@@ -78,6 +78,10 @@ export class Faults {
           delayMs: prng.pick([0, 30]),
         };
         return this.#revertAfter(2 * forMs, () => (network.conditions = FINE));
+      case 'small-packets':
+        // The cluster must work on such a path, so this fault is never reverted.
+        network.datagramBytesMax = prng.pick([528, 1_192]);
+        return;
       case 'stalled-disk':
         server.disk.stalledUntil = events.now + 2 * forMs;
         return this.#revertAfter(2 * forMs, () => (server.disk.stalledUntil = 0));

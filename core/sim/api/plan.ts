@@ -34,6 +34,7 @@ const FAULTS = [
   'pause',
   'isolate',
   'lossy-network',
+  'small-packets',
   'stalled-disk',
   'lost-response',
   'client-sleeps',

@@ -38,6 +38,8 @@ export class Network {
   /** The shortest and the longest usual latency, in milliseconds. */
   latencyMs: readonly [number, number] = [0.1, 1];
   conditions: Conditions = FINE;
+  /** Longer datagrams are dropped without any notice, as in a tunnel that filters ICMP. */
+  datagramBytesMax = Number.POSITIVE_INFINITY;
   sent = 0;
   /** Called with every datagram that leaves a host. */
   overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
@@ -108,7 +110,7 @@ export class Network {
   #send(datagram: Uint8Array, way: Way & { readonly host: string }): void {
     this.sent += 1;
     this.overheard(datagram, way.from, way.to);
-    if (this.#loses(way)) {
+    if (datagram.length > this.datagramBytesMax || this.#loses(way)) {
       this.onSent?.(datagram, way, null);
       return;
     }
