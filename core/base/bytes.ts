@@ -217,7 +217,12 @@ export class Writer {
 
   /** Writes a string as UTF-8, with its length in front. */
   text(text: string): this {
-    if (text.length >= 0x80) return this.bytes(utf8(text));
+    if (text.length >= 0x80) {
+      const encoded = utf8(text);
+      this.bytes(encoded);
+      discard(encoded);
+      return this;
+    }
     // Names are short and nearly always ASCII, so their characters are their bytes.
     const start = this.#room(1 + text.length);
     const { bytes } = this.#sheet;
@@ -393,6 +398,8 @@ export class Reader {
     // Every item takes at least one byte. So a count above the remaining bytes is refused before memory is allocated.
     if (count > countMax || count > this.remaining)
       this.fail(`${count} items where at most ${countMax} are allowed`);
+    // An array that grows by `push` has room for at least 17 items. A snapshot may hold half a million lists of one.
+    if (count === 1) return [read()];
     const items: T[] = [];
     for (let index = 0; index < count; index++) items.push(read());
     return items;

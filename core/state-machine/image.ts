@@ -5,6 +5,7 @@
  * replicas that have applied the same entries have the same image, byte for byte.
  */
 
+import { BYTES_PER_WEIGHT, type Listing } from '../base/steps.ts';
 import type { Answer, Grant, Keep, KvChange, LogInfo, SessionProfile, Waiter } from './commands.ts';
 import type { Mark } from './keeps.ts';
 import type { KeptRequest } from './requests.ts';
@@ -100,3 +101,17 @@ export interface MachineImage {
   /** By time, then by key. */
   readonly keyExpiries: readonly KeyExpiryImage[];
 }
+
+/** An image whose largest tables are read from the machine on demand. It is valid until the machine changes. */
+export interface MachineView extends Omit<MachineImage, 'sessions' | 'locks' | 'keyExpiries'> {
+  readonly sessions: Listing<SessionImage>;
+  readonly locks: Listing<LockImage>;
+  readonly keyExpiries: Listing<KeyExpiryImage>;
+}
+
+/** The weights of items that differ in size, for work in steps (base/steps.ts). */
+export const WEIGHTS = {
+  session: ({ requests }: SessionImage): number => 1 + requests.length,
+  lock: ({ grants, waiters }: LockImage): number => 1 + grants.length + waiters.length,
+  value: ({ value }: Pick<KvChange, 'value'>): number => 1 + (value?.length ?? 0) / BYTES_PER_WEIGHT,
+} as const;

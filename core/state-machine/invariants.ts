@@ -23,9 +23,10 @@ import {
   VALUES_BYTES_MAX,
   WAITERS_PER_LOCK_MAX,
 } from '../base/limits.ts';
-import type { Grant, LogInfo, Waiter } from './commands.ts';
+import { atOnce, each, type Steps } from '../base/steps.ts';
+import type { Grant, KvChange, LogInfo, Waiter } from './commands.ts';
 import { sizeOf } from './first-answers.ts';
-import type { LockImage, MachineImage, SessionImage } from './image.ts';
+import { type LockImage, type MachineImage, type SessionImage, WEIGHTS } from './image.ts';
 import { allowedByAll, fitsWith } from './lock-records.ts';
 
 /** Checks the image, and that the machine's own indexes agree with it. */
@@ -62,25 +63,29 @@ export function checkMachine(machine: {
 }
 
 export function checkImage(image: MachineImage): void {
-  const pending = checkSessions(image);
-  checkLocks(image, pending);
-  checkLogs(image);
-  checkKv(image);
-  checkBoundKeys(image);
-  checkFirstAnswers(image);
+  atOnce(checkImageInSteps(image));
+}
+
+export function* checkImageInSteps(image: MachineImage): Steps {
+  const pending = yield* checkSessions(image);
+  const tokens = yield* checkLocks(image, pending);
+  yield* checkLogs(image);
+  yield* checkKv(image);
+  yield* checkBoundKeys(image, tokens);
+  yield* checkFirstAnswers(image);
   checkClientIds(image);
-  checkKeyExpiries(image);
+  yield* checkKeyExpiries(image);
 }
 
 /** Returns the pending requests as "session/sequence". Each of them must belong to a waiter. */
-function checkSessions(image: MachineImage): Set<string> {
+function* checkSessions(image: MachineImage): Steps<Set<string>> {
   const leases = image.sessions.filter(({ profile }) => profile === 'named-lease').length;
   assert(leases <= LEASES_MAX, 'too many leases');
   assert(image.sessions.length - leases <= SESSIONS_MAX, 'too many sessions');
   const pending = new Set<string>();
   const nonces = new Set<string>();
   let before = 0;
-  for (const session of image.sessions) {
+  const check = (session: SessionImage): void => {
     assert(session.session > before, () => `session ${session.session} is out of order`);
     assert(session.session < image.nextSession, () => `session ${session.session} is above the counter`);
     assert(!nonces.has(session.nonce), () => `session ${session.session} has another one's nonce`);
@@ -94,7 +99,8 @@ function checkSessions(image: MachineImage): Set<string> {
       assert(!pending.has(request), () => `request ${request} is pending twice`);
       pending.add(request);
     }
-  }
+  };
+  yield* each(image.sessions, check, WEIGHTS.session);
   return pending;
 }
 
@@ -120,13 +126,14 @@ function checkWindow(session: SessionImage): void {
   }
 }
 
-function checkLocks(image: MachineImage, pending: Set<string>): void {
+/** Returns the tokens of all grants. */
+function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlySet<number>> {
   const sessions = new Set(image.sessions.map(({ session }) => session));
   const tokens = new Set<number>();
   const places = new Set<number>();
   const perSession = new Map<number, number>();
   let before = '';
-  for (const lock of image.locks) {
+  const check = (lock: LockImage): void => {
     assert(lock.lock > before, () => `lock ${lock.lock} is out of order`);
     before = lock.lock;
     checkLock(lock);
@@ -145,11 +152,13 @@ function checkLocks(image: MachineImage, pending: Set<string>): void {
       places.add(waiter.place);
       perSession.set(waiter.session, (perSession.get(waiter.session) ?? 0) + 1);
     }
-  }
+  };
+  yield* each(image.locks, check, WEIGHTS.lock);
   assert(pending.size === 0, () => `request ${[...pending][0]} is pending and waits for nothing`);
   for (const [session, count] of perSession) {
     assert(count <= GRANTS_PER_SESSION_MAX, () => `session ${session} holds too much`);
   }
+  return tokens;
 }
 
 function checkLock(lock: LockImage): void {
@@ -186,18 +195,18 @@ function checkLock(lock: LockImage): void {
   }
 }
 
-function checkLogs(image: MachineImage): void {
+function* checkLogs(image: MachineImage): Steps {
   assert(image.logs.length <= LOGS_MAX, 'too many logs');
   const ids = new Set<number>();
   let before = '';
-  for (const log of image.logs) {
+  yield* each(image.logs, (log) => {
     assert(log.name > before, () => `log ${log.name} is out of order`);
     assert(!ids.has(log.id), () => `log ${log.name} has another one's id`);
     assert(log.id < image.nextLog, () => `log ${log.name} has an id above the counter`);
     before = log.name;
     ids.add(log.id);
     checkLog(log);
-  }
+  });
   checkKeeps(image);
 }
 
@@ -219,20 +228,18 @@ function checkLog(log: LogInfo): void {
   assert(log.count > 0 || log.chain === 0, () => `log ${log.name} has a chain without records`);
 }
 
-function checkKv(image: MachineImage): void {
+function* checkKv(image: MachineImage): Steps {
   assert(image.entries.length <= KEYS_MAX, 'too many keys');
   assert(image.changes.length <= KV_CHANGES_KEPT, 'too many changes');
   let before = '';
-  for (const { key, revision } of image.entries) {
+  yield* each(image.entries, ({ key, revision }) => {
     assert(key > before, () => `key ${key} is out of order`);
     assert(revision >= 1, () => `key ${key} has no revision`);
     assert(revision <= image.revision, () => `key ${key} has a revision above the counter`);
     before = key;
-  }
-  const bytesOf = (values: readonly { readonly value: string | null }[]): number =>
-    values.reduce((bytes, { value }) => bytes + utf8Bytes(value ?? ''), 0);
-  assert(bytesOf(image.entries) <= VALUES_BYTES_MAX, 'the values are too large together');
-  assert(bytesOf(image.changes) <= KV_CHANGES_BYTES_MAX, 'the changes are too large together');
+  });
+  assert((yield* bytesOf(image.entries)) <= VALUES_BYTES_MAX, 'the values are too large together');
+  assert((yield* bytesOf(image.changes)) <= KV_CHANGES_BYTES_MAX, 'the changes are too large together');
   let revision = image.revision - image.changes.length;
   assert(revision >= 0, 'more changes than revisions');
   for (const change of image.changes) {
@@ -241,17 +248,26 @@ function checkKv(image: MachineImage): void {
   }
 }
 
-function checkBoundKeys({ boundKeys, entries, locks }: MachineImage): void {
+function* bytesOf(values: readonly Pick<KvChange, 'value'>[]): Steps<number> {
+  let bytes = 0;
+  const add = ({ value }: Pick<KvChange, 'value'>): void => {
+    bytes += utf8Bytes(value ?? '');
+  };
+  yield* each(values, add, WEIGHTS.value);
+  return bytes;
+}
+
+function* checkBoundKeys({ boundKeys, entries }: MachineImage, tokens: ReadonlySet<number>): Steps {
   if (boundKeys.length === 0) return;
-  const tokens = new Set(locks.flatMap(({ grants }) => grants.map(({ token }) => token)));
-  const keys = new Set(entries.map(({ key }) => key));
+  const keys = new Set<string>();
+  yield* each(entries, ({ key }) => keys.add(key));
   let before = '';
-  for (const { key, token } of boundKeys) {
+  yield* each(boundKeys, ({ key, token }) => {
     assert(key > before, () => `bound key ${key} is out of order`);
     assert(keys.has(key), () => `key ${key} is bound and does not exist`);
     assert(tokens.has(token), () => `key ${key} is bound to token ${token}, which is over`);
     before = key;
-  }
+  });
 }
 
 function checkClientIds({ clientIds, nextSession, timeMs }: MachineImage): void {
@@ -264,24 +280,26 @@ function checkClientIds({ clientIds, nextSession, timeMs }: MachineImage): void 
   }
 }
 
-function checkKeyExpiries({ keyExpiries, entries }: MachineImage): void {
+function* checkKeyExpiries({ keyExpiries, entries }: MachineImage): Steps {
   if (keyExpiries.length === 0) return;
-  const revisions = new Map(entries.map(({ key, revision }) => [key, revision]));
-  for (const { key, revision } of keyExpiries)
-    assert(revisions.get(key) === revision, () => `key ${key} has changed since it got its TTL`);
+  const revisions = new Map<string, number>();
+  yield* each(entries, ({ key, revision }) => revisions.set(key, revision));
+  yield* each(keyExpiries, ({ key, revision }) =>
+    assert(revisions.get(key) === revision, () => `key ${key} has changed since it got its TTL`),
+  );
 }
 
-function checkFirstAnswers({ timeMs, firstAnswers }: MachineImage): void {
+function* checkFirstAnswers({ timeMs, firstAnswers }: MachineImage): Steps {
   const keys = new Set<string>();
   let bytes = 0;
   let before = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
-  for (const answer of firstAnswers) {
+  yield* each(firstAnswers, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two first answers`);
     assert(answer.timeMs >= before, () => `the answer to idempotency key ${answer.key} is out of order`);
     assert(answer.timeMs <= timeMs, () => `the answer to idempotency key ${answer.key} is of a later time`);
     keys.add(answer.key);
     bytes += sizeOf(answer);
     before = answer.timeMs;
-  }
+  });
   assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'too many first answers');
 }

@@ -7,6 +7,7 @@
 
 import { ChurnMap } from '../base/churn.ts';
 import { KEYS_EXPIRED_AT_ONCE } from '../base/limits.ts';
+import type { Listing } from '../base/steps.ts';
 import type { KvChange } from './commands.ts';
 import type { KeyExpiryImage } from './image.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -49,8 +50,9 @@ export class KeyExpiries {
     return keys;
   }
 
-  image(): KeyExpiryImage[] {
-    return [...this.#inOrder()];
+  /** Valid until the next change. */
+  image(): Listing<KeyExpiryImage> {
+    return { length: this.#byKey.size, [Symbol.iterator]: () => this.#inOrder() };
   }
 
   *#inOrder(): Generator<KeyExpiryImage> {

@@ -57,6 +57,11 @@ export class Kv {
     return this.#bytes;
   }
 
+  /** The bytes of the values in the changes that are kept. */
+  get changesBytes(): number {
+    return this.#changesBytes;
+  }
+
   /** The tokens of the grants to which keys are bound. */
   boundTokens(): IterableIterator<number> {
     return this.#boundTo.keys();

@@ -18,10 +18,11 @@ import { assert } from '../base/assert.ts';
 import { ChurnMap, ChurnSet } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { COUNTER_MAX, GRANTS_PER_SESSION_MAX, WAITERS_PER_LOCK_MAX } from '../base/limits.ts';
+import { each, type Listing, type Steps } from '../base/steps.ts';
 import { done, refused } from './answers.ts';
 import type { Answer, Grant, GrantEnd, Holder, LockMode, Operation, Sharing, Waiter } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
-import type { LockImage } from './image.ts';
+import { type LockImage, WEIGHTS } from './image.ts';
 import {
   allowedByAll,
   exclusiveToken,
@@ -56,7 +57,7 @@ type Acquire = Extract<Operation, { type: 'acquire' }>;
 export class Locks {
   #nextToken = 1;
   readonly #locks = new ChurnMap<string, LockRecord>();
-  readonly #names = new SortedNames();
+  #names = new SortedNames();
   readonly #byToken = new ChurnMap<number, Mutable<Grant>>();
   readonly #bySession = new ChurnMap<number, SessionRecord>();
   #waiters = 0;
@@ -256,36 +257,48 @@ export class Locks {
     };
   }
 
-  image(): LockImage[] {
-    return this.#names.list().map((name) => {
+  /** Valid until the next change. */
+  image(): Listing<LockImage> {
+    return { length: this.#locks.size, [Symbol.iterator]: () => this.#images() };
+  }
+
+  *#images(): Generator<LockImage> {
+    for (const name of this.#names.from('')) {
       const lock = this.#locks.get(name) as LockRecord;
       const grants = Array.from(lock.grants.values(), ({ lock: _, ...grant }) => grant);
       const waiters = Array.from(queue(lock), ({ lock: _, previous, next, ...waiter }) => waiter);
-      return { lock: name, grants, waiters };
-    });
+      yield { lock: name, grants, waiters };
+    }
   }
 
   /**
-   * Fills each session's sets in the order in which they grew. So a restored machine does the same next as the
+   * Leaves each session's sets in the order in which they grew. So a restored machine does the same next as the
    * original.
    */
-  load(nextToken: number, locks: readonly LockImage[]): void {
+  *load(nextToken: number, locks: readonly LockImage[]): Steps {
     this.#nextToken = nextToken;
-    const grants: Mutable<Grant>[] = [];
-    const waiters: WaiterRecord[] = [];
-    for (const image of locks) {
-      this.#make(image.lock);
-      for (const grant of image.grants) grants.push({ ...grant, lock: image.lock });
-      for (const waiter of image.waiters) {
-        waiters.push({ ...waiter, lock: image.lock, previous: null, next: null });
+    const add = ({ lock: name, grants, waiters }: LockImage): void => {
+      const lock = this.#make(name);
+      for (const grant of grants) {
+        const { session, owner, token, depth, ttlMs } = grant;
+        this.#insert(lock, { session, owner, lock: name, token, depth, ttlMs, ...sharingOf(grant) });
       }
-    }
-    grants.sort((a, b) => a.token - b.token);
-    waiters.sort((a, b) => a.place - b.place);
-    for (const grant of grants) this.#insert(this.#locks.get(grant.lock) as LockRecord, grant);
-    for (const waiter of waiters) {
-      this.#enqueue(this.#locks.get(waiter.lock) as LockRecord, waiterOf(waiter), waiter.place);
-    }
+      for (const waiter of waiters) this.#enqueue(lock, waiterOf({ lock: name, ...waiter }), waiter.place);
+    };
+    yield* each(locks, add, WEIGHTS.lock);
+    const sort = ({ grants, waiters }: SessionRecord): void => {
+      sortSet(grants, (a, b) => a.token - b.token);
+      sortSet(waiters, (a, b) => a.place - b.place);
+    };
+    yield* each(this.#bySession.values(), sort, ({ grants, waiters }) => grants.size + waiters.size);
+  }
+
+  clear(): void {
+    this.#locks.clear();
+    this.#names = new SortedNames();
+    this.#byToken.clear();
+    this.#bySession.clear();
+    this.#waiters = 0;
   }
 
   #make(name: string): LockRecord {
@@ -408,6 +421,12 @@ function reenter(grant: Mutable<Grant>, mode: LockMode, draft: EffectsDraft): An
   grant.depth++;
   draft.granted.push({ ...grant });
   return done(grant.token, grant.ttlMs);
+}
+
+function sortSet<T>(set: ChurnSet<T>, compare: (a: T, b: T) => number): void {
+  const sorted = [...set].sort(compare);
+  set.clear();
+  for (const item of sorted) set.add(item);
 }
 
 function answerWaiter(waiter: Waiter, answer: Answer, draft: EffectsDraft): void {

@@ -11,6 +11,7 @@
 import { assert, unreachable } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
+import { atOnce, each, eachBatch, type Steps } from '../base/steps.ts';
 import { done, refused } from './answers.ts';
 import { ClientIds } from './client-ids.ts';
 import type {
@@ -29,8 +30,8 @@ import type {
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
 import { FirstAnswers } from './first-answers.ts';
-import type { MachineImage, SessionImage } from './image.ts';
-import { checkImage } from './invariants.ts';
+import { type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
+import { checkImageInSteps } from './invariants.ts';
 import type { Keeps } from './keeps.ts';
 import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
@@ -68,21 +69,40 @@ export class Machine {
 
   /** Restores the machine from an image. Fails an assertion if no machine can have that image. */
   static fromImage(image: MachineImage): Machine {
-    checkImage(image);
+    return atOnce(Machine.load(image));
+  }
+
+  /** `fromImage` in steps. */
+  static *load(image: MachineImage): Steps<Machine> {
+    yield* checkImageInSteps(image);
     const machine = new Machine();
+    const { nextSession, revision, timeMs } = image;
+    const keys = { revision, entries: [], changes: [], boundKeys: [] };
     machine.#index = image.index;
-    machine.#sessions.load(image.nextSession, image.sessions);
-    machine.#locks.load(image.nextToken, image.locks);
+    yield* eachBatch(image.sessions, (batch) => machine.#sessions.load(nextSession, batch), WEIGHTS.session);
+    yield* machine.#locks.load(image.nextToken, image.locks);
     machine.#logs.load(image.nextLog, image.logs, image.keeps);
-    machine.#logs.timeMs = image.timeMs;
-    machine.#kv.load(image);
-    machine.#firstAnswers.load(image.timeMs, image.firstAnswers);
-    machine.#clientIds.load(image.clientIds);
-    for (const expiry of image.keyExpiries) machine.#expiries.set(expiry);
+    machine.#logs.timeMs = timeMs;
+    yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);
+    yield* eachBatch(image.boundKeys, (boundKeys) => machine.#kv.load({ ...keys, boundKeys }));
+    machine.#kv.load({ ...keys, changes: image.changes });
+    yield* eachBatch(image.firstAnswers, (batch) => machine.#firstAnswers.load(timeMs, batch));
+    yield* eachBatch(image.clientIds, (batch) => machine.#clientIds.load(batch));
+    yield* each(image.keyExpiries, (expiry) => machine.#expiries.set(expiry));
     return machine;
   }
 
   image(): MachineImage {
+    const view = this.view();
+    return {
+      ...view,
+      sessions: [...view.sessions],
+      locks: [...view.locks],
+      keyExpiries: [...view.keyExpiries],
+    };
+  }
+
+  view(): MachineView {
     return {
       index: this.#index,
       nextSession: this.#sessions.next,
@@ -99,6 +119,11 @@ export class Machine {
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
     };
+  }
+
+  /** Frees the memory of the largest table. The machine is about to be replaced, and must not be used any more. */
+  dropLocks(): void {
+    this.#locks.clear();
   }
 
   /** Executes one committed command. `term` is the term of its entry. */
@@ -269,7 +294,16 @@ export class Machine {
   /** Read access to the keys and values. */
   get kv(): Pick<
     Kv,
-    'get' | 'list' | 'view' | 'changesSince' | 'revision' | 'size' | 'bytes' | 'boundTokens' | 'hasBound'
+    | 'get'
+    | 'list'
+    | 'view'
+    | 'changesSince'
+    | 'revision'
+    | 'size'
+    | 'bytes'
+    | 'changesBytes'
+    | 'boundTokens'
+    | 'hasBound'
   > {
     return this.#kv;
   }

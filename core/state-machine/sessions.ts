@@ -9,6 +9,7 @@
 
 import { assert } from '../base/assert.ts';
 import { COUNTER_MAX, LEASES_MAX, SESSIONS_MAX } from '../base/limits.ts';
+import type { Listing } from '../base/steps.ts';
 import type { Answer, RequestState, SessionProfile } from './commands.ts';
 import type { SessionImage } from './image.ts';
 import { RequestTable } from './request-table.ts';
@@ -128,8 +129,13 @@ export class Sessions {
     return record === undefined ? null : imageOf(record);
   }
 
-  image(): SessionImage[] {
-    return Array.from(this.#sessions.values(), imageOf);
+  /** Valid until the next change. */
+  image(): Listing<SessionImage> {
+    return { length: this.#sessions.size, [Symbol.iterator]: () => this.#images() };
+  }
+
+  *#images(): Generator<SessionImage> {
+    for (const record of this.#sessions.values()) yield imageOf(record);
   }
 
   load(next: number, sessions: readonly SessionImage[]): void {

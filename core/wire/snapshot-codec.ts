@@ -29,7 +29,8 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { type Decoded, decode, discard, hex, type Reader, unhex, Writer } from '../base/bytes.ts';
+import { type ByteSource, SourceWriter, StreamReader } from '../base/byte-streams.ts';
+import { type Decoded, DecodeError, hex, type Reader, unhex, type Writer } from '../base/bytes.ts';
 import {
   CLIENT_IDS_MAX,
   DIGEST_BYTES,
@@ -50,6 +51,7 @@ import {
   VALUE_BYTES_MAX,
   WAITERS_PER_LOCK_MAX,
 } from '../base/limits.ts';
+import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { KvChange } from '../state-machine/commands.ts';
 import type {
   FirstAnswerImage,
@@ -57,6 +59,7 @@ import type {
   KvEntryImage,
   LockImage,
   MachineImage,
+  MachineView,
   SessionImage,
 } from '../state-machine/image.ts';
 import type { Mark } from '../state-machine/keeps.ts';
@@ -88,125 +91,100 @@ const NONCE_BYTES = 16;
 /** Each grant belongs to a session, so this limits the locks and the grants of one lock. */
 const GRANTS_MAX = SESSIONS_MAX * GRANTS_PER_SESSION_MAX;
 
-/** One step writes this many items, or little more than this many bytes: a few milliseconds on a Raspberry Pi. */
-const STEP_ITEMS = 512;
-const STEP_BYTES = 65_536;
-/** A large state is written in pieces of this size. At the end they are joined, one piece a step. */
-const PIECE_BYTES = 1_048_576;
-
 export function encodeMachine(image: MachineImage): Uint8Array {
-  const steps = encodeMachineInSteps(image);
-  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+  const source = atOnce(atOnce(captureMachine(image)));
+  return source.subarray(0, source.length);
 }
 
-/** As encodeMachine, but pauses between steps so that the caller's loop can go on. The largest state takes seconds. */
-export function* encodeMachineInSteps(image: MachineImage): Generator<void, Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  let writer = new Writer(65_536);
-  function* list<T>(items: readonly T[], write: (item: T) => void): Generator<void, void> {
-    writer.varint(items.length);
-    let from = writer.size;
-    for (const [at, item] of items.entries()) {
-      write(item);
-      if (at % STEP_ITEMS !== STEP_ITEMS - 1 && writer.size - from < STEP_BYTES) continue;
-      // A single writer would copy all its bytes in one go each time it grows, so begin a new one.
-      if (writer.size >= PIECE_BYTES) {
-        pieces.push(writer.finish());
-        writer = new Writer(PIECE_BYTES + 2 * STEP_BYTES);
-      }
-      from = writer.size;
-      yield;
-    }
-  }
-  writer.u8(VERSIONS.first);
-  writer.varint(image.index).varint(image.nextSession).varint(image.nextToken);
-  writer.varint(image.nextLog).varint(image.revision);
-  yield* list(image.sessions, (session) => writeSession(writer, session));
+/**
+ * Encodes a machine in two phases. The machine must not change until these steps are done. They return the steps of the
+ * second phase, which depend on the machine no more. The result shares the values with the machine instead of copying
+ * them.
+ */
+export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
+  const out = new SourceWriter();
+  out.writer.varint(image.index).varint(image.nextSession).varint(image.nextToken);
+  out.writer.varint(image.nextLog).varint(image.revision);
+  yield* out.list(image.sessions, writeSession);
   const slots: Slots[] = [];
-  yield* list(image.locks, (lock) => {
+  yield* out.list(image.locks, (writer, lock) => {
     writeLock(writer, lock);
     collectSlots(lock, slots);
   });
-  yield* list(image.logs, (log) => {
+  yield* out.list(image.logs, (writer, log) => {
     assert(log.start <= log.count, () => `log ${log.name} is trimmed beyond its end`);
     encodeLog(writer, log);
   });
-  yield* list(image.entries, ({ key, value, revision }) => writer.text(key).text(value).varint(revision));
-  yield* list(image.changes, ({ key, value, revision }) => {
-    writer.text(key).optional(value, (text) => writer.text(text));
-    writer.varint(revision);
-  });
+  out.listLazily(image.entries, writeEntry);
+  out.listLazily(image.changes, writeChange);
   const hasSections =
     image.timeMs > 0 ||
     [image.firstAnswers, image.boundKeys, image.keeps, slots, image.clientIds, image.keyExpiries].some(
       (items) => items.length > 0,
     );
-  if (hasSections) {
-    writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
-    yield* list(image.firstAnswers, (answer) => writeFirstAnswer(writer, answer));
-    if (image.boundKeys.length > 0) {
-      writer.u8(SECTIONS.boundKeys);
-      yield* list(image.boundKeys, ({ key, token }) => writer.text(key).varint(token));
-    }
-    if (slots.length > 0) {
-      writer.u8(SECTIONS.slots);
-      yield* list(slots, (one) => writer.bool(one.waits).varint(one.number).varint(one.slots));
-    }
-    if (image.keeps.length > 0) {
-      writer.u8(SECTIONS.keeps);
-      yield* list(image.keeps, (keep) => writeKeep(writer, keep));
-    }
-    if (image.clientIds.length > 0) {
-      writer.u8(SECTIONS.clientIds);
-      yield* list(image.clientIds, (clientId) => writeClientId(writer, clientId));
-    }
-    if (image.keyExpiries.length > 0) {
-      writer.u8(SECTIONS.keyExpiries);
-      yield* list(image.keyExpiries, (expiry) => writeKeyExpiry(writer, expiry));
-    }
-    writer.u8(SECTIONS.end);
+  if (!hasSections) return out.finish(Uint8Array.of(VERSIONS.first));
+  out.writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
+  out.listLazily(image.firstAnswers, writeFirstAnswer);
+  /** The items must never change. */
+  const section = <T>(tag: number, items: readonly T[], write: (writer: Writer, item: T) => void): void => {
+    if (items.length === 0) return;
+    out.writer.u8(tag);
+    out.listLazily(items, write);
+  };
+  section(SECTIONS.boundKeys, image.boundKeys, (writer, { key, token }) => writer.text(key).varint(token));
+  section(SECTIONS.slots, slots, (writer, one) =>
+    writer.bool(one.waits).varint(one.number).varint(one.slots),
+  );
+  section(SECTIONS.keeps, image.keeps, writeKeep);
+  section(SECTIONS.clientIds, image.clientIds, writeClientId);
+  if (image.keyExpiries.length > 0) {
+    out.writer.u8(SECTIONS.keyExpiries);
+    yield* out.list(image.keyExpiries, writeKeyExpiry);
   }
-  const last = writer.finish();
-  if (hasSections) (pieces[0] ?? last)[0] = VERSIONS.withSections;
-  if (pieces.length === 0) return last;
-  pieces.push(last);
-  return yield* join(pieces);
-}
-
-/** Copies one piece in each step. */
-function* join(pieces: readonly Uint8Array[]): Generator<void, Uint8Array> {
-  const whole = new Uint8Array(pieces.reduce((sizeBytes, piece) => sizeBytes + piece.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
-    // Free each piece at once: a small machine has no memory for the state twice.
-    discard(piece);
-    yield;
-  }
-  return whole;
+  out.writer.u8(SECTIONS.end);
+  return out.finish(Uint8Array.of(VERSIONS.withSections));
 }
 
 export function decodeMachine(bytes: Uint8Array): Decoded<MachineImage> {
-  return decode(bytes, (reader) => {
-    const version = reader.u8();
-    if (version !== VERSIONS.first && version !== VERSIONS.withSections)
-      return reader.fail(`unknown version ${version}`);
-    const first = {
-      index: reader.varint(),
-      nextSession: reader.varint(),
-      nextToken: reader.varint(),
-      nextLog: reader.varint(),
-      revision: reader.varint(),
-      sessions: reader.list(SESSIONS_MAX + LEASES_MAX, () => readSession(reader)),
-      locks: reader.list(GRANTS_MAX, () => readLock(reader)),
-      logs: reader.list(LOGS_MAX, () => decodeLog(reader)),
-      entries: reader.list(KEYS_MAX, () => readEntry(reader)),
-      changes: reader.list(KV_CHANGES_KEPT, () => readChange(reader)),
-    };
-    const { slots, ...sections } = readSections(reader, version === VERSIONS.withSections);
-    return { ...first, ...sections, locks: slots.length === 0 ? first.locks : withSlots(first.locks, slots) };
-  });
+  const input = new StreamReader(bytes.length);
+  input.push(bytes);
+  try {
+    return { ok: true, value: atOnce(readMachine(input)) };
+  } catch (error) {
+    if (error instanceof DecodeError) return { ok: false, problem: error.message };
+    throw error;
+  }
+}
+
+/**
+ * Decodes the rest of the input, or throws a DecodeError. `known` returns a key's value in a state that is already in
+ * memory. Equal values then share one string.
+ */
+export function* readMachine(
+  input: StreamReader,
+  known: (key: string) => string | undefined = () => undefined,
+): Steps<MachineImage> {
+  const version = yield* input.read((reader) => reader.u8());
+  if (version !== VERSIONS.first && version !== VERSIONS.withSections)
+    input.fail(`unknown version ${version}`);
+  const counters = yield* input.read((reader) => ({
+    index: reader.varint(),
+    nextSession: reader.varint(),
+    nextToken: reader.varint(),
+    nextLog: reader.varint(),
+    revision: reader.varint(),
+  }));
+  const tables = {
+    sessions: yield* input.list(SESSIONS_MAX + LEASES_MAX, readSession),
+    locks: yield* input.list(GRANTS_MAX, readLock),
+    logs: yield* input.list(LOGS_MAX, decodeLog),
+    entries: yield* input.list(KEYS_MAX, (reader) => readEntry(reader, known)),
+    changes: yield* input.list(KV_CHANGES_KEPT, readChange),
+  };
+  const { slots, ...sections } = yield* readSections(input, version === VERSIONS.withSections);
+  input.end();
+  if (slots.length > 0) yield* addSlots(tables.locks, slots);
+  return { ...counters, ...tables, ...sections };
 }
 
 /** The slots of a grant, by its token, or of a waiter, by its place. */
@@ -223,16 +201,19 @@ function collectSlots({ grants, waiters }: LockImage, into: Slots[]): void {
     if (slots !== undefined) into.push({ waits: true, number, slots });
 }
 
-function withSlots(locks: readonly LockImage[], all: readonly Slots[]): LockImage[] {
-  const [held, awaited] = [false, true].map(
-    (waits) => new Map(all.flatMap((one) => (one.waits === waits ? [[one.number, one.slots] as const] : []))),
-  ) as [Map<number, number>, Map<number, number>];
+/** Replaces each lock by one whose grants and waiters have their slots. */
+function* addSlots(locks: LockImage[], all: readonly Slots[]): Steps {
+  const [held, awaited] = [new Map<number, number>(), new Map<number, number>()];
+  yield* each(all, ({ waits, number, slots }) => (waits ? awaited : held).set(number, slots));
   const add = <T>(to: T, slots: number | undefined): T => (slots === undefined ? to : { ...to, slots });
-  return locks.map(({ lock, grants, waiters }) => ({
-    lock,
-    grants: grants.map((grant) => add(grant, held.get(grant.token))),
-    waiters: waiters.map((waiter) => add(waiter, awaited.get(waiter.place))),
-  }));
+  const replace = ([at, { lock, grants, waiters }]: [number, LockImage]): void => {
+    locks[at] = {
+      lock,
+      grants: grants.map((grant) => add(grant, held.get(grant.token))),
+      waiters: waiters.map((waiter) => add(waiter, awaited.get(waiter.place))),
+    };
+  };
+  yield* each(locks.entries(), replace, ([, { grants, waiters }]) => grants.length + waiters.length);
 }
 
 interface Sections
@@ -243,9 +224,9 @@ interface Sections
   readonly slots: readonly Slots[];
 }
 
-function readSections(reader: Reader, areThere: boolean): Sections {
-  let sections: Sections = {
-    timeMs: areThere ? reader.varint() : 0,
+function* readSections(input: StreamReader, areThere: boolean): Steps<Sections> {
+  const sections: { -readonly [Name in keyof Sections]: Sections[Name] } = {
+    timeMs: areThere ? yield* input.read((reader) => reader.varint()) : 0,
     firstAnswers: [],
     boundKeys: [],
     slots: [],
@@ -255,38 +236,38 @@ function readSections(reader: Reader, areThere: boolean): Sections {
   };
   let before: number = SECTIONS.end;
   while (areThere) {
-    const tag = reader.u8();
+    const tag = yield* input.read((reader) => reader.u8());
     if (tag === SECTIONS.end) break;
-    if (tag <= before) reader.fail(`section ${tag} comes after section ${before}`);
+    if (tag <= before) input.fail(`section ${tag} comes after section ${before}`);
     before = tag;
     switch (tag) {
       case SECTIONS.firstAnswers:
-        sections = {
-          ...sections,
-          firstAnswers: reader.list(FIRST_ANSWERS_MAX, () => readFirstAnswer(reader)),
-        };
+        sections.firstAnswers = yield* input.list(FIRST_ANSWERS_MAX, readFirstAnswer);
         break;
-      case SECTIONS.boundKeys: {
-        const read = () => ({ key: reader.text(KEY_BYTES_MAX), token: reader.varint() });
-        sections = { ...sections, boundKeys: reader.list(KEYS_MAX, read) };
+      case SECTIONS.boundKeys:
+        sections.boundKeys = yield* input.list(KEYS_MAX, (reader) => ({
+          key: reader.text(KEY_BYTES_MAX),
+          token: reader.varint(),
+        }));
         break;
-      }
-      case SECTIONS.slots: {
-        const read = () => ({ waits: reader.bool(), number: reader.varint(), slots: reader.varint() });
-        sections = { ...sections, slots: reader.list(GRANTS_MAX, read) };
+      case SECTIONS.slots:
+        sections.slots = yield* input.list(GRANTS_MAX, (reader) => ({
+          waits: reader.bool(),
+          number: reader.varint(),
+          slots: reader.varint(),
+        }));
         break;
-      }
       case SECTIONS.keeps:
-        sections = { ...sections, keeps: reader.list(LOGS_MAX, () => readKeep(reader)) };
+        sections.keeps = yield* input.list(LOGS_MAX, readKeep);
         break;
       case SECTIONS.clientIds:
-        sections = { ...sections, clientIds: reader.list(CLIENT_IDS_MAX, () => readClientId(reader)) };
+        sections.clientIds = yield* input.list(CLIENT_IDS_MAX, readClientId);
         break;
       case SECTIONS.keyExpiries:
-        sections = { ...sections, keyExpiries: reader.list(KEYS_MAX, () => readKeyExpiry(reader)) };
+        sections.keyExpiries = yield* input.list(KEYS_MAX, readKeyExpiry);
         break;
       default:
-        reader.fail(`unknown section ${tag}`);
+        input.fail(`unknown section ${tag}`);
     }
   }
   return sections;
@@ -390,12 +371,20 @@ function readLock(reader: Reader): LockImage {
   };
 }
 
-function readEntry(reader: Reader): KvEntryImage {
-  return {
-    key: reader.text(KEY_BYTES_MAX),
-    value: reader.text(VALUE_BYTES_MAX),
-    revision: reader.varint(),
-  };
+function writeEntry(writer: Writer, { key, value, revision }: KvEntryImage): void {
+  writer.text(key).text(value).varint(revision);
+}
+
+function readEntry(reader: Reader, known: (key: string) => string | undefined): KvEntryImage {
+  const key = reader.text(KEY_BYTES_MAX);
+  const value = reader.text(VALUE_BYTES_MAX);
+  const present = known(key);
+  return { key, value: present === value ? present : value, revision: reader.varint() };
+}
+
+function writeChange(writer: Writer, { key, value, revision }: KvChange): void {
+  writer.text(key).optional(value, (text) => writer.text(text));
+  writer.varint(revision);
 }
 
 function readChange(reader: Reader): KvChange {

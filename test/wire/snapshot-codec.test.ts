@@ -1,12 +1,14 @@
 import test from 'ava';
 import { AssertionError } from '#core/base/assert.ts';
+import { StreamReader } from '#core/base/byte-streams.ts';
 import { Prng } from '#core/base/prng.ts';
+import { atOnce, type Steps } from '#core/base/steps.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 import type { MachineImage } from '#core/state-machine/image.ts';
 import { checkMachine } from '#core/state-machine/invariants.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { decodeCommand, encodeCommand } from '#core/wire/command-codec.ts';
-import { decodeMachine, encodeMachine, encodeMachineInSteps } from '#core/wire/snapshot-codec.ts';
+import { captureMachine, decodeMachine, encodeMachine, readMachine } from '#core/wire/snapshot-codec.ts';
 import { Driver } from '../state-machine/kit.ts';
 import { RandomCommands } from '../state-machine/random-commands.ts';
 import { same } from '../support/same.ts';
@@ -159,44 +161,71 @@ for (let seed = 1; seed <= scale(60); seed++) {
   });
 }
 
-test('encodeMachineInSteps: pauses within a large state, and gives the same bytes', (t) => {
-  const entries = Array.from({ length: 5_000 }, (_, at) => {
-    return { key: `key-${String(at).padStart(4, '0')}`, value: 'x', revision: at + 1 };
+/** 5,000 small keys, 40 large values, and everything else that a machine can hold. */
+function large(): MachineImage {
+  const entries = Array.from({ length: 5_040 }, (_, at) => {
+    const value = at < 5_000 ? 'x' : 'ä€'.repeat(at + 4_000);
+    return { key: `key-${String(at).padStart(4, '0')}`, value, revision: at + 1 };
   });
-  const image = { ...new Machine().image(), revision: 5_000, entries, changes: [] };
-  const steps = encodeMachineInSteps(image);
-  let pauses = 0;
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) pauses += 1;
-  t.true(pauses >= 9);
-  t.deepEqual(step.value, encodeMachine(image));
+  return { ...busy().image(), revision: entries.length, entries, changes: [], boundKeys: [] };
+}
+
+function countPauses<T>(steps: Steps<T>): { readonly value: T; readonly pauses: number } {
+  for (let pauses = 0; ; pauses++) {
+    const step = steps.next();
+    if (step.done === true) return { value: step.value, pauses };
+  }
+}
+
+test('captureMachine: any range of the source has the bytes of the whole encoding', (t) => {
+  const image = large();
+  const { value: source, pauses } = countPauses(atOnce(captureMachine(image)));
+  const whole = encodeMachine(image);
+  t.true(pauses >= 20, `${pauses} pauses`);
+  const prng = new Prng(1);
+  for (let count = 0; count < 30; count++) {
+    const start = prng.between(0, whole.length + 10);
+    const end = start + prng.pick([0, 1, 700, 200_000]);
+    same(t, source.subarray(start, end), whole.subarray(start, end));
+  }
 });
 
-test('encodeMachineInSteps: no step copies more than a small part of a large state', (t) => {
-  const value = 'x'.repeat(2_000);
-  const entries = Array.from({ length: 12_000 }, (_, at) => ({ key: `key-${at}`, value, revision: at + 1 }));
-  const image = { ...new Machine().image(), revision: 12_000, entries, changes: [] };
-  const { set, slice } = Uint8Array.prototype;
-  let copiedBytes = 0;
-  let copiedBytesMax = 0;
-  try {
-    Uint8Array.prototype.set = function (this: Uint8Array, from, at) {
-      copiedBytes += from.length;
-      set.call(this, from, at);
-    };
-    Uint8Array.prototype.slice = function (this: Uint8Array, ...range) {
-      const part = slice.apply(this, range);
-      copiedBytes += part.length;
-      return part;
-    } as typeof slice;
-    const steps = encodeMachineInSteps(image);
-    for (let step = steps.next(); ; step = steps.next()) {
-      copiedBytesMax = Math.max(copiedBytesMax, copiedBytes);
-      copiedBytes = 0;
-      if (step.done === true) break;
+test('captureMachine: later commands do not change a captured state', (t) => {
+  const machine = busy();
+  const before = encodeMachine(machine.image());
+  const second = atOnce(captureMachine(machine.view()));
+  for (const session of machine.sessions())
+    machine.apply({
+      index: machine.index + 1,
+      term: 1,
+      command: { type: 'end-session', session, silent: [] },
+    });
+  t.notDeepEqual(encodeMachine(machine.image()), before);
+  same(t, atOnce(second).subarray(0, before.length + 1), before);
+});
+
+for (const [name, make, chunkBytes] of [
+  ['single bytes', () => busy().image(), 1],
+  ['chunks that split values', large, 10_007],
+] as const) {
+  test(`readMachine: decodes a state that arrives in ${name}`, (t) => {
+    const image = make();
+    const bytes = encodeMachine(image);
+    const input = new StreamReader(bytes.length);
+    const steps = readMachine(input);
+    let step = steps.next();
+    for (let at = 0; step.done !== true; step = steps.next()) {
+      if (!input.isStarved) continue;
+      input.push(bytes.subarray(at, at + chunkBytes));
+      at += chunkBytes;
     }
-  } finally {
-    Object.assign(Uint8Array.prototype, { set, slice });
-  }
-  t.true(copiedBytesMax < 3_000_000, `${copiedBytesMax} bytes in one step, of 24 MB`);
+    same(t, encodeMachine(step.value), bytes);
+  });
+}
+
+test('Machine.load: pauses within a large state', (t) => {
+  const image = large();
+  const { value: machine, pauses } = countPauses(Machine.load(image));
+  t.true(pauses >= 40, `${pauses} pauses`);
+  same(t, encodeMachine(machine.image()), encodeMachine(image));
 });

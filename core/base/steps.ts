@@ -1,0 +1,72 @@
+/**
+ * Long computations that pause. A generator yields after each step, and its caller decides whether the event loop runs
+ * in between. A step takes well under a millisecond on a PC.
+ */
+
+import type { Clock } from './ports.ts';
+
+export type Steps<T = void> = Generator<void, T, void>;
+
+/** A list whose items may be computed during the iteration. An array is one. */
+export interface Listing<T> extends Iterable<T> {
+  readonly length: number;
+}
+
+/** The weight of one step. An item of a few small fields weighs 1. */
+const STEP_WEIGHT = 512;
+/** Scanning this many bytes of a string takes as long as handling a small item. */
+export const BYTES_PER_WEIGHT = 128;
+/** One turn of the event loop runs steps for this long, and at most this many: a simulated clock stands still. */
+const TURN_MS = 4;
+const TURN_STEPS = 32;
+
+const one = (): number => 1;
+
+/** Visits all items, and pauses after each step's weight of them. */
+export function* each<T>(
+  items: Iterable<T>,
+  visit: (item: T) => void,
+  weigh: (item: T) => number = one,
+): Steps {
+  let weight = 0;
+  for (const item of items) {
+    visit(item);
+    weight += weigh(item);
+    if (weight < STEP_WEIGHT) continue;
+    weight = 0;
+    yield;
+  }
+}
+
+/** Like `each`, for a visitor that takes the items of one step together. It is called at least once. */
+export function* eachBatch<T>(
+  items: Iterable<T>,
+  visit: (batch: readonly T[]) => void,
+  weigh: (item: T) => number = one,
+): Steps {
+  let batch: T[] = [];
+  for (const _ of each(items, (item) => batch.push(item), weigh)) {
+    visit(batch);
+    batch = [];
+    yield;
+  }
+  visit(batch);
+}
+
+/** Runs all steps without a pause. */
+export function atOnce<T>(steps: Steps<T>): T {
+  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+}
+
+/** Runs the steps of one turn, or fewer if `isBlocked` becomes true. */
+export function runTurn<T>(
+  steps: Steps<T>,
+  clock: Pick<Clock, 'now'>,
+  isBlocked: () => boolean = () => false,
+): IteratorResult<void, T> {
+  const until = clock.now() + TURN_MS;
+  for (let count = 1; ; count++) {
+    const step = steps.next();
+    if (step.done === true || count === TURN_STEPS || isBlocked() || clock.now() >= until) return step;
+  }
+}
