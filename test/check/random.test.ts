@@ -53,12 +53,14 @@ function crowdedRegister(prng: Prng): Line[] {
 }
 
 test('checkHistory: never refuses a correct register, however many operations overlap', (t) => {
+  let decided = 0;
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const history = historyOf(crowdedRegister(new Prng(seed)));
     const { verdict, why } = checkHistory(history, { statesMax: 2_000 });
-    if (verdict === 'not-linearizable') return t.fail(`seed ${seed}: ${why.join(' ')}`);
+    t.not(verdict, 'not-linearizable', `seed ${seed}: ${why.join(' ')}`);
+    if (verdict === 'linearizable') decided++;
   }
-  t.pass();
+  t.true(decided > 0, 'the checker does not give up on every history');
 });
 
 test('checkHistory: the part that it shows of a wrong history is short, and is wrong by itself', (t) => {

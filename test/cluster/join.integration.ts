@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster, type Member } from '../support/cluster.ts';
 
 test('a new server can join even if it knows only one follower', async (t) => {
   const cluster = await Cluster.start(t, 2);
@@ -11,5 +11,15 @@ test('a new server can join even if it knows only one follower', async (t) => {
   await cluster.until(client, 'n3 votes', ({ members }) =>
     members.some(({ id, voter }) => id === 'n3' && voter),
   );
-  t.pass();
+  const { members } = await client.status();
+  t.deepEqual(
+    members
+      .map(({ id, voter, address }) => ({ id, voter, address }))
+      .sort((a, b) => a.id.localeCompare(b.id)),
+    cluster.members.map(({ id, address }) => ({ id, voter: true, address })),
+  );
+  // Without the follower, a write commits only if the new server stores it.
+  await cluster.kill(follower as Member);
+  await client.kv.put('after', 'joined');
+  t.is((await client.kv.get('after'))?.value, 'joined');
 });

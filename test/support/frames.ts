@@ -3,13 +3,14 @@
 import { Writer } from '#core/base/bytes.ts';
 import { type Fragment, type FragmentAck, type Frame, writeFrame } from '#core/wire/frame.ts';
 
-function encode(frame: Frame): Uint8Array {
+export function encodeFrame(frame: Frame): Uint8Array {
   const writer = new Writer();
   writeFrame(writer, frame);
   return writer.finish();
 }
 
-export const encodeMessageFrame = (message: Uint8Array): Uint8Array => encode({ type: 'message', message });
+export const encodeMessageFrame = (message: Uint8Array): Uint8Array =>
+  encodeFrame({ type: 'message', message });
 export const encodeFragmentFrame = (fragment: Fragment): Uint8Array =>
-  encode({ type: 'fragment', ...fragment });
-export const encodeAckFrame = (ack: FragmentAck): Uint8Array => encode({ type: 'fragment-ack', ...ack });
+  encodeFrame({ type: 'fragment', ...fragment });
+export const encodeAckFrame = (ack: FragmentAck): Uint8Array => encodeFrame({ type: 'fragment-ack', ...ack });

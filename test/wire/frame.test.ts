@@ -17,8 +17,10 @@ import {
   nonceOf,
 } from '#core/wire/frame.ts';
 import { mutated } from '../support/arbitrary.ts';
-import { encodeAckFrame, encodeFragmentFrame, encodeMessageFrame } from '../support/frames.ts';
+import { encodeAckFrame, encodeFragmentFrame, encodeFrame, encodeMessageFrame } from '../support/frames.ts';
+import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
+import { fuzzDecoder } from './fuzz.ts';
 
 const HEADER: Header = {
   kind: 'data',
@@ -109,16 +111,40 @@ test('decodeFrames: no frame, an empty message, an unknown kind and too long a b
   t.false(decodeFrames(encodeAckFrame({ id: 1, base: 0, bitmap: new Uint8Array(ACK_BITMAP_BYTES + 1) })).ok);
 });
 
-test('decodeHeader, decodeFrames: any bytes give a value or a problem, never an exception', (t) => {
-  const prng = new Prng(3);
+test('decodeFrames: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 3,
+    rounds: scale(100_000),
+    sample: (prng) =>
+      concatBytes([
+        encodeMessageFrame(prng.bytes(prng.between(1, 100))),
+        encodeFragmentFrame({
+          id: prng.between(0, 100_000),
+          index: 0,
+          count: 2,
+          size: 600,
+          part: prng.bytes(20),
+        }),
+        encodeAckFrame({ id: prng.between(0, 100_000), base: 1, bitmap: prng.bytes(8) }),
+      ]),
+    decode: decodeFrames,
+    encode: (frames) => concatBytes(frames.map(encodeFrame)),
+  });
+});
+
+test('decodeHeader: mutated bytes are refused with each of the six problems, or encode back to the same bytes', (t) => {
+  const prng = new Prng(4);
+  const problems = new Set<string>();
+  let accepted = 0;
   for (let round = 0; round < scale(100_000); round++) {
-    const plaintext = concatBytes([
-      encodeMessageFrame(prng.bytes(prng.between(1, 100))),
-      encodeFragmentFrame({ id: round, index: 0, count: 2, size: 600, part: prng.bytes(20) }),
-      encodeAckFrame({ id: round, base: 1, bitmap: prng.bytes(8) }),
-    ]);
-    decodeFrames(mutated(prng, plaintext));
-    decodeHeader(mutated(prng, encodeHeader(HEADER)));
+    const bytes = mutated(prng, encodeHeader(HEADER));
+    const header = decodeHeader(bytes);
+    if (typeof header === 'string') problems.add(header);
+    else {
+      accepted++;
+      same(t, encodeHeader(header), bytes.subarray(0, HEADER_BYTES), `round ${round}`);
+    }
   }
-  t.pass();
+  t.true(accepted > 0);
+  t.deepEqual([...problems].sort(), ['class', 'counter', 'kind', 'magic', 'short', 'version']);
 });

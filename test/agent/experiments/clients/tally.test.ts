@@ -55,6 +55,6 @@ test('Tally: nextWrite waits for a write that began after the call', async (t) =
   await new Promise((resolve) => setImmediate(resolve));
   t.false(came);
   tally.add(put(nowMs(), 1, 2));
-  await next;
-  t.pass();
+  await new Promise((resolve) => setImmediate(resolve));
+  t.true(came);
 });
