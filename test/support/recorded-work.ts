@@ -2,7 +2,6 @@
 // appends, appends without a lock, keys. They go on through every fault, and a client number ends with its first
 // unknown outcome.
 
-import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '#core/index.ts';
 import { logsOf, Prng, Worker } from '#core/sim/index.ts';
@@ -35,7 +34,7 @@ export class RecordedWork {
 
   private constructor(path: string, clients: readonly Client[]) {
     this.#history = new History(path, (line) => this.#onLine(line));
-    this.#workers = clients.map((client) => this.#work(client));
+    this.#workers = clients.map((client, at) => this.#work(client, new Prng(at + 1)));
   }
 
   static async start(
@@ -74,13 +73,12 @@ export class RecordedWork {
     awaited.resolve(Number(BigInt(line.completeNs as string) - awaited.sinceNs) / 1e6);
   }
 
-  async #work(client: Client): Promise<void> {
-    const prng = new Prng(randomInt(2 ** 32));
+  async #work(client: Client, prng: Prng): Promise<void> {
     const options = { client, recorder: this.#history, names: NAMES, mix: MIX, ends: this.#ends, prng };
     let worker = new Worker(options);
     while (!this.#stopping) {
       if (!(await worker.act())) worker = new Worker(options);
-      await sleep(randomInt(2, 20));
+      await sleep(prng.between(2, 20));
     }
   }
 

@@ -1,0 +1,70 @@
+// Turns groups of test files into commands, and says in which order and how many at a time they run.
+
+import { join } from 'node:path';
+import { ROOT } from './compile-cache.ts';
+import { KINDS } from './kinds.ts';
+import type { Schedulable } from './schedule.ts';
+import type { Group } from './select.ts';
+
+export interface Job extends Schedulable {
+  readonly command: readonly [string, ...string[]];
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Gets only the processor time that no other job wants. */
+  readonly isBackground?: boolean;
+}
+
+/** Tests often wait for a process, a lease or a timer, so it takes two of them to keep a core busy. */
+export const CAPACITY_PER_CORE = 2;
+
+/** The longest jobs start first, so that none runs alone at the end. */
+const LONGEST = ['test/deploy/ansible.system-soak.ts'];
+
+const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
+
+export const CHECKS: readonly Job[] = ['lint', 'types'].map((name) => ({
+  name,
+  weight: CAPACITY_PER_CORE,
+  command: ['npm', 'run', '-s', name],
+}));
+
+/** Builds what the system tests share, while other tests run. */
+export const PREPARE: Job = {
+  name: 'prepare',
+  weight: 1,
+  command: [process.execPath, 'test/support/prepare.ts'],
+};
+
+/** `titles` are ava's `--match` patterns. */
+export function jobOf({ name, kind, files }: Group, titles: readonly string[]): Job {
+  const { timeout, needsRoot } = KINDS[kind];
+  const ava = [process.execPath, AVA, `--timeout=${timeout}`] as const;
+  if (files.length > 1) {
+    const matches = titles.map((title) => title.replace(/^!?/, '--match=$&*.ts › '));
+    return {
+      name,
+      weight: 1,
+      // Serial, or one file's computation would delay the timers of another's tests.
+      command: [...ava, ...matches, '--serial', 'test/runner/shared-process.ts'],
+      environment: { BRAMBLE_TEST_FILES: JSON.stringify(files) },
+    };
+  }
+  const job: Job = {
+    name,
+    weight: 1,
+    command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
+  };
+  // The simulator has no real clock, so it can use the time that the other tests leave.
+  if (kind === 'sim') return { ...job, weight: 0, lane: 'sim', isBackground: true };
+  if (kind === 'soak')
+    return { ...job, environment: { BRAMBLE_TEST_SCALE: process.env.BRAMBLE_TEST_SCALE ?? 'full' } };
+  return needsRoot ? { ...job, weight: CAPACITY_PER_CORE, after: PREPARE.name } : job;
+}
+
+/** Background jobs, then the known long ones, then the heavy ones. */
+export function inStartOrder(jobs: readonly Job[]): Job[] {
+  const rank = ({ name, isBackground }: Job): number => {
+    if (isBackground) return -1;
+    return LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length;
+  };
+  return jobs.toSorted((left, right) => rank(left) - rank(right) || right.weight - left.weight);
+}
