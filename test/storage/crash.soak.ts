@@ -1,2 +1,2 @@
 // Tries every call and every state that a crash can leave, instead of samples.
-import './crash.test.ts';
+import './crash.integration.ts';

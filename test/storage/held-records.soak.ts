@@ -1,2 +1,2 @@
 // A thousand seeds instead of a hundred.
-import './held-records.test.ts';
+import './held-records.integration.ts';

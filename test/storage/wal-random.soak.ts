@@ -1,2 +1,2 @@
 // A thousand seeds instead of a hundred.
-import './wal-random.test.ts';
+import './wal-random.integration.ts';

@@ -1,2 +1,2 @@
 // A thousand seeds instead of a hundred.
-import './snapshot-transfer.test.ts';
+import './snapshot-transfer.integration.ts';
