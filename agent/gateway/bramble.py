@@ -1,540 +1,2331 @@
-"""A client of bramble's gateways: locks, append-only logs and keys.
-
-One file, the standard library alone, Python 3.8 or later. Any gateway serves it:
-
-    curl -O http://127.0.0.1:7780/v1/bramble.py
+# Generated from clients/python by bundle.py: edit the package, not this file. MIT License.
+"""A client for bramble's HTTP gateways: distributed locks, append-only logs and keys.
 
     import bramble
+
     client = bramble.Client(["http://10.0.0.11:7780", "http://10.0.0.12:7780"], token="...")
     with client.lock("files") as lock:
         client.append("file_7", "hello", lock=lock)
     for record in client.follow("file_7"):
         print(record.offset, record.text)
 
-If a gateway dies, the client goes on with the next one. It sends each write under an idempotency key of its own, so a
-write that it repeats happens once.
+AsyncClient has the same methods for asyncio. Both need only the standard library of Python 3.9 or later.
 """
 
+from __future__ import annotations
+
+import asyncio
 import base64
 import collections
-import http.client
+import contextlib
+import errno
+import functools
+import inspect
+import itertools
 import json
+import logging
+import math
+import operator
 import os
+import re
+import select
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
-import urllib.parse
-import uuid
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
+from typing import Any, Generic, NamedTuple, Protocol, TYPE_CHECKING, TypeVar, Union, cast
+from urllib.parse import quote, urlsplit
 
-__version__ = "checkout"
-__all__ = ["Client", "Lock", "Record", "Change", "Error", "OutcomeUnknown", "LockLost"]
 
-# A gateway sends a line every second on a connection that holds a lock, and a comment every ten seconds on a stream.
-LOCK_SILENT_S = 5
-STREAM_SILENT_S = 30
-PAUSE_S = 0.2
-# The states of answers that say nothing about the request: another gateway, or a later try, may do.
-PASSING = (502, 503, 504)
+# ----------------------------------------------------------------------------------------------------------------------
+# Checks the caller's arguments and encodes them for a request.
 
+def body_of(data: object, name: str) -> bytes:
+    if isinstance(data, str):
+        return data.encode("utf-8")
+    if isinstance(data, (bytes, bytearray, memoryview)):
+        return bytes(data)
+    raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
+
+
+def milliseconds_of(seconds: float, name: str) -> int:
+    if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
+        raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
+    if not 0 <= seconds < math.inf:
+        raise ValueError(f"{name} must be a finite number of seconds from 0, not {seconds}")
+    return round(seconds * 1000)
+
+
+def duration_of(seconds: float | None, name: str) -> str | None:
+    return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
+
+
+def condition_of(revision: int | None) -> dict[str, str]:
+    if revision is None:
+        return {}
+    return {"If-None-Match": "*"} if revision == 0 else {"If-Match": f'"{operator.index(revision)}"'}
+
+
+def path_of(collection: str, name: str) -> str:
+    """The path of a key, log or lock."""
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
+    # Some proxies refuse an encoded slash, and others rewrite "a//b" and "a/../b". So only such keys encode theirs.
+    keeps_slashes = collection == "kv" and {"", ".", ".."}.isdisjoint(name.split("/"))
+    return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
+
+
+def with_query(path: str, query: Mapping[str, object]) -> str:
+    """Appends parameters. None and False are left out."""
+    for name, value in query.items():
+        if value is not None and value is not False:
+            text = "true" if value is True else quote(str(value), safe="")
+            path += f"{'&' if '?' in path else '?'}{name}={text}"
+    return path
+
+
+def header_lines(headers: Mapping[str, str]) -> bytes:
+    for name, value in headers.items():
+        if not value.isprintable():
+            # The value may be a secret, so the message leaves it out.
+            raise ValueError(f"the value for the header {name} contains a control character")
+    return "".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode("utf-8")
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The errors that the client raises, and the problem details (RFC 9457) inside them.
 
 class Error(Exception):
-    """A gateway refused a request. `reason` is one word for programs, and `problem` the whole answer (RFC 9457)."""
+    """A request failed.
 
-    def __init__(self, problem):
+    `reason` names the cause for programs, `status` is the HTTP status or None, and `problem` is the whole response.
+    `may_have_happened` is False only if the request certainly had no effect.
+    """
+
+    def __init__(self, problem: Mapping[str, Any]) -> None:
         super().__init__(problem.get("detail") or problem.get("title") or "refused")
-        self.problem = problem
-        self.status = problem.get("status")
-        self.reason = problem.get("reason", "none")
-        self.may_have_happened = problem.get("mayHaveHappened", True)
+        self.problem: dict[str, Any] = dict(problem)
+        self.status: int | None = problem.get("status")
+        self.reason: str = problem.get("reason", "none")
+        self.may_have_happened: bool = problem.get("mayHaveHappened", True)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.problem,), self.__dict__
 
 
 class OutcomeUnknown(Error):
-    """No answer came in time: the request may or may not have happened."""
+    """A write was sent, and no response says whether it was executed. It may still be executed later."""
+
+
+class Unavailable(Error, ConnectionError):
+    """No gateway could serve the request within the timeout. The request had no effect."""
+
+
+class AccessDenied(Error):
+    """The API token is missing or unknown, or does not allow the request."""
+
+
+class NotFound(Error):
+    """The key, log or lock does not exist."""
+
+
+class ComparisonFailed(Error):
+    """The key does not have the expected revision or value."""
 
 
 class LockLost(Error):
-    """The lock has ended. Another client may have it by now."""
+    """The lock has ended. Another client may hold it by now."""
 
 
-class Record(collections.namedtuple("Record", "log offset data id")):
-    """A record of a log. `data` is bytes; `id` is what `follow` takes as `after` to go on behind the record."""
+class LockTimeout(Error):
+    """A `with` statement did not get its lock within `wait` seconds."""
 
-    __slots__ = ()
+
+def own_problem(reason: str, detail: str, status: int | None = None, *, in_doubt: bool = False) -> dict[str, Any]:
+    """Problem details for a failure that no gateway reported."""
+    return {"status": status, "code": None, "reason": reason, "detail": detail, "mayHaveHappened": in_doubt}
+
+
+def refusal(problem: Mapping[str, Any]) -> Error:
+    """The error for a request that had no effect."""
+    status = problem.get("status")
+    kind: type[Error] = Error
+    if problem["reason"] == "proxy":
+        pass  # A proxy's status says nothing about keys or API tokens.
+    elif status in (401, 403):
+        kind = AccessDenied
+    elif status == 404 and problem["reason"] != "no-such-route":
+        kind = NotFound
+    elif status == 412:
+        kind = ComparisonFailed
+    return kind(dict(problem, mayHaveHappened=False))
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# How the client waits: by blocking the thread, or on an asyncio event loop.
+#
+# All logic is written once, as coroutines that wait only through a Runtime. The blocking runtime never suspends a
+# coroutine, so `run_blocking` completes it in one step, without an event loop.
+
+T = TypeVar("T")
+
+# Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
+_WAIT_MAX_S = 86_400.0
+_BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
+
+
+def now() -> float:
+    """Monotonic seconds. On Linux they include a suspend, during which leases keep expiring."""
+    return time.monotonic() if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
+
+
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("a coroutine of the blocking runtime was suspended")
+
+
+class PerProcess(Generic[T]):
+    """State that a forked child must not share with its parent. The child gets a new value."""
+
+    def __init__(self, create: Callable[[], T]) -> None:
+        self._create = create
+        self._values = {os.getpid(): create()}
+
+    def get(self) -> T:
+        pid = os.getpid()
+        if pid not in self._values:
+            self._values.setdefault(pid, self._create())
+            for other in set(self._values) - {pid}:
+                self._values.pop(other, None)
+        return self._values[pid]
+
+
+class Flag(Protocol):
+    """An event that is set once, from any thread."""
+
+    def set(self) -> None: ...
+    async def wait(self, timeout: float) -> None: ...
+
+
+class Runtime(Protocol):
+    def flag(self) -> Flag: ...
+    def caller(self) -> object:
+        """Identifies the current thread or task."""
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None: ...
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        """Runs `cleanup` to its end, even if the caller is cancelled."""
+
+    async def sleep(self, seconds: float) -> None: ...
+    async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        """Waits until the socket is readable or writable. Returns False after the timeout."""
+
+
+class _ThreadFlag:
+    def __init__(self) -> None:
+        self._event = threading.Event()
+
+    def set(self) -> None:
+        self._event.set()
+
+    async def wait(self, timeout: float) -> None:
+        self._event.wait(min(timeout, _WAIT_MAX_S))
+
+
+class BlockingRuntime:
+    def flag(self) -> Flag:
+        return _ThreadFlag()
+
+    def caller(self) -> object:
+        return threading.get_ident()
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
+        threading.Thread(target=run_blocking, args=(work,), name=name, daemon=True).start()
+
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        return await cleanup
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def resolve(self, host: str, port: int) -> Sequence[Any]:
+        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        timeout = min(timeout, _WAIT_MAX_S)
+        if not hasattr(select, "poll"):
+            return any(select.select([] if writing else [sock], [sock] if writing else [], [sock], timeout))
+        poll = select.poll()
+        poll.register(sock, select.POLLOUT if writing else select.POLLIN)
+        return bool(poll.poll(timeout * 1000))
+
+
+def _settle(future: asyncio.Future[bool], result: bool) -> None:
+    if not future.done():
+        future.set_result(result)
+
+
+class _LoopFlag:
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._future: asyncio.Future[bool] = self._loop.create_future()
+
+    def set(self) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop is closed, so nothing waits.
+            self._loop.call_soon_threadsafe(_settle, self._future, True)
+
+    async def wait(self, timeout: float) -> None:
+        await asyncio.wait([self._future], timeout=min(timeout, _WAIT_MAX_S))
+
+
+class AsyncioRuntime:
+    """Sockets are registered with the loop only while a task waits, so a client outlives any one loop."""
+
+    def __init__(self) -> None:
+        self._tasks: set[asyncio.Task[Any]] = set()
+
+    def flag(self) -> Flag:
+        return _LoopFlag()
+
+    def caller(self) -> object:
+        return asyncio.current_task()
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
+        self._start(work).set_name(name)
+
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        return await asyncio.shield(self._start(cleanup))
+
+    def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)  # The loop keeps only weak references.
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def resolve(self, host: str, port: int) -> Sequence[Any]:
+        # A numeric address skips the loop's thread pool, which the program may keep busy.
+        with contextlib.suppress(socket.gaierror):
+            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        return await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        loop = asyncio.get_running_loop()
+        add, remove = (loop.add_writer, loop.remove_writer) if writing else (loop.add_reader, loop.remove_reader)
+        future: asyncio.Future[bool] = loop.create_future()
+        descriptor = sock.fileno()
+        add(descriptor, _settle, future, True)
+        timer = loop.call_later(min(timeout, _WAIT_MAX_S), _settle, future, False)
+        try:
+            return await future
+        finally:
+            timer.cancel()
+            remove(descriptor)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# A client's configuration, checked once. No message here quotes a URL or the API token: either may hold a secret.
+
+DEFAULT_URL = "http://127.0.0.1:7780"
+
+
+class Address(NamedTuple):
+    host: str
+    port: int
+    is_tls: bool
+    #: The value of the Host header.
+    authority: str
+    #: The path below which a proxy serves the gateway, without a final slash.
+    prefix: str
+
+    def __str__(self) -> str:
+        return f"{'https' if self.is_tls else 'http'}://{self.authority}{self.prefix}"
+
+
+class Settings:
+    def __init__(
+        self,
+        gateways: str | Iterable[str],
+        token: str | None,
+        timeout: float,
+        cafile: str | os.PathLike[str] | None,
+        name: str | None,
+    ) -> None:
+        urls = [gateways] if isinstance(gateways, str) else list(gateways)
+        if not urls:
+            raise ValueError("gateways must contain at least one URL")
+        if not 0 < timeout <= math.inf:
+            raise ValueError(f"timeout must be a positive number of seconds, not {timeout}")
+        self.addresses = [_address(url, f"gateway URL {at + 1}") for at, url in enumerate(urls)]
+        self.timeout = timeout
+        self.cafile = None if cafile is None else os.path.abspath(cafile)
+        uses_tls = any(address.is_tls for address in self.addresses)
+        self.tls = ssl.create_default_context(cafile=self.cafile) if uses_tls else None
+        self._token = None if token is None else _api_token(token)
+        self.headers = {"Bramble-Client": _holder_name(name)}
+        if self._token:
+            self.headers["Authorization"] = f"Bearer {self._token}"
+
+    def redact(self, text: str) -> str:
+        """Removes the API token and lease secrets from text that a peer may have echoed."""
+        text = re.sub(r"(?<=/leases/)[0-9a-f]{32}", "[hidden]", text)
+        return text.replace(self._token, "[hidden]") if self._token else text
+
+
+def _address(url: str, label: str) -> Address:
+    if not isinstance(url, str):
+        raise TypeError(f"{label} must be str, not {type(url).__name__}")
+    if "@" in url:
+        raise ValueError(f"{label} contains a user or password: pass the API token as token=")
+    try:
+        parts = urlsplit(url.strip())
+        host, port, authority = parts.hostname, parts.port, parts.netloc.encode("idna").decode("ascii")
+    except ValueError:
+        host = None
+    if not host or parts.scheme not in ("http", "https") or re.search(r"[\s,]", authority):
+        raise ValueError(f"{label} must have the form http://HOST:PORT or https://HOST:PORT; pass several as a list")
+    if parts.query or parts.fragment:
+        raise ValueError(f"{label} must not have a query or a fragment")
+    is_tls = parts.scheme == "https"
+    prefix = quote(parts.path.rstrip("/"), safe="/%")
+    # Programs pass the API's base URL, too. Every request adds its own /v1.
+    prefix = re.sub(r"/v1$", "", prefix)
+    return Address(host, port or (443 if is_tls else 80), is_tls, authority, prefix)
+
+
+def _api_token(token: str) -> str:
+    if not isinstance(token, str):
+        raise TypeError(f"token must be str, not {type(token).__name__}")
+    token = token.lstrip("\ufeff").strip()  # A token that was read from a file may have a BOM and a line end.
+    if not re.fullmatch(r"[!-~]*", token):
+        raise ValueError("token contains a space, a control character or a character outside ASCII")
+    return token
+
+
+def _holder_name(name: str | None) -> str:
+    if name is None:
+        name = os.path.basename(sys.argv[0]) if getattr(sys, "argv", None) else ""
+    printable = "".join(character if character.isprintable() else " " for character in name)
+    return " ".join(printable.split()) or "python"
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# One HTTP/1.1 connection (RFC 9112) on a non-blocking socket.
+#
+# The standard library has no HTTP client for asyncio, and this one serves both runtimes. Every failure is an OSError.
+# No message quotes what the peer sent, since that may echo the API token.
+
+_HEAD_BYTES_MAX = 65_536
+_RECEIVE_BYTES = 65_536
+# A gateway closes a connection that is idle for 30 s. A request must not race with that.
+_IDLE_MAX_S = 20.0
+_STATUS_LINE = re.compile(r"HTTP/1\.([01]) (\d{3})\b")
+_CHUNK_LINE = re.compile(rb"([0-9a-fA-F]{1,15})[ \t]*(?:;|$)")
+_WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
+
+
+class Connection:
+    def __init__(self, runtime: Runtime) -> None:
+        self._runtime = runtime
+        self._socket: socket.socket | None = None
+        self._buffer = bytearray()
+        self._is_chunked = False
+        # The bytes that remain of the body or of its current chunk; infinite if the body ends with the connection.
+        self._left: float = 0
+        self._keeps_alive = False
+        self._used_at = 0.0
+        #: How long one wait for the peer may take.
+        self.timeout = math.inf
+        #: The time at which any wait ends.
+        self.deadline = math.inf
+        #: Whether the current request was sent completely. If not, the peer cannot have executed it.
+        self.is_sent = False
+        self.status = 0
+        self.headers: dict[str, str] = {}
+
+    def close(self) -> None:
+        # No shutdown(): after a fork, the other process may still use the connection.
+        if self._socket is not None:
+            self._socket.close()
+        self._socket = None
+
+    __del__ = close
 
     @property
-    def text(self):
+    def is_open(self) -> bool:
+        return self._socket is not None
+
+    def is_reusable(self) -> bool:
+        """Whether the last response is complete and the peer has neither closed nor sent anything since."""
+        if not self._keeps_alive or self._left or self._is_chunked or self._buffer:
+            return False
+        try:
+            self._open_socket().recv(1)
+        except _WOULD_BLOCK:
+            return now() - self._used_at < _IDLE_MAX_S
+        except OSError:
+            pass
+        return False
+
+    async def connect(self, address: Address, tls: ssl.SSLContext | None) -> None:
+        *others, last = await self._runtime.resolve(address.host, address.port)
+        for candidate in others:
+            try:
+                await self._connect_to(candidate, share=1 / (len(others) + 1))
+                break
+            except OSError:
+                self.close()
+        else:
+            await self._connect_to(last, share=1)
+        if address.is_tls and tls is not None:
+            secure = tls.wrap_socket(self._open_socket(), server_hostname=address.host, do_handshake_on_connect=False)
+            self._socket = secure
+            while True:
+                try:
+                    return secure.do_handshake()
+                except _WOULD_BLOCK as blocked:
+                    await self._wait(writing=isinstance(blocked, ssl.SSLWantWriteError))
+
+    async def _connect_to(self, candidate: Any, share: float) -> None:
+        family, kind, protocol, _, target = candidate
+        self._socket = sock = socket.socket(family, kind, protocol)
+        sock.setblocking(False)
+        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        code = sock.connect_ex(target)
+        if code in (errno.EINPROGRESS, errno.EWOULDBLOCK):
+            await self._wait(writing=True, share=share)
+            code = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+        if code:
+            raise OSError(code, os.strerror(code))
+
+    async def request(self, message: bytes) -> None:
+        """Sends a request and reads the head of its response."""
+        self._keeps_alive = False
+        try:
+            await self._send(message)
+            self.is_sent = True
+        except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+            pass  # A gateway refuses an oversized body before its end. That response may have arrived.
+        await self._read_head()
+        while self.status < 200:
+            await self._read_head()
+
+    async def read_piece(self) -> bytes:
+        """The next bytes of the body; empty at its end."""
+        if self._is_chunked and not self._left:
+            await self._begin_chunk()
+        if not self._left:
+            return b""
+        if not self._buffer and not await self._receive(may_end=self._left == math.inf):
+            self._left = 0
+            return b""
+        size = int(min(self._left, len(self._buffer)))
+        piece = bytes(self._buffer[:size])
+        del self._buffer[:size]
+        self._left -= size
+        return piece
+
+    async def read_body(self) -> bytes:
+        pieces = []
+        while piece := await self.read_piece():
+            pieces.append(piece)
+        self._used_at = now()
+        return b"".join(pieces)
+
+    async def _read_head(self) -> None:
+        status_line, *lines = (await self._read_until(b"\r\n\r\n")).decode("latin-1").split("\r\n")
+        match = _STATUS_LINE.match(status_line)
+        if match is None:
+            raise ConnectionError("the response is not HTTP/1.1")
+        self.status = int(match[2])
+        fields = (line.partition(":") for line in lines)
+        self.headers = {name.lower(): value.strip() for name, _, value in fields}
+        self._is_chunked = False
+        if self.status < 200 or self.status in (204, 304):
+            self._left = 0
+        elif "chunked" in self.headers.get("transfer-encoding", "").lower():
+            self._is_chunked, self._left = True, 0
+        elif "content-length" not in self.headers:
+            self._left = math.inf
+        elif self.headers["content-length"].isdecimal():
+            self._left = int(self.headers["content-length"])
+        else:
+            raise ConnectionError("the response has an invalid Content-Length")
+        will_close = match[1] == "0" or "close" in self.headers.get("connection", "").lower()
+        self._keeps_alive = self.is_sent and not will_close and self._left != math.inf
+
+    async def _begin_chunk(self) -> None:
+        # An empty line is the end of the previous chunk.
+        match = _CHUNK_LINE.match(await self._read_until(b"\r\n") or await self._read_until(b"\r\n"))
+        if match is None:
+            raise ConnectionError("the response has an invalid chunk")
+        self._left = int(match[1], 16)
+        if not self._left:
+            while await self._read_until(b"\r\n"):
+                pass  # Trailer fields.
+            self._is_chunked = False
+
+    async def _read_until(self, end: bytes) -> bytes:
+        while (at := self._buffer.find(end)) < 0:
+            if len(self._buffer) > _HEAD_BYTES_MAX:
+                raise ConnectionError("the response is not HTTP/1.1")
+            await self._receive(may_end=False)
+        found = bytes(self._buffer[:at])
+        del self._buffer[: at + len(end)]
+        return found
+
+    async def _send(self, message: bytes) -> None:
+        rest = memoryview(message)
+        while rest:
+            try:
+                rest = rest[self._open_socket().send(rest[:_RECEIVE_BYTES]) :]
+            except _WOULD_BLOCK as blocked:
+                await self._wait(writing=not isinstance(blocked, ssl.SSLWantReadError))
+
+    async def _receive(self, may_end: bool) -> bool:
+        sock = self._open_socket()
+        writing = False
+        while True:
+            if not (isinstance(sock, ssl.SSLSocket) and sock.pending()):
+                await self._wait(writing)
+            try:
+                data = sock.recv(_RECEIVE_BYTES)
+            except _WOULD_BLOCK as blocked:
+                writing = isinstance(blocked, ssl.SSLWantWriteError)
+                continue
+            if not data and not may_end:
+                raise ConnectionError("the connection closed before the response was complete")
+            self._buffer += data
+            return bool(data)
+
+    async def _wait(self, writing: bool, share: float = 1) -> None:
+        timeout = max(0, min(self.timeout, self.deadline - now())) * share
+        if not await self._runtime.ready(self._open_socket(), writing, timeout):
+            raise TimeoutError(f"no response within {timeout:.3g} s")
+
+    def _open_socket(self) -> socket.socket:
+        if self._socket is None:
+            raise ConnectionError("the connection is closed")
+        return self._socket
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Sends a request until a gateway responds: connection pool, failover and retries.
+#
+# Invariant: once an attempt of a write may have been executed, the write ends in the cluster's own response or in
+# OutcomeUnknown. A later refusal by a gateway or a proxy never removes that doubt.
+
+logger = logging.getLogger("bramble")
+
+# A gateway that sends nothing for this long is skipped. The time doubles whenever all gateways have timed out, so that
+# a slow cluster still gets to respond.
+ATTEMPT_TIMEOUT_S = 2.0
+_PAUSE_FIRST_S = 0.05
+_PAUSE_MAX_S = 0.5
+_IDLE_CONNECTIONS_MAX = 64
+_TRANSIENT_STATUSES = (None, 408, 429, 502, 503, 504)
+# The state machine records these refusals (not found, comparison failed), so they are the response to every attempt.
+_RECORDED_CODES = (1, 6)
+
+
+def is_transient(problem: Mapping[str, Any]) -> bool:
+    """Whether another gateway, or a later attempt, may succeed."""
+    return problem.get("status") in _TRANSIENT_STATUSES and problem["reason"] != "version-too-low"
+
+
+def lacks_client_ids(problem: Mapping[str, Any]) -> bool:
+    """Whether the response comes from a gateway that is too old for numbered writes."""
+    return problem["reason"] == "bad-request" and '"client-id" is unknown' in str(problem.get("detail"))
+
+
+class Request(NamedTuple):
+    method: str
+    target: str
+    headers: Mapping[str, str] = {}
+    body: bytes = b""
+    #: Whether an attempt without a response leaves the outcome in doubt.
+    is_write: bool = False
+    #: False: an attempt that may have been executed is the last one.
+    is_repeatable: bool = True
+    #: The caller reads the body from `Response.connection`.
+    is_stream: bool = False
+    #: The body has a field that a gateway without client ids would ignore.
+    needs_new_gateway: bool = False
+    attempt_timeout: float = ATTEMPT_TIMEOUT_S
+    #: How long the gateway may delay its response on purpose.
+    long_poll: float = 0
+    is_transient: Callable[[Mapping[str, Any]], bool] = is_transient
+
+
+class Response(NamedTuple):
+    headers: Mapping[str, str]
+    body: bytes
+    #: When the attempt that got this response began.
+    sent_at: float
+    gateway: int
+    connection: Connection
+
+    def json(self) -> Any:
+        return json.loads(self.body)
+
+
+class _AttemptFailed(Exception):
+    def __init__(self, problem: dict[str, Any], timed_out: bool = False) -> None:
+        super().__init__()
+        self.problem = problem
+        self.timed_out = timed_out
+
+
+class Gateways:
+    """All threads or tasks of a client use the same gateway until it fails."""
+
+    def __init__(self, settings: Settings, runtime: Runtime) -> None:
+        self.settings = settings
+        self.runtime = runtime
+        self.current = 0
+        self._header_lines = header_lines(settings.headers)
+        self._idle: PerProcess[list[collections.deque[Connection]]] = PerProcess(
+            lambda: [collections.deque(maxlen=_IDLE_CONNECTIONS_MAX) for _ in settings.addresses]
+        )
+
+    def close(self) -> None:
+        for idle in self._idle.get():
+            idle.clear()  # A connection closes with its last reference.
+
+    def leave(self, gateway: int) -> None:
+        """Fails over. If several requests fail at one gateway, only the first moves the client."""
+        self._idle.get()[gateway].clear()
+        if self.current == gateway:
+            self.current = (gateway + 1) % len(self.settings.addresses)
+
+    async def send(self, request: Request, parse: Callable[[Response], T], deadline: float | None = None) -> T:
+        """Returns the parsed response. Retries until `deadline`, by default for the client's timeout."""
+        began = now()
+        deadline = began + self.settings.timeout if deadline is None else deadline
+        count = len(self.settings.addresses)
+        first_timeout = min(request.attempt_timeout, max(0, deadline - began - request.long_poll) / (count + 1))
+        # An attempt with hardly any time would only put a write in doubt.
+        last_start = deadline - min(_PAUSE_MAX_S, (deadline - began) / 10)
+        in_doubt = False
+        timeouts = 0
+        for attempt in itertools.count(1):
+            gateway = self.current
+            timeout = first_timeout * 2 ** min(timeouts // count, 4) + request.long_poll
+            try:
+                return await self._attempt(gateway, request, parse, timeout, deadline)
+            except _AttemptFailed as failure:
+                problem = failure.problem
+                timeouts += failure.timed_out
+            in_doubt = in_doubt or (request.is_write and problem.get("mayHaveHappened", True))
+            if not request.is_transient(problem) and not (in_doubt and lacks_client_ids(problem)):
+                is_recorded = problem.get("code") in _RECORDED_CODES and not problem.get("mayHaveHappened", True)
+                raise _unknown(problem) if in_doubt and not is_recorded else refusal(problem)
+            logger.debug("Attempt %d failed: %s", attempt, problem.get("detail"))
+            self.leave(gateway)
+            pause = 0 if attempt % count else min(_PAUSE_MAX_S, _PAUSE_FIRST_S * 2 ** min(attempt // count - 1, 4))
+            if now() + pause >= last_start or (in_doubt and not request.is_repeatable):
+                break
+            await self.runtime.sleep(pause)
+        raise _unknown(problem) if in_doubt else Unavailable(dict(problem, mayHaveHappened=False))
+
+    async def _attempt(
+        self, gateway: int, request: Request, parse: Callable[[Response], T], timeout: float, deadline: float
+    ) -> T:
+        address = self.settings.addresses[gateway]
+        message = self._message(gateway, request)
+        sent_at = now()
+        connection = self._connection(gateway)
+        connection.timeout, connection.deadline, connection.is_sent = timeout, deadline, False
+        try:
+            if not connection.is_open:
+                await connection.connect(address, self.settings.tls)
+            await connection.request(message)
+            connection.deadline = math.inf  # A long body may take its time, as long as it makes progress.
+            status, headers = connection.status, connection.headers
+            if request.is_stream and status < 300:
+                return parse(Response(headers, b"", sent_at, gateway, connection))
+            body = await connection.read_body()
+            if status < 300:
+                result = parse(Response(headers, body, sent_at, gateway, connection))
+        except BaseException as error:
+            connection.close()
+            if isinstance(error, OSError):
+                cause = error.verify_message if isinstance(error, ssl.SSLCertVerificationError) else str(error)
+            elif isinstance(error, (ValueError, LookupError, TypeError, AttributeError)):
+                cause = "the response is not that of a bramble gateway"
+            else:
+                raise
+            in_doubt = request.is_write and connection.is_sent
+            detail = self.settings.redact(f"{request.method} {address}{request.target.partition('?')[0]}: {cause}")
+            problem = own_problem("unreachable", detail, in_doubt=in_doubt)
+            raise _AttemptFailed(problem, isinstance(error, TimeoutError)) from None
+        self._idle.get()[gateway].append(connection)
+        if status >= 300:
+            raise _AttemptFailed(self._problem(gateway, status, body))
+        return result
+
+    def _connection(self, gateway: int) -> Connection:
+        idle = self._idle.get()[gateway]
+        while True:
+            try:
+                connection = idle.pop()
+            except IndexError:
+                return Connection(self.runtime)
+            if connection.is_reusable():
+                return connection
+            connection.close()
+
+    def _message(self, gateway: int, request: Request) -> bytes:
+        address = self.settings.addresses[gateway]
+        length = "" if request.method == "GET" else f"Content-Length: {len(request.body)}\r\n"
+        start = f"{request.method} {address.prefix}{request.target} HTTP/1.1\r\nHost: {address.authority}\r\n{length}"
+        return b"".join((start.encode(), self._header_lines, header_lines(request.headers), b"\r\n", request.body))
+
+    def _problem(self, gateway: int, status: int, body: bytes) -> dict[str, Any]:
+        redact = self.settings.redact
+        try:
+            problem = json.loads(body)
+        except ValueError:
+            problem = None
+        if isinstance(problem, dict) and isinstance(problem.get("reason"), str) and "mayHaveHappened" in problem:
+            texts = {name: redact(problem[name]) for name in ("title", "detail") if isinstance(problem.get(name), str)}
+            return {**problem, **texts, "status": status}
+        # A proxy may have forwarded the request before it failed.
+        text = " ".join(redact(body.decode("utf-8", "replace")).split())[:200]
+        detail = f"HTTP {status} from {self.settings.addresses[gateway]}: {text}"
+        return own_problem("proxy", detail, status, in_doubt=status >= 500)
+
+
+def _unknown(problem: Mapping[str, Any]) -> Error:
+    reason = "outcome-unknown" if problem["reason"] == "unreachable" else problem["reason"]
+    detail = f"The write may or may not have been executed. Last error: {problem.get('detail')}"
+    return OutcomeUnknown(dict(problem, reason=reason, detail=detail, mayHaveHappened=True))
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# A stream of server-sent events that resumes at another gateway after any failure.
+
+# A gateway sends a comment every ten seconds.
+_SILENCE_MAX_S = 15.0
+_RECONNECT_PAUSE_S = 0.2
+
+
+class Event(NamedTuple):
+    #: "message" by default, and "comment" for a keep-alive.
+    name: str
+    id: str | None
+    data: str
+
+
+class EventParser:
+    """Returns only complete events, so a broken connection never moves the position past an undelivered one."""
+
+    def __init__(self) -> None:
+        self._partial = bytearray()
+        self._name = "message"
+        self._id: str | None = None
+        self._data: list[str] = []
+
+    def feed(self, piece: bytes) -> list[Event]:
+        self._partial += piece
+        if b"\n" not in piece:
+            return []
+        *lines, self._partial = self._partial.split(b"\n")
+        events = []
+        for line in (raw.decode("utf-8", "replace").rstrip("\r") for raw in lines):
+            field, _, value = line.partition(":")
+            value = value[1:] if value.startswith(" ") else value
+            if not line:
+                if self._data or self._id is not None:
+                    events.append(Event(self._name, self._id, "\n".join(self._data)))
+                self._name, self._id, self._data = "message", None, []
+            elif not field:
+                events.append(Event("comment", None, ""))
+            elif field == "event":
+                self._name = value
+            elif field == "id":
+                self._id = value
+            elif field == "data":
+                self._data.append(value)
+        return events
+
+
+class EventStream:
+    """Until its first connection it fails like any request. After that it outlasts every outage."""
+
+    def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
+        self._gateways = gateways
+        self._target = target
+        self._response: Response | None = None
+        self._pid = os.getpid()
+        self._parser = EventParser()
+        self._events: collections.deque[Event] = collections.deque()
+        self.has_connected = False
+        #: The target of a connection that has no `last_id` to resume from.
+        self.first_target = target
+        self.last_id = last_id
+
+    def close(self) -> None:
+        if self._response is not None:
+            self._response.connection.close()
+        self._response = None
+
+    async def next(self) -> Event:
+        while not self._events:
+            if self._pid != os.getpid():
+                self._pid = os.getpid()
+                self.close()
+            response = self._response or await self._connect()
+            try:
+                piece = await response.connection.read_piece()
+            except OSError:
+                piece = b""
+            if piece:
+                self._events.extend(self._parser.feed(piece))
+            else:
+                self.close()
+                self._gateways.leave(response.gateway)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        event = self._events.popleft()
+        if event.id is not None:
+            self.last_id = event.id
+        return event
+
+    async def _connect(self) -> Response:
+        headers = {"Accept": "text/event-stream"}
+        if self.last_id is not None:
+            headers["Last-Event-ID"] = self.last_id
+        target = self.first_target if self.last_id is None else self._target
+        while self._response is None:
+            try:
+                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
+            except Unavailable as error:
+                if not self.has_connected:
+                    raise
+                logger.warning("Still reconnecting to %s: %s", self._target, error)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        self.has_connected = True
+        self._parser = EventParser()
+        return self._response
+
+
+def _stream_of(response: Response) -> Response:
+    if not response.headers["content-type"].startswith("text/event-stream"):
+        raise ValueError("not an event stream")
+    response.connection.timeout = _SILENCE_MAX_S
+    return response
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Releases the leases of a process that has died, so that the next client need not wait for their TTL.
+#
+# A closed connection cannot prove a death: a proxy that restarts closes it too, while the holder lives and still relies
+# on its lock. A pipe can. With its first lock, a process starts a small watchdog process and reports its leases through
+# a pipe. The kernel closes the pipe when the process ends, and the watchdog then releases what is left.
+#
+# This only shortens the wait. If the watchdog cannot start, misses a line or is killed too, the leases expire.
+
+# A line is "LEASE JSON" to register a lease, or "LEASE" to forget it. Imports come last, to keep the process small.
+_WATCHDOG_PROGRAM = """# bramble: releases the locks of its parent process when that dies
+import sys
+leases = {}
+for line in sys.stdin.buffer:
+    lease, _, where = line.strip().partition(b" ")
+    if where:
+        leases[lease] = where
+    else:
+        leases.pop(lease, None)
+if leases:
+    import http.client, json, signal, ssl
+    signal.alarm(20)
+for lease, where in leases.items():
+    addresses, headers, cafile = json.loads(where)
+    for host, port, is_tls, _, prefix in addresses * 2:
+        kind = http.client.HTTPSConnection if is_tls else http.client.HTTPConnection
+        tls = {"context": ssl.create_default_context(cafile=cafile)} if is_tls else {}
+        try:
+            connection = kind(host, port, timeout=2, **tls)
+            connection.request("DELETE", prefix + "/v1/leases/" + lease.decode(), None, headers)
+            if connection.getresponse().status < 500:
+                break
+        except (OSError, http.client.HTTPException):
+            pass
+"""
+
+# The shell exits at once, so the watchdog is no child that the program would have to wait for. It ignores SIGTERM,
+# which systemd sends to all processes of a unit.
+_DETACH = """trap '' TERM HUP; exec 3<&0; "$@" <&3 3<&- &"""
+
+
+class Watchdog:
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self._has_started = False
+        # The read end stays open too, so that a write never raises SIGPIPE.
+        self._pipe: tuple[int, int] | None = None
+
+    def register(self, lease: str, gateways: Gateways) -> None:
+        with self._mutex:
+            if not self._has_started:
+                self._has_started = True
+                self._start()
+        settings = gateways.settings
+        addresses = settings.addresses[gateways.current :] + settings.addresses[: gateways.current]
+        headers = {name: value for name, value in settings.headers.items() if name == "Authorization"}
+        self._write(f"{lease} {json.dumps([addresses, headers, settings.cafile])}\n")
+
+    def forget(self, lease: str) -> None:
+        self._write(f"{lease}\n")
+
+    def after_fork(self) -> None:
+        """A child that kept the pipe open would hide its parent's death."""
+        for descriptor in self._pipe or ():
+            with contextlib.suppress(OSError):
+                os.close(descriptor)
+        self._mutex, self._has_started, self._pipe = threading.Lock(), False, None
+
+    def _start(self) -> None:
+        # In an embedded or frozen interpreter, sys.executable is another program.
+        is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
+        if os.name != "posix" or not is_python or getattr(sys, "frozen", False):
+            return
+        command = ["/bin/sh", "-c", _DETACH, "sh", sys.executable, "-I", "-S", "-c", _WATCHDOG_PROGRAM]
+        try:
+            self._pipe = reader, writer = os.pipe()
+            os.set_blocking(writer, False)
+            null = subprocess.DEVNULL
+            subprocess.run(command, stdin=reader, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True)
+        except (OSError, subprocess.SubprocessError) as error:
+            logger.info("No watchdog, so the locks of a crashed process end with their TTL: %s", type(error).__name__)
+
+    def _write(self, line: str) -> None:
+        if self._pipe is not None:
+            with contextlib.suppress(OSError):
+                os.write(self._pipe[1], line.encode())
+
+
+WATCHDOG = Watchdog()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=WATCHDOG.after_fork)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# One hold of a lock: the wait, the renewals and the release.
+#
+# The lock belongs to a lease alone, never to a connection. So no broken connection, proxy or gateway can end it early.
+#
+# Invariants:
+# - The holder relies on the lock only until `ttl` after it sent the last request that confirmed its fencing token. The
+#   servers count from a later moment, so they cannot have passed the lock on before then.
+# - A loss is final, and a lease's name is never used for a second hold.
+
+# The servers' clocks may run this much faster than ours.
+_CLOCK_DRIFT = 0.005
+_ATTEMPT_TIMEOUT_MIN_S = 0.2
+_LONG_POLL_MAX_S = 5.0
+# An acquire with a timeout may take this much longer to reach a gateway.
+_FAILOVER_S = 5.0
+# How long to try to end a lease that the caller does not hold. It expires anyway.
+_CLEANUP_S = 1.0
+_RENEWAL_PAUSE_S = 0.05
+
+
+class LockOptions(NamedTuple):
+    name: str
+    shared: bool
+    slots: int | None
+    ttl: float
+    has_watchdog: bool
+
+
+class _Grant(NamedTuple):
+    #: None: the lease waits.
+    token: int | None
+    ttl: float
+    sent_at: float
+
+    @property
+    def deadline(self) -> float:
+        return self.sent_at + self.ttl * (1 - _CLOCK_DRIFT)
+
+
+def _grant_of(response: Response) -> _Grant:
+    body = response.json()
+    return _Grant(body["token"], body["ttlMs"] / 1000, response.sent_at)
+
+
+class Lease:
+    def __init__(self, gateways: Gateways, options: LockOptions) -> None:
+        self._gateways = gateways
+        self._options = options
+        self._name = os.urandom(16).hex()
+        self._path = f"/v1/leases/{self._name}"
+        self._attempt_timeout = min(ATTEMPT_TIMEOUT_S, max(_ATTEMPT_TIMEOUT_MIN_S, options.ttl / 8))
+        self._grant = _Grant(None, options.ttl, -math.inf)
+        self._loss: Mapping[str, Any] | None = None
+        self._ended = gateways.runtime.flag()
+        self._pid = os.getpid()
+        self.is_released = False
+
+    @property
+    def token(self) -> int | None:
+        return self._grant.token
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this is a forked child's copy of its parent's lease."""
+        return self._pid != os.getpid()
+
+    @property
+    def remaining(self) -> float:
+        return 0.0 if self.is_released or self.loss() else max(0.0, self._grant.deadline - now())
+
+    def loss(self) -> Mapping[str, Any] | None:
+        """Why the lock was lost, or None. This reads the clock, so it does not depend on the renewing thread."""
+        if self._loss is None and not self.is_released:
+            if self.is_inherited:
+                return self._lost_because("it belongs to the parent process")
+            if now() >= self._grant.deadline:
+                self.lose(self._lost_because(f"no renewal was confirmed within its TTL of {self._grant.ttl:g} s"))
+        return self._loss
+
+    def lose(self, problem: Mapping[str, Any]) -> None:
+        if self._loss is None and not self.is_released and not self.is_inherited:
+            self._loss = problem
+            self._ended.set()
+
+    async def wait_for_end(self, until: float) -> None:
+        while (seconds := min(self.remaining, until - now())) > 0:
+            await self._ended.wait(seconds)
+
+    async def acquire(self, until: float) -> bool:
+        """Waits for the lock. Without success, it leaves the queue again."""
+        if self._options.has_watchdog:
+            WATCHDOG.register(self._name, self._gateways)
+        try:
+            if await self._wait_in_queue(until):
+                return True
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            await self._gateways.runtime.finish(self._abandon(was_interrupted=not isinstance(error, Error)))
+            raise
+        await self._gateways.runtime.finish(self._delete(now() + min(_FAILOVER_S, self._gateways.settings.timeout)))
+        return False
+
+    async def _wait_in_queue(self, until: float) -> bool:
+        timeout = self._gateways.settings.timeout
+        has_ended = False
+        while True:
+            # The TTL counts from the start of the request, so a short poll leaves most of it.
+            wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S))
+            deadline = min(now() + wait + timeout, max(until, now()) + _FAILOVER_S)
+            try:
+                grant = await self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+            except Error as error:
+                if error.reason not in ("lease-ended", "waiter-not-heard") or (has_ended and now() >= until):
+                    raise
+                # The lease expired during a pause or an outage. A new one queues again.
+                has_ended = True
+                await self._replace()
+                continue
+            if grant.token is None:
+                if now() >= until:
+                    return False
+            elif now() < grant.sent_at + grant.ttl / 2:
+                self._grant = grant
+                return True
+            elif now() >= until + _FAILOVER_S:
+                return False
+
+    async def _replace(self) -> None:
+        await self._delete(now() + _CLEANUP_S)
+        await self._gateways.runtime.sleep(_RENEWAL_PAUSE_S)
+        self._name = os.urandom(16).hex()
+        self._path = f"/v1/leases/{self._name}"
+        if self._options.has_watchdog:
+            WATCHDOG.register(self._name, self._gateways)
+
+    def _acquire_request(self, wait: float) -> Request:
+        name, shared, slots, ttl, _ = self._options
+        query = {"lock": name, "shared": shared, "slots": slots, "ttl": duration_of(ttl, "ttl")}
+        target = with_query(self._path, {**query, "wait": duration_of(wait, "wait")})
+        return Request("PUT", target, attempt_timeout=self._attempt_timeout, long_poll=wait)
+
+    async def _abandon(self, was_interrupted: bool) -> None:
+        if was_interrupted:
+            # The interrupted request may still be in flight. If the release overtook it, it would take the lock.
+            with contextlib.suppress(Error):
+                await self._gateways.send(self._acquire_request(0), _grant_of, now() + _CLEANUP_S)
+        await self._delete(now() + _CLEANUP_S)
+
+    async def keep(self, on_lost: Callable[[], object]) -> None:
+        """Renews the lease until it is released or lost."""
+        renew_at = self._grant.sent_at + self._grant.ttl / 4
+        while True:
+            await self.wait_for_end(renew_at)
+            if not self.remaining:
+                break
+            is_renewed = await self._renew()
+            renew_at = self._grant.sent_at + self._grant.ttl / 4 if is_renewed else now() + _RENEWAL_PAUSE_S
+        if loss := self.loss():
+            logger.info("%s", loss.get("detail"))
+            try:
+                on_lost()
+            except Exception:
+                logger.exception('on_lost of lock "%s" failed', self._options.name)
+
+    async def _renew(self) -> bool:
+        request = Request("POST", self._path, attempt_timeout=self._attempt_timeout)
+        gateway = self._gateways.current
+        try:
+            # The limit lets this thread notice a release during a long outage.
+            grant = await self._gateways.send(request, _grant_of, min(self._grant.deadline, now() + 30))
+        except Error as error:
+            if error.reason == "lease-ended":
+                self.lose(self._lost_because("the servers have ended its lease"))
+            else:  # Any other failure leaves the lock with us until the deadline.
+                logger.info('Cannot renew lock "%s": %s', self._options.name, error)
+                self._gateways.leave(gateway)
+            return False
+        if grant.token != self.token:
+            self.lose(self._lost_because(f"its lease no longer has the fencing token {self.token}"))
+        elif self.remaining:
+            self._grant = grant
+        return True
+
+    async def release(self) -> Mapping[str, Any] | None:
+        """Ends the hold. Returns why the lock was lost before, or None. If no gateway responds, the lease expires."""
+        if self.is_inherited:
+            self.is_released = True
+            return None
+        self.loss()
+        self.is_released = True
+        self._ended.set()
+        deadline = self._grant.deadline
+        until = now() + _CLEANUP_S if self._loss else min(deadline, now() + self._gateways.settings.timeout)
+        had_ended = await self._gateways.runtime.finish(self._delete(until))
+        if had_ended and self._loss is None and now() < deadline:
+            self._loss = self._lost_because("the servers had ended its lease before the release")
+        return self._loss
+
+    async def _delete(self, deadline: float) -> bool:
+        """Returns True if the lease had certainly ended before."""
+        request = Request("DELETE", self._path, is_write=True, attempt_timeout=self._attempt_timeout)
+        try:
+            await self._gateways.send(request, Response.json, deadline)
+        except Error as error:
+            return error.reason == "lease-ended" and not error.may_have_happened
+        finally:
+            WATCHDOG.forget(self._name)
+        return False
+
+    def _lost_because(self, cause: str) -> dict[str, Any]:
+        return own_problem("lease-ended", f'Lock "{self._options.name}" is lost: {cause}', 409)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The values that the client returns, and how they are read from the gateway's JSON.
+
+class Entry(NamedTuple):
+    """The value of a key and its revision. An absent key is (None, 0)."""
+
+    value: str | None
+    revision: int
+
+
+class Change(NamedTuple):
+    """A change of a key. `value` is None for a deletion. `revision` is None if the servers have compacted it."""
+
+    key: str
+    value: str | None
+    revision: int | None
+
+
+class Record(NamedTuple):
+    """A record of a log. To resume after it, pass `id` to `follow` as `after`."""
+
+    log: str
+    offset: int
+    data: bytes
+    id: str
+
+    @property
+    def text(self) -> str:
+        """The data, decoded as UTF-8."""
         return self.data.decode("utf-8")
 
 
-Change = collections.namedtuple("Change", "key value revision")
-Change.__doc__ = "A change of a key. `value` is None if the key was deleted, and `revision` if that was while the client was away."
+class LogInfo(NamedTuple):
+    """A log. It retains the offsets from `start` up to, but not including, `end`. `keep_age` is in seconds."""
+
+    name: str
+    guard: str | None
+    start: int
+    end: int
+    bytes: int
+    keep_bytes: int | None
+    keep_age: float | None
 
 
-def _doubt(detail):
-    return {"status": None, "reason": "outcome-unknown", "detail": detail, "mayHaveHappened": True}
+class Holder(NamedTuple):
+    """A holder of a lock. `ttl` and `remaining` describe its lease, in seconds."""
+
+    client: str | None
+    token: int
+    mode: str
+    ttl: float
+    remaining: float | None
 
 
-def _problem(status, body):
-    """The problem in an answer. A proxy's own error has none; it leaves open what happened."""
-    try:
-        problem = json.loads(body)
-        if "reason" in problem:
-            return problem
-    except (ValueError, TypeError):
-        pass
-    text = body.decode("utf-8", "replace")[:200]
-    return {"status": status, "reason": "proxy", "detail": "HTTP %d: %s" % (status, text), "mayHaveHappened": status >= 500}
+class Waiter(NamedTuple):
+    """A client that waits for a lock."""
+
+    client: str | None
+    mode: str
 
 
-class _Gateways:
-    """The gateways' addresses, and which one is used now. All threads of a client share it."""
+class LockInfo(NamedTuple):
+    """A lock that is held or waited for. The first of `waiters` gets it next."""
 
-    def __init__(self, urls, context):
-        self._urls = [urllib.parse.urlsplit(url.rstrip("/")) for url in urls]
-        self._context = context
-        self._at = 0
+    name: str
+    holders: tuple[Holder, ...]
+    waiters: tuple[Waiter, ...]
 
-    def connect(self, timeout):
-        """A new connection to the present gateway, and a number that tells it from others."""
-        at = self._at
-        url = self._urls[at % len(self._urls)]
-        if url.scheme == "https":
-            connection = http.client.HTTPSConnection(url.netloc, timeout=timeout, context=self._context)
-        else:
-            connection = http.client.HTTPConnection(url.netloc, timeout=timeout)
-        return connection, at
 
-    def failed(self, at):
-        """Leaves a gateway. Of several threads that fail at one, the first moves all to the next."""
-        if self._at == at:
-            self._at = at + 1
+class Fence(NamedTuple):
+    """A lock's name and fencing token. Another process can pass it to writes as `lock`."""
+
+    name: str
+    token: int
+
+
+def record_from(json: Mapping[str, Any], event_id: str | None = None) -> Record:
+    data = base64.b64decode(json["data"]) if json.get("encoding") == "base64" else json["data"].encode("utf-8")
+    return Record(json["log"], json["offset"], data, event_id or str(json["offset"]))
+
+
+def log_info_from(json: Mapping[str, Any]) -> LogInfo:
+    keep = json.get("keep") or {}
+    keep_age = _seconds(keep.get("ageMs"))
+    return LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
+
+
+def lock_info_from(json: Mapping[str, Any]) -> LockInfo:
+    holders = tuple(
+        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, _seconds(one.get("remainingMs")))
+        for one in json["holders"]
+    )
+    return LockInfo(json["lock"], holders, tuple(Waiter(one.get("client"), one["mode"]) for one in json["queue"]))
+
+
+def _seconds(milliseconds: float | None) -> float | None:
+    return None if milliseconds is None else milliseconds / 1000
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Distributed locks with the interface of threading.Lock, a fencing token and a notice of loss.
+
+class _Turns:
+    """The threads or tasks that use one lock object, in order. Only the first one has a lease."""
+
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self._queue: list[Flag] = []
+        #: The turn and the lease of the caller that has acquired the lock and not yet released it.
+        self.holder: tuple[Flag, Lease] | None = None
+
+    async def wait(self, turn: Flag, until: float) -> bool:
+        with self._mutex:
+            self._queue.append(turn)
+        while self._queue[0] is not turn:
+            if now() >= until:
+                return False
+            await turn.wait(until - now())
+        return True
+
+    def leave(self, turn: Flag) -> None:
+        with self._mutex:
+            self._queue.remove(turn)
+            if self._queue:
+                self._queue[0].set()
+
+    def take_holder(self) -> tuple[Flag, Lease] | None:
+        with self._mutex:
+            holder, self.holder = self.holder, None
+        return holder
+
+
+class BaseLock:
+    """What Lock and AsyncLock share."""
+
+    def __init__(
+        self,
+        client: Client | AsyncClient,
+        name: str,
+        wait: float | None = None,
+        shared: bool = False,
+        slots: int | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Any], object] | None = None,
+    ) -> None:
+        path_of("locks", name)
+        milliseconds_of(ttl, "ttl")
+        self.name = name
+        self._gateways = client._gateways
+        self._options = LockOptions(name, bool(shared), slots, float(ttl), client._has_watchdog)
+        self._wait = math.inf if wait is None else max(0.0, wait)
+        self._on_lost = on_lost
+        self._turns = PerProcess(_Turns)
+        self._lease: Lease | None = None
+
+    def __repr__(self) -> str:
+        state = "lost" if self.lost else "held" if self.locked() else "not held"
+        return f"<bramble.{type(self).__name__} {self.name!r} {state}, token {self.token}>"
+
+    @property
+    def token(self) -> int | None:
+        """The fencing token of the current or last hold. It grows from holder to holder."""
+        return None if self._lease is None else self._lease.token
+
+    @property
+    def lost(self) -> bool:
+        """Whether the current or last hold ended before its release. Another client may hold the lock by now."""
+        return self._lease is not None and self._lease.loss() is not None
+
+    @property
+    def remaining(self) -> float:
+        """For how many seconds the lock is held without another renewal; 0 if it is not held."""
+        return 0.0 if self._lease is None else self._lease.remaining
+
+    @property
+    def fence(self) -> Fence:
+        """The name and the fencing token, for writes by other processes. Raises like `check`."""
+        lease = self._lease
+        # A forked child may write for its parent: the servers check the fencing token.
+        if lease is not None and (lease.is_released or not lease.is_inherited) and (loss := lease.loss()):
+            raise LockLost(dict(loss, mayHaveHappened=False))
+        if lease is None or lease.token is None or lease.is_released:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+        return Fence(self.name, lease.token)
+
+    def locked(self) -> bool:
+        """Whether this object holds the lock now. `Client.locks` lists the holders in the whole cluster."""
+        return self.remaining > 0
+
+    def check(self) -> None:
+        """Raises LockLost if the lock was lost, and ValueError if it is not acquired."""
+        lease = self._lease
+        if lease is not None and (loss := lease.loss()):
+            raise LockLost(dict(loss, mayHaveHappened=False))
+        if lease is None or lease.is_released:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+
+    def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
+        """The servers have refused a write with this fencing token."""
+        lease = self._lease
+        if lease is not None and lease.token == token:
+            lease.lose(problem)
+
+    async def _acquire(self, blocking: bool, timeout: float | None) -> bool:
+        if timeout is None or timeout == -1:
+            timeout = self._wait if blocking else 0
+        elif not blocking:
+            raise ValueError("cannot specify a timeout for a non-blocking call")
+        elif not timeout >= 0:
+            raise ValueError("timeout must be a non-negative number or -1")
+        until = now() + timeout
+        runtime = self._gateways.runtime
+        turns, turn = self._turns.get(), runtime.flag()
+        lease = Lease(self._gateways, self._options)
+        is_acquired = False
+        try:
+            if await turns.wait(turn, until) and await lease.acquire(until):
+                self._lease = lease
+                runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
+                turns.holder, is_acquired = (turn, lease), True
+        finally:
+            if not is_acquired:
+                turns.leave(turn)
+        return is_acquired
+
+    def _notify(self) -> object:
+        return self._on_lost and self._on_lost(self)
+
+    async def _enter(self) -> None:
+        if not await self._acquire(True, None):
+            detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
+            raise LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
+
+    async def _release(self, raises_loss: bool) -> None:
+        turns = self._turns.get()
+        holder = turns.take_holder()
+        if holder is None:
+            inherited = self._lease
+            if inherited is None or not inherited.is_inherited or inherited.is_released:
+                raise RuntimeError(f'cannot release lock "{self.name}": it is not acquired')
+            await inherited.release()
+            return
+        turn, lease = holder
+        try:
+            loss = await lease.release()
+        finally:
+            turns.leave(turn)
+        if loss and raises_loss:
+            raise LockLost(dict(loss, mayHaveHappened=False))
+
+    async def _wait_lost(self, timeout: float | None) -> bool:
+        lease = self._lease
+        if lease is None:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+        await lease.wait_for_end(math.inf if timeout is None else now() + timeout)
+        return lease.loss() is not None
+
+
+class Lock(BaseLock):
+    """A distributed lock, made by `Client.lock`. Like threading.Lock, it is reusable, shareable and not reentrant."""
+
+    def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
+        """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
+        return run_blocking(self._acquire(blocking, timeout))
+
+    def release(self) -> None:
+        """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
+        run_blocking(self._release(raises_loss=True))
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lock is lost or released, or for `timeout` seconds. Returns whether it is lost."""
+        return run_blocking(self._wait_lost(timeout))
+
+    def __enter__(self) -> Lock:
+        run_blocking(self._enter())
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        run_blocking(self._release(raises_loss=kind is None))
+
+
+class AsyncLock(BaseLock):
+    """A distributed lock, made by `AsyncClient.lock`. A task on the event loop renews it."""
+
+    async def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
+        """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
+        return await self._acquire(blocking, timeout)
+
+    async def release(self) -> None:
+        """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
+        await self._release(raises_loss=True)
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lock is lost or released, or for `timeout` seconds. Returns whether it is lost."""
+        return await self._wait_lost(timeout)
+
+    async def __aenter__(self) -> AsyncLock:
+        await self._enter()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._release(raises_loss=kind is None)
+
+    def _notify(self) -> object:
+        result = super()._notify()
+        if inspect.iscoroutine(result):
+            self._gateways.runtime.spawn(result, f"bramble on_lost {self.name}")
+        return result
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The writes that a transaction consists of.
+
+class Put(NamedTuple):
+    """Sets a key. The fields mean the same as the arguments of `Client.put`."""
+
+    key: str
+    value: str | bytes
+    revision: int | None = None
+    bound: bool = False
+    ttl: float | None = None
+
+
+class Delete(NamedTuple):
+    """Deletes a key. With `revision`, the key must have that revision."""
+
+    key: str
+    revision: int | None = None
+
+
+class CompareAndSwap(NamedTuple):
+    """Sets a key whose value is `expect`. With None, the key must be absent."""
+
+    key: str
+    expect: str | bytes | None
+    value: str | bytes
+
+
+class Add(NamedTuple):
+    """Adds to the integer in a key. An absent key counts as 0."""
+
+    key: str
+    number: int = 1
+
+
+class Append(NamedTuple):
+    """Appends a record to a log."""
+
+    log: str
+    data: str | bytes
+
+
+Write = Union[Put, Delete, CompareAndSwap, Add, Append]
+
+
+def transaction_body(writes: Iterable[Write]) -> bytes:
+    return json.dumps([_write_json(write) for write in writes], ensure_ascii=False).encode("utf-8")
+
+
+def _write_json(write: Write) -> dict[str, object]:
+    if isinstance(write, Put):
+        ttl_ms = None if write.ttl is None else milliseconds_of(write.ttl, "ttl")
+        options = _given(ifRevision=write.revision, bound=write.bound or None, ttlMs=ttl_ms)
+        return {"put": write.key, "value": _text(write.value, "value"), **options}
+    if isinstance(write, Delete):
+        return {"delete": write.key, **_given(ifRevision=write.revision)}
+    if isinstance(write, CompareAndSwap):
+        expect = None if write.expect is None else _text(write.expect, "expect")
+        return {"cas": write.key, "expect": expect, "value": _text(write.value, "value")}
+    if isinstance(write, Add):
+        return {"add": write.key, "by": write.number}
+    if isinstance(write, Append):
+        data = base64.b64encode(body_of(write.data, "data")).decode("ascii")
+        return {"append": write.log, "data": data, "encoding": "base64"}
+    raise TypeError(f"a write must be Put, Delete, CompareAndSwap, Add or Append, not {type(write).__name__}")
+
+
+def _given(**options: object) -> dict[str, object]:
+    return {name: value for name, value in options.items() if value is not None}
+
+
+def _text(value: str | bytes, name: str) -> str:
+    return body_of(value, name).decode("utf-8")
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Makes writes safe to retry: the cluster executes each at most once.
+#
+# A write carries a client id that the cluster issued, and the id's next sequence number. An id serves one write at a
+# time, so the cluster's window of recent numbers always covers the write in flight. Where the gateway or the cluster has
+# no client ids, a write carries a random idempotency key.
+#
+# The id travels in the query. A gateway that does not know it refuses the request; it would ignore a header, and execute
+# a retry again.
+#
+# Invariant: a write that is in doubt never changes its id, number or key.
+
+# The cluster keeps an unused id, and the response to an idempotency key, for ten minutes.
+_ID_IDLE_MAX_S = 240.0
+_RETRY_MAX_S = 540.0
+# After the cluster refuses to issue an id, writes use idempotency keys for this long.
+_WITHOUT_IDS_S = 10.0
+_ID_ENDED = ("client-id-unknown", "sequence-too-old")
+
+
+class _ClientId:
+    def __init__(self, response: Response) -> None:
+        self.name = str(response.json()["clientId"])
+        self.sequence = 0
+        self.used_at = response.sent_at
+
+
+class Writer:
+    def __init__(self, gateways: Gateways) -> None:
+        self._gateways = gateways
+        self._idle: PerProcess[list[_ClientId]] = PerProcess(list)
+        self._without_ids_until = -math.inf
+
+    async def send(self, request: Request, parse: Callable[[Response], T], idempotency_key: str | None) -> T:
+        deadline = now() + min(self._gateways.settings.timeout, _RETRY_MAX_S)
+        while idempotency_key is None and (client_id := await self._take_id(deadline)) is not None:
+            is_new = client_id.sequence == 0
+            is_valid = True
+            client_id.sequence += 1
+            target = with_query(request.target, {"client-id": client_id.name, "sequence": client_id.sequence})
+            began = now()
+            try:
+                result = await self._gateways.send(request._replace(target=target), parse, deadline)
+                client_id.used_at = began
+                return result
+            except Error as error:
+                is_unsupported = lacks_client_ids(error.problem) or error.reason == "version-too-low"
+                is_valid = error.reason not in _ID_ENDED
+                if error.may_have_happened or (is_valid and not is_unsupported):
+                    raise
+                if is_unsupported or is_new:
+                    self._without_ids_until = now() + _WITHOUT_IDS_S
+            finally:
+                if is_valid:
+                    self._idle.get().append(client_id)
+        if request.needs_new_gateway:
+            await self._refuse_old_gateway(deadline)
+        key = os.urandom(16).hex() if idempotency_key is None else idempotency_key
+        keyed = request._replace(headers={**request.headers, "Idempotency-Key": key})
+        return await self._gateways.send(keyed, parse, deadline)
+
+    async def _refuse_old_gateway(self, deadline: float) -> None:
+        try:
+            await self._gateways.send(Request("GET", "/v1/ready"), Response.json, deadline)
+        except Error as error:
+            if error.reason != "no-such-route":
+                raise
+            raise Error(own_problem("version-too-low", "The gateway is too old for keys with a TTL")) from None
+
+    async def _take_id(self, deadline: float) -> _ClientId | None:
+        if now() < self._without_ids_until:
+            return None
+        idle = self._idle.get()
+        while True:
+            try:
+                client_id = idle.pop()
+            except IndexError:
+                break
+            if now() - client_id.used_at < _ID_IDLE_MAX_S:
+                return client_id
+        try:
+            request = Request("POST", "/v1/clients", is_transient=_is_outage)
+            return await self._gateways.send(request, _ClientId, deadline)
+        except Unavailable:
+            raise
+        except Error:
+            self._without_ids_until = now() + _WITHOUT_IDS_S
+            return None
+
+
+def _is_outage(problem: Mapping[str, Any]) -> bool:
+    """A server's refusal, such as a full table or disk, is no outage: the write itself may still be accepted."""
+    return is_transient(problem) and problem.get("code") is None
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The requests of the API, written once for both clients.
+
+class Operations:
+    """Writes take `lock`, to be refused once that lock is lost, and `idempotency_key`, to be repeated by the caller."""
+
+    def __init__(self, gateways: Gateways) -> None:
+        self._gateways = gateways
+        self._writer = Writer(gateways)
+
+    # Keys
+
+    async def get(self, key: str, *, stale: bool = False) -> str | None:
+        """The value of a key, or None. With `stale`, any server may respond from its own, possibly older state."""
+        return (await self.entry(key, stale=stale)).value
+
+    async def entry(self, key: str, *, stale: bool = False) -> Entry:
+        """The value and the revision of a key; (None, 0) if it is absent."""
+        request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
+        try:
+            return await self._gateways.send(request, _entry_of)
+        except NotFound:
+            return Entry(None, 0)
+
+    async def keys(self, prefix: str = "", *, stale: bool = False) -> dict[str, str]:
+        """The values of all keys that start with `prefix`."""
+        return {one["key"]: one["value"] for one in await self._list("/v1/kv", prefix=prefix, stale=stale)}
+
+    async def entries(self, prefix: str = "", *, stale: bool = False) -> dict[str, Entry]:
+        """The values and revisions of all keys that start with `prefix`."""
+        listed = await self._list("/v1/kv", prefix=prefix, stale=stale)
+        return {one["key"]: Entry(one["value"], one["revision"]) for one in listed}
+
+    async def put(
+        self,
+        key: str,
+        value: str | bytes,
+        lock: BaseLock | Fence | None = None,
+        revision: int | None = None,
+        bound: bool = False,
+        *,
+        ttl: float | None = None,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Sets a key to UTF-8 text and returns its new revision.
+
+        With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
+        `lock` ends. A key with a `ttl` is deleted after so many seconds.
+        """
+        target = with_query(path_of("kv", key), {"bound": bool(bound), "ttl": duration_of(ttl, "ttl")})
+        request = Request("PUT", target, condition_of(revision), body_of(value, "value"))
+        return int(await self._write(request, "revision", lock, idempotency_key))
+
+    async def add(
+        self, key: str, number: int = 1, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> int | Any:
+        """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read."""
+        request = Request("POST", with_query(path_of("kv", key), {"add": str(number)}))
+        return await self._write(request, "value", lock, idempotency_key)
+
+    async def delete(
+        self,
+        key: str,
+        lock: BaseLock | Fence | None = None,
+        revision: int | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> None:
+        """Deletes a key, or raises NotFound. With `revision`, the key must have that revision."""
+        if revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
+            await self.transaction([Delete(key, 0)], lock, idempotency_key=idempotency_key)
+            return
+        request = Request("DELETE", path_of("kv", key), condition_of(revision))
+        await self._write(request, "revision", lock, idempotency_key)
+
+    async def compare_and_swap(
+        self,
+        key: str,
+        expect: str | bytes | None,
+        value: str | bytes,
+        lock: BaseLock | Fence | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Sets a key whose value is `expect` (None: absent) and returns its revision, or raises ComparisonFailed."""
+        return (await self.transaction([CompareAndSwap(key, expect, value)], lock, idempotency_key=idempotency_key))[0]
+
+    async def transaction(
+        self, writes: Iterable[Write], lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> list[int]:
+        """Executes all writes or none. Returns for each the offset (Append), the sum (Add) or the revision."""
+        writes = list(writes)
+        request = Request("POST", "/v1/writes", {"Content-Type": "application/json"}, transaction_body(writes))
+        if any(isinstance(write, Put) and write.ttl is not None for write in writes):
+            request = request._replace(needs_new_gateway=True)
+        return list(await self._write(request, "results", lock, idempotency_key))
+
+    # Logs
+
+    async def create_log(
+        self, log: str, guard: str | None = None, *, keep_bytes: int | None = None, keep_age: float | None = None
+    ) -> None:
+        """Creates a log unless it exists. Only the holder of the lock `guard` may append.
+
+        `keep_bytes` and `keep_age` (seconds) set the retention, also of an existing log.
+        """
+        query = {"guard": guard, "keep-bytes": keep_bytes, "keep-age": duration_of(keep_age, "keep_age")}
+        await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
+
+    async def set_retention(self, log: str, *, keep_bytes: int | None = None, keep_age: float | None = None) -> None:
+        """Replaces the retention limits of an existing log. Without limits, the log keeps all records."""
+        guards = {info.name: info.guard for info in await self.logs()}
+        if log not in guards:
+            raise NotFound(own_problem("no-such-log", f'Cannot set the retention of log "{log}": no such log', 404))
+        if keep_bytes is not None or keep_age is not None:
+            await self.create_log(log, guards[log], keep_bytes=keep_bytes, keep_age=keep_age)
+            return
+        target = with_query(path_of("logs", log), {"guard": guards[log], "keep-all": True})
+        await self._write(Request("PUT", target), "log")
+
+    async def append(
+        self, log: str, data: str | bytes, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> int:
+        """Appends one record and returns its offset."""
+        request = Request("POST", path_of("logs", log), {}, body_of(data, "data"))
+        return int(await self._write(request, "offset", lock, idempotency_key))
+
+    async def read(
+        self,
+        log: str,
+        start: int | None = None,
+        limit: int | None = None,
+        *,
+        last: int | None = None,
+        stale: bool = False,
+    ) -> list[Record]:
+        """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end."""
+        query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
+        return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), _records_of)
+
+    async def logs(self, *, stale: bool = False) -> list[LogInfo]:
+        """All logs that the API token may see."""
+        return [log_info_from(one) for one in await self._list("/v1/logs", stale=stale)]
+
+    async def trim_log(self, log: str, before: int) -> None:
+        """Deletes the records below the offset `before`. The others keep their offsets."""
+        # Without the parameter, this request would delete the log.
+        await self._write(Request("DELETE", with_query(path_of("logs", log), {"before": str(before)})), "log")
+
+    async def delete_log(self, log: str) -> None:
+        """Deletes a log and its records."""
+        await self._write(Request("DELETE", path_of("logs", log)), "log")
+
+    # Locks
+
+    async def locks(self) -> list[LockInfo]:
+        """All locks and semaphores that are held or waited for."""
+        return [lock_info_from(one) for one in await self._list("/v1/locks")]
+
+    async def force_release(self, name: str) -> None:
+        """Takes a lock from its holders, which notice that with their next renewal or write."""
+        # A retry could take the lock from the next holder.
+        request = Request("DELETE", path_of("locks", name), is_write=True, is_repeatable=False)
+        await self._gateways.send(request, Response.json)
+
+    async def status(self) -> dict[str, Any]:
+        """The version and the counters of the current gateway."""
+        return await self._gateways.send(Request("GET", "/v1/status"), lambda response: dict(response.json()))
+
+    async def _list(self, path: str, **query: object) -> list[Mapping[str, Any]]:
+        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of)
+
+    async def _write(
+        self, request: Request, field: str, lock: BaseLock | Fence | None = None, idempotency_key: str | None = None
+    ) -> Any:
+        """Returns one field of the response."""
+        if lock is not None and not isinstance(lock, (BaseLock, Fence)):
+            raise TypeError(f"lock must be a Lock, an AsyncLock or a Fence, not {type(lock).__name__}")
+        fence = lock.fence if isinstance(lock, BaseLock) else lock
+        headers = {**request.headers, "Bramble-Token": f"{fence.name}:{fence.token}"} if fence else request.headers
+        request = request._replace(headers=headers, is_write=True)
+        try:
+            return await self._writer.send(request, lambda response: response.json()[field], idempotency_key)
+        except Error as error:
+            if fence is None or error.reason != "token-not-current":
+                raise
+            if isinstance(lock, BaseLock):
+                lock._refused(fence.token, error.problem)
+            raise LockLost(error.problem) from None
+
+
+def _entry_of(response: Response) -> Entry:
+    # A proxy that compresses makes the tag weak: W/"7".
+    return Entry(response.body.decode("utf-8"), int(response.headers["etag"].split('"')[1]))
+
+
+def _records_of(response: Response) -> list[Record]:
+    return [record_from(json.loads(line)) for line in response.body.splitlines()]
+
+
+def _objects_of(response: Response) -> list[Mapping[str, Any]]:
+    return [dict(one) for one in response.json()]
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Turns event streams into the records of a log and the changes of keys.
+
+class LogFollower:
+    def __init__(
+        self, operations: Operations, log: str, after: str | int | None, last: int | None, start: int | None
+    ) -> None:
+        if last is not None and start is not None:
+            raise ValueError("give last or start, not both")
+        self._operations = operations
+        self._log = log
+        self._last = last if after is None else None
+        self._path = path_of("logs", log)
+        self.stream = EventStream(operations._gateways, self._path, None if after is None else str(after))
+        self.stream.first_target = with_query(self._path, {"from": start, "last": last})
+
+    async def next(self) -> Record:
+        if self._last is not None and self._last >= 0:
+            # The start becomes an offset. Otherwise a reconnect before the first record would skip what came between.
+            for info in await self._operations.logs():
+                if info.name == self._log:
+                    self.stream.first_target = with_query(self._path, {"from": max(info.start, info.end - self._last)})
+            self._last = None
+        while True:
+            event = await self.stream.next()
+            if event.name == "message" and event.data:
+                return record_from(json.loads(event.data), event.id)
+
+
+class KeyWatcher:
+    """After the event `reset`, a gateway sends all keys that exist, but not the deletions that it has compacted.
+
+    The watcher finds those by listing the keys. The gateway may take its snapshot after that listing, so the watcher
+    lists again at each keep-alive, until every key that the caller knows is either sent again or reported as deleted.
+    """
+
+    def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str]) -> None:
+        self._operations = operations
+        self._prefix = prefix
+        # For each key that the caller knows, a fingerprint of its last change.
+        self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(known)
+        self._knows_all = since is None
+        self._unconfirmed: set[str] = set()
+        self._deletions: collections.deque[Change] = collections.deque()
+        target = with_query("/v1/kv", {"prefix": prefix})
+        self.stream = EventStream(operations._gateways, target, None if since is None else str(since))
+
+    async def next(self) -> Change:
+        while not self._deletions:
+            event = await self.stream.next()
+            if event.name == "message" and event.data:
+                data = json.loads(event.data)
+                change = Change(data["key"], data["value"], data["revision"])
+                if self._remember(change):
+                    return change
+            elif event.name == "reset":
+                self.stream.last_id = None
+                self._unconfirmed = set(self._known)
+            if event.name in ("reset", "comment") and self._unconfirmed:
+                with contextlib.suppress(Unavailable):
+                    await self._find_deletions()
+        return self._deletions.popleft()
+
+    def _remember(self, change: Change) -> bool:
+        """Returns False if the caller has the change already."""
+        self._unconfirmed.discard(change.key)
+        if change.value is None:
+            is_news = change.key in self._known or not self._knows_all
+            self._known.pop(change.key, None)
+            return is_news
+        fingerprint = (change.revision, hash(change.value))
+        is_news = self._known.get(change.key) != fingerprint
+        self._known[change.key] = fingerprint
+        return is_news
+
+    async def _find_deletions(self) -> None:
+        for key in sorted(self._unconfirmed.difference(await self._operations.entries(self._prefix))):
+            self._unconfirmed.remove(key)
+            del self._known[key]
+            self._deletions.append(Change(key, None, None))
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# Distributed semaphores. Each acquire takes one slot, which is a lock of its own with its own fencing token.
+
+L = TypeVar("L", bound=BaseLock)
+
+
+class BaseSemaphore(Generic[L]):
+    """What Semaphore and AsyncSemaphore share."""
+
+    def __init__(self, new_slot: Callable[[], L], runtime: Runtime) -> None:
+        self.name = new_slot().name
+        self._new_slot = new_slot
+        self._runtime = runtime
+        self._mutex = PerProcess(threading.Lock)
+        self._held: list[tuple[object, L]] = []
+
+    def _add(self, slot: L) -> L:
+        with self._mutex.get():
+            self._held.append((self._runtime.caller(), slot))
+        return slot
+
+    def _take(self) -> L:
+        """The caller's newest slot. A caller without one releases the oldest slot of this object."""
+        caller = self._runtime.caller()
+        with self._mutex.get():
+            if not self._held:
+                raise RuntimeError(f'cannot release semaphore "{self.name}": it is not acquired')
+            own = (at for at, (owner, _) in enumerate(self._held) if owner == caller)
+            return self._held.pop(max(own, default=0))[1]
+
+
+class Semaphore(BaseSemaphore[Lock]):
+    """Made by `Client.semaphore`. Threads may share it; `with` yields the slot as a Lock."""
+
+    def acquire(self, blocking: bool = True, timeout: float | None = None) -> Lock | None:
+        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        slot = self._new_slot()
+        return self._add(slot) if slot.acquire(blocking, timeout) else None
+
+    def release(self) -> None:
+        """Releases the calling thread's slot. Raises like `Lock.release`."""
+        self._take().release()
+
+    def __enter__(self) -> Lock:
+        return self._add(self._new_slot().__enter__())
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._take().__exit__(kind)
+
+
+class AsyncSemaphore(BaseSemaphore[AsyncLock]):
+    """Made by `AsyncClient.semaphore`. Tasks may share it; `async with` yields the slot as an AsyncLock."""
+
+    async def acquire(self, blocking: bool = True, timeout: float | None = None) -> AsyncLock | None:
+        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        slot = self._new_slot()
+        return self._add(slot) if await slot.acquire(blocking, timeout) else None
+
+    async def release(self) -> None:
+        """Releases the calling task's slot. Raises like `AsyncLock.release`."""
+        await self._take().release()
+
+    async def __aenter__(self) -> AsyncLock:
+        return self._add(await self._new_slot().__aenter__())
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._take().__aexit__(kind)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The asyncio client.
+
+class AsyncClient(Operations):
+    """Client for asyncio, with the same arguments and methods. Tasks may share it, and any call may be cancelled."""
+
+    def __init__(
+        self,
+        gateways: str | Iterable[str] = DEFAULT_URL,
+        token: str | None = None,
+        timeout: float = 30,
+        cafile: str | os.PathLike[str] | None = None,
+        name: str | None = None,
+        *,
+        watchdog: bool = True,
+    ) -> None:
+        super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()))
+        self._has_watchdog = watchdog
+
+    async def watch(
+        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
+    ) -> AsyncGenerator[Change, None]:
+        """Like `Client.watch`, for `async for`."""
+        watcher = KeyWatcher(self, prefix, since, known)
+        try:
+            while True:
+                yield await watcher.next()
+        finally:
+            watcher.stream.close()
+
+    async def follow(
+        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+    ) -> AsyncGenerator[Record, None]:
+        """Like `Client.follow`, for `async for`."""
+        follower = LogFollower(self, log, after, last, start)
+        try:
+            while True:
+                yield await follower.next()
+        finally:
+            follower.stream.close()
+
+    def lock(
+        self,
+        name: str,
+        wait: float | None = None,
+        shared: bool = False,
+        slots: int | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[AsyncLock], object] | None = None,
+    ) -> AsyncLock:
+        """Like `Client.lock`, for `async with`. `on_lost` runs on the event loop and may be a coroutine function."""
+        return AsyncLock(self, name, wait, shared, slots, ttl, on_lost=on_lost)
+
+    def semaphore(
+        self,
+        name: str,
+        slots: int,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[AsyncLock], object] | None = None,
+    ) -> AsyncSemaphore:
+        """Like `Client.semaphore`, for `async with`."""
+        return AsyncSemaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
+
+    async def aclose(self) -> None:
+        """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
+        self._gateways.close()
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    def __repr__(self) -> str:
+        return f"<bramble.AsyncClient {', '.join(map(str, self._gateways.settings.addresses))}>"
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The blocking client.
+
+if TYPE_CHECKING:
+    from typing_extensions import Concatenate, ParamSpec
+
+    P = ParamSpec("P")
+
+
+def _blocking(
+    method: Callable[Concatenate[Operations, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Client, P], T]:
+    """A method of Client with the signature and the documentation of an operation."""
+
+    def call(self: Client, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return run_blocking(method(self._operations, *args, **kwargs))
+
+    functools.update_wrapper(call, method)
+    call.__qualname__ = f"Client.{method.__name__}"
+    return call
 
 
 class Client:
-    """Talks to a cluster through its gateways. Threads may share one client."""
+    """A client of a bramble cluster. Threads may share it, and it keeps working in a forked child.
 
-    def __init__(self, gateways="http://127.0.0.1:7780", token=None, timeout=30, cafile=None, name=None):
-        """`timeout`: for how many seconds a request is repeated. `cafile`: the certificate of a gateway's own maker.
-        `name`: what people see as the holder of this client's locks; by default the program's name."""
-        urls = [gateways] if isinstance(gateways, str) else list(gateways)
-        context = ssl.create_default_context(cafile=cafile) if any(url.startswith("https") for url in urls) else None
-        self._gateways = _Gateways(urls, context)
-        self._headers = {} if token is None else {"Authorization": "Bearer " + token}
-        name = os.path.basename(sys.argv[0]) if name is None and sys.argv else name
-        self._headers["Bramble-Client"] = " ".join((name or "python").split()).encode("utf-8", "replace")
-        self._timeout = timeout
-        self._here = threading.local()
-
-    # --- keys --------------------------------------------------------------------------------------------------------
-
-    def get(self, key):
-        """The value of a key as text; None if there is no such key."""
-        return self.entry(key)[0]
-
-    def entry(self, key):
-        """The value and the revision of a key; (None, 0) if there is no such key."""
-        try:
-            response, body = self._ask("GET", _path("kv", key))
-        except Error as error:
-            if error.reason == "no-such-key":
-                return None, 0
-            raise
-        return body.decode("utf-8"), int(response.headers["ETag"].strip('"'))
-
-    def put(self, key, value, lock=None, revision=None, bound=False):
-        """Sets a key and returns its new revision.
-
-        `revision`: only if the key still has this one; 0: only if it is absent. `bound`: the key ends with the lock.
-        """
-        path = _path("kv", key, query={"bound": "true" if bound else None})
-        return self._write("PUT", path, value, lock, _condition(revision))["revision"]
-
-    def add(self, key, number=1, lock=None):
-        """Adds to the number that is the key's value, and returns the sum. An absent key counts as 0."""
-        return self._write("POST", _path("kv", key, query={"add": number}), None, lock, {})["value"]
-
-    def delete(self, key, lock=None, revision=None):
-        """Deletes a key."""
-        self._write("DELETE", _path("kv", key), None, lock, _condition(revision))
-
-    def keys(self, prefix=""):
-        """All keys that begin with `prefix`, with their values, as a dict."""
-        _, body = self._ask("GET", _path("kv", query={"prefix": prefix}))
-        return {entry["key"]: entry["value"] for entry in json.loads(body)}
-
-    def watch(self, prefix=""):
-        """Yields the keys that exist as changes, and then each further change, for as long as the caller iterates."""
-        known = set()
-        for name, _, data in self._events(_path("kv", query={"prefix": prefix}), None):
-            if name == "reset":
-                # The client was away for so long that deletions may be missing. All keys that exist come next.
-                gone = known - set(self.keys(prefix)) if known else ()
-                for key in sorted(gone):
-                    known.discard(key)
-                    yield Change(key, None, None)
-                continue
-            change = Change(data["key"], data["value"], data["revision"])
-            (known.discard if change.value is None else known.add)(change.key)
-            yield change
-
-    # --- logs --------------------------------------------------------------------------------------------------------
-
-    def create_log(self, log, guard=None):
-        """Creates a log, unless it exists. `guard`: the lock that an appending client must hold."""
-        query = {} if guard is None else {"guard": guard}
-        self._write("PUT", _path("logs", log, query=query), b"", None, {})
-
-    def append(self, log, data, lock=None):
-        """Appends one record, bytes or text, and returns its offset."""
-        return self._write("POST", _path("logs", log), data, lock, {})["offset"]
-
-    def read(self, log, start=None, limit=None):
-        """The records of a log as a list, from the first that is kept or from the offset `start`."""
-        query = {"as": "jsonl", "from": start, "limit": limit}
-        _, body = self._ask("GET", _path("logs", log, query=query))
-        return [_record(json.loads(line), None) for line in body.splitlines()]
-
-    def follow(self, log, after=None, last=None):
-        """Yields the records of a log, and then new ones, for as long as the caller iterates.
-
-        `after`: the `id` of a record, or its offset; goes on behind it. `last`: begins so many records before the end.
-        """
-        path = _path("logs", log, query={"last": None if after is not None else last})
-        for _, event_id, data in self._events(path, after):
-            yield _record(data, event_id)
-
-    # --- locks -------------------------------------------------------------------------------------------------------
-
-    def lock(self, name, wait=None, shared=False, slots=None, ttl=10):
-        """A lock, to be held in a `with` block. `wait`: the longest wait in seconds; by default for ever.
-
-        `slots`: so many clients may hold the lock at a time. `ttl`: after how many seconds the lock passes on if this
-        program stands still. The block ends with LockLost if the lock was lost; `lock.lost` tells it inside the block.
-        """
-        return Lock(self, name, wait, shared, slots, ttl)
-
-    # --- requests ----------------------------------------------------------------------------------------------------
-
-    def _write(self, method, path, data, lock, headers):
-        if isinstance(data, str):
-            data = data.encode("utf-8")
-        if lock is not None:
-            lock.check()
-            headers = dict(headers, **{"Bramble-Token": "%s:%d" % (lock.name, lock.token)})
-        headers = dict(headers, **{"Idempotency-Key": uuid.uuid4().hex})
-        try:
-            _, body = self._ask(method, path, data, headers)
-        except Error as error:
-            if lock is not None and error.reason == "token-not-current":
-                raise LockLost(error.problem) from None
-            raise
-        return json.loads(body)
-
-    def _ask(self, method, path, data=None, headers=None):
-        """Sends a request until a gateway answers. A write must have an idempotency key among its headers."""
-        deadline = time.monotonic() + self._timeout
-        headers = dict(self._headers, **(headers or {}))
-        in_doubt = False
-        while True:
-            problem = None
-            try:
-                response, body = self._send(method, path, data, headers)
-                if response.status < 400:
-                    return response, body
-                problem = _problem(response.status, body)
-                if response.status not in PASSING:
-                    raise Error(problem)
-            except (OSError, http.client.HTTPException) as error:
-                problem = _doubt("%s %s: %s" % (method, path, error or type(error).__name__))
-            in_doubt = in_doubt or (method != "GET" and problem["mayHaveHappened"])
-            if time.monotonic() >= deadline:
-                raise OutcomeUnknown(dict(problem, mayHaveHappened=True)) if in_doubt else Error(problem)
-            time.sleep(PAUSE_S)
-
-    def _send(self, method, path, data, headers):
-        """Sends a request once, over the connection that this thread keeps."""
-        kept = getattr(self._here, "kept", None) or self._gateways.connect(self._timeout)
-        self._here.kept = None
-        connection, at = kept
-        try:
-            connection.request(method, path, data, headers)
-            response = connection.getresponse()
-            body = response.read()
-        except BaseException:
-            connection.close()
-            self._gateways.failed(at)
-            raise
-        if response.status in PASSING:
-            connection.close()
-            self._gateways.failed(at)
-        elif not response.will_close:
-            self._here.kept = kept
-        return response, body
-
-    def _open(self, method, path, headers, silent):
-        """Begins an answer that stands, such as a stream."""
-        connection, at = self._gateways.connect(silent)
-        try:
-            connection.request(method, path, None, dict(self._headers, **headers))
-            # Kept here, since the connection may let go of its socket while the answer goes on.
-            sock = connection.sock
-            response = connection.getresponse()
-            if response.status >= 400:
-                raise Error(_problem(response.status, response.read()))
-            return _Standing(connection, sock, response, at)
-        except BaseException as error:
-            connection.close()
-            if not isinstance(error, Error) or error.status in PASSING:
-                self._gateways.failed(at)
-            raise
-
-    def _events(self, path, last_id):
-        """Yields server-sent events as (name, id, data), and goes on behind the last one if a gateway dies."""
-        patience = _Patience(self._timeout)
-        while True:
-            headers = {"Accept": "text/event-stream"}
-            if last_id is not None:
-                headers["Last-Event-ID"] = str(last_id)
-            standing = None
-            try:
-                standing = self._open("GET", path, headers, STREAM_SILENT_S)
-                for name, event_id, data in _parse_events(standing.response):
-                    patience.renew()
-                    last_id = last_id if event_id is None else event_id
-                    yield name, event_id, data
-            except (OSError, http.client.HTTPException, Error) as error:
-                patience.bear(error)
-            finally:
-                if standing is not None:
-                    standing.close()
-            if standing is not None:
-                self._gateways.failed(standing.at)
-            time.sleep(PAUSE_S)
-
-
-class _Standing(collections.namedtuple("_Standing", "connection sock response at")):
-    """An answer that stands until one side ends it."""
-
-    __slots__ = ()
-
-    def close(self):
-        """Ends it, also if another thread waits for its next line."""
-        try:
-            self.sock.shutdown(socket.SHUT_RDWR)
-        except OSError:
-            pass
-        self.connection.close()
-        self.response.close()
-
-
-class _Patience:
-    """Bears the failures of gateways for some seconds, counted from the first one in a row."""
-
-    def __init__(self, seconds):
-        self._seconds = seconds
-        self._since = None
-
-    def renew(self):
-        self._since = None
-
-    def bear(self, error):
-        """Raises the error if it is a refusal, or if the failures go on for too long."""
-        if isinstance(error, Error) and error.status not in PASSING:
-            raise error
-        self._since = self._since or time.monotonic()
-        if time.monotonic() - self._since > self._seconds:
-            raise error
-
-
-class Lock:
-    """A lock that this program holds inside a `with` block. `token` only grows, from holder to holder.
-
-    The lock belongs to a lease, which a thread renews through any gateway. A connection stands beside it: when this
-    program dies, that ends, and the next client has the lock at once. When the program stands still, the lease runs out.
+    gateways: one URL or several; the client fails over between them.
+    token: the API token.
+    timeout: for how many seconds a request is retried.
+    cafile: the CA certificates for https URLs, in place of the system's.
+    name: how lock lists show this client; by default the program's name.
+    watchdog: whether a helper process releases this process's locks when it dies.
     """
 
-    def __init__(self, client, name, wait, shared, slots, ttl):
-        self.name = name
-        self.token = None
-        self._client = client
-        self._wait = wait
-        self._query = {"shared": "true" if shared else None, "slots": slots, "ttl": "%dms" % (1000 * ttl)}
-        self._ttl = ttl
-        self._lease = None
-        self._deadline = 0
-        self._over = threading.Event()
-        self._standing = None
-        self._threads = []
-        self._loss = None
+    def __init__(
+        self,
+        gateways: str | Iterable[str] = DEFAULT_URL,
+        token: str | None = None,
+        timeout: float = 30,
+        cafile: str | os.PathLike[str] | None = None,
+        name: str | None = None,
+        *,
+        watchdog: bool = True,
+    ) -> None:
+        self._gateways = Gateways(Settings(gateways, token, timeout, cafile, name), BlockingRuntime())
+        self._operations = Operations(self._gateways)
+        self._has_watchdog = watchdog
 
-    @property
-    def lost(self):
-        """True if the lock was lost. Another client may have it by now."""
-        if self._loss is None and self.token is not None and not self._over.is_set():
-            if time.monotonic() >= self._deadline:
-                self._lose(_doubt('no gateway renewed the lock "%s" within its %g seconds' % (self.name, self._ttl)))
-        return self._loss is not None
+    get = _blocking(Operations.get)
+    entry = _blocking(Operations.entry)
+    keys = _blocking(Operations.keys)
+    entries = _blocking(Operations.entries)
+    put = _blocking(Operations.put)
+    add = _blocking(Operations.add)
+    delete = _blocking(Operations.delete)
+    compare_and_swap = _blocking(Operations.compare_and_swap)
+    transaction = _blocking(Operations.transaction)
+    create_log = _blocking(Operations.create_log)
+    set_retention = _blocking(Operations.set_retention)
+    append = _blocking(Operations.append)
+    read = _blocking(Operations.read)
+    logs = _blocking(Operations.logs)
+    trim_log = _blocking(Operations.trim_log)
+    delete_log = _blocking(Operations.delete_log)
+    locks = _blocking(Operations.locks)
+    force_release = _blocking(Operations.force_release)
+    status = _blocking(Operations.status)
 
-    def check(self):
-        """Raises LockLost if the lock was lost, and ValueError outside the block."""
-        if self.lost:
-            raise LockLost(self._loss)
-        if self.token is None or self._over.is_set():
-            raise ValueError('the lock "%s" is not held: use it inside its with block' % self.name)
+    def watch(
+        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
+    ) -> Generator[Change, None, None]:
+        """Yields the keys that start with `prefix`, and then each change.
 
-    def __enter__(self):
-        self._acquire()
-        for work in (self._keep, self._stand):
-            thread = threading.Thread(target=work, name="bramble lock " + self.name, daemon=True)
-            thread.start()
-            self._threads.append(thread)
+        With `since`, it yields only the changes after that revision. Pass the keys that you have as `known`, to learn
+        of their deletion even if the servers have compacted it.
+        """
+        watcher = KeyWatcher(self._operations, prefix, since, known)
+        try:
+            while True:
+                yield run_blocking(watcher.next())
+        finally:
+            watcher.stream.close()
+
+    def follow(
+        self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
+    ) -> Generator[Record, None, None]:
+        """Yields the records of a log, and then each new one.
+
+        It begins after the record whose `id` or offset is `after`. Without that, it begins `last` records before the
+        end, at the offset `start`, or with the oldest record.
+        """
+        follower = LogFollower(self._operations, log, after, last, start)
+        try:
+            while True:
+                yield run_blocking(follower.next())
+        finally:
+            follower.stream.close()
+
+    def lock(
+        self,
+        name: str,
+        wait: float | None = None,
+        shared: bool = False,
+        slots: int | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Lock], object] | None = None,
+    ) -> Lock:
+        """A lock that is not yet acquired.
+
+        wait: for how many seconds `with` waits before it raises LockTimeout; by default without limit.
+        shared: other shared holders may hold the lock too. slots: so many holders may hold it at a time.
+        ttl: after how many seconds the lock passes on if this process stalls or is cut off.
+        on_lost: called with the lock, on another thread, as soon as it is lost.
+        """
+        return Lock(self, name, wait, shared, slots, ttl, on_lost=on_lost)
+
+    def semaphore(
+        self,
+        name: str,
+        slots: int,
+        wait: float | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Lock], object] | None = None,
+    ) -> Semaphore:
+        """A semaphore with `slots` holders at a time in the whole cluster. The other arguments are those of `lock`."""
+        return Semaphore(lambda: self.lock(name, wait, False, slots, ttl, on_lost=on_lost), self._gateways.runtime)
+
+    def close(self) -> None:
+        """Closes the idle connections. Locks and streams are not affected, and a later request reconnects."""
+        self._gateways.close()
+
+    def __enter__(self) -> Client:
         return self
 
-    def __exit__(self, kind, error, trace):
-        lost = self.lost
-        self._over.set()
-        if not lost:
-            try:
-                self._ask_lease("DELETE")
-            except (OSError, http.client.HTTPException, Error):
-                pass  # The end of the connection releases the lock, or at last the end of the lease.
-        self._standing.close()
-        for thread in self._threads:
-            thread.join()
-        self._standing.close()  # The thread may have opened another one meanwhile.
-        if lost and kind is None:
-            raise LockLost(self._loss)
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
-    def _lose(self, problem):
-        if self._loss is None and not self._over.is_set():
-            self._loss = problem
-            self._over.set()
-
-    def _open(self, wait):
-        query = dict(self._query, lease=self._lease, wait=wait)
-        return self._client._open("POST", _path("locks", self.name, query=query), {}, LOCK_SILENT_S)
-
-    def _acquire(self):
-        """Waits for the lock. If a gateway dies meanwhile, the wait goes on at the next one, in the same place."""
-        end = None if self._wait is None else time.monotonic() + self._wait
-        patience = _Patience(self._client._timeout)
-        while True:
-            self._lease = self._lease or uuid.uuid4().hex
-            standing = None
-            try:
-                standing = self._open(None if end is None else "%dms" % max(0, 1000 * (end - time.monotonic())))
-                for line in _lines(standing.response):
-                    patience.renew()
-                    if line["state"] == "refused":
-                        self._lease = None  # A refused lease cannot be taken again.
-                        if line["problem"]["reason"] != "lease-ended":
-                            raise Error(line["problem"])
-                    elif "token" in line:
-                        self._ttl = line["ttlMs"] / 1000
-                        self._renew()
-                        self.token, self._standing = line["token"], standing
-                        return
-            except (OSError, http.client.HTTPException, Error) as failure:
-                if getattr(failure, "reason", None) == "lease-ended":
-                    self._lease = None
-                else:
-                    patience.bear(failure)
-            finally:
-                if standing is not None and self._standing is None:
-                    standing.close()
-            if standing is not None:
-                self._client._gateways.failed(standing.at)
-            time.sleep(PAUSE_S)
-
-    def _ask_lease(self, method):
-        standing = self._client._open(method, _path("leases", self._lease), {}, self._ttl / 4)
-        try:
-            return json.loads(standing.response.read())
-        finally:
-            standing.close()
-
-    def _renew(self):
-        # Counted from the sending, so that this program never takes the lease for longer than the servers do.
-        sent = time.monotonic()
-        self._ask_lease("POST")
-        self._deadline = sent + self._ttl * 0.995
-
-    def _keep(self):
-        """Renews the lease until the lock ends."""
-        pause = self._ttl / 4
-        while not self._over.wait(pause):
-            pause = PAUSE_S
-            try:
-                self._renew()
-                pause = self._ttl / 4
-            except Error as error:
-                if error.status not in PASSING:
-                    return self._lose(error.problem)
-            except (OSError, ValueError, http.client.HTTPException):
-                pass
-            if self.lost:
-                return
-
-    def _stand(self):
-        """Keeps a connection beside the lease, at another gateway if the present one dies."""
-        while not self._over.is_set():
-            try:
-                for line in _lines(self._standing.response):
-                    if line["state"] == "refused" and line["problem"]["status"] not in PASSING:
-                        return self._lose(line["problem"])
-            except (OSError, ValueError, AttributeError, http.client.HTTPException):
-                pass
-            if self._over.wait(PAUSE_S):
-                return
-            self._client._gateways.failed(self._standing.at)
-            self._standing.close()
-            try:
-                self._standing = self._open(None)
-            except Error as error:
-                if error.status not in PASSING:
-                    return self._lose(error.problem)
-            except (OSError, http.client.HTTPException):
-                pass
+    def __repr__(self) -> str:
+        return f"<bramble.Client {', '.join(map(str, self._gateways.settings.addresses))}>"
 
 
-def _lines(response):
-    """The JSON lines of an answer, until it ends."""
-    for line in iter(response.readline, b""):
-        yield json.loads(line)
+# ----------------------------------------------------------------------------------------------------------------------
 
+__version__ = "0.1.0"
+__all__ = [
+    "AccessDenied",
+    "Add",
+    "Append",
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncSemaphore",
+    "Change",
+    "Client",
+    "CompareAndSwap",
+    "ComparisonFailed",
+    "Delete",
+    "Entry",
+    "Error",
+    "Fence",
+    "Holder",
+    "Lock",
+    "LockInfo",
+    "LockLost",
+    "LockTimeout",
+    "LogInfo",
+    "NotFound",
+    "OutcomeUnknown",
+    "Put",
+    "Record",
+    "Semaphore",
+    "Unavailable",
+    "Waiter",
+    "Write",
+]
 
-def _parse_events(response):
-    name, event_id, data = "message", None, []
-    for raw in iter(response.readline, b""):
-        field, _, value = raw.decode("utf-8").rstrip("\r\n").partition(":")
-        value = value[1:] if value.startswith(" ") else value
-        if field == "event":
-            name = value
-        elif field == "id":
-            event_id = value
-        elif field == "data":
-            data.append(value)
-        elif field == "" and value == "" and raw.strip() == b"":
-            if data:
-                yield name, event_id, json.loads("\n".join(data))
-            name, event_id, data = "message", None, []
-
-
-def _record(line, event_id):
-    data = line["data"]
-    content = base64.b64decode(data) if line.get("encoding") == "base64" else data.encode("utf-8")
-    return Record(line["log"], line["offset"], content, event_id or str(line["offset"]))
-
-
-def _path(*names, query=None):
-    path = "/v1/" + "/".join(urllib.parse.quote(name, safe="/" if names[0] == "kv" else "") for name in names)
-    given = {name: value for name, value in (query or {}).items() if value is not None}
-    return path + ("?" + urllib.parse.urlencode(given) if given else "")
-
-
-def _condition(revision):
-    if revision is None:
-        return {}
-    return {"If-None-Match": "*"} if revision == 0 else {"If-Match": '"%d"' % revision}
+# Tracebacks and pickles use the public names, so they are the same for the package and for the single file.
+for _name in __all__:
+    if isinstance(globals()[_name], type):
+        globals()[_name].__module__ = __name__

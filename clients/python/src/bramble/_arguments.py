@@ -1,0 +1,60 @@
+"""Checks the caller's arguments and encodes them for a request."""
+
+from __future__ import annotations
+
+import math
+import operator
+from collections.abc import Mapping
+from urllib.parse import quote
+
+
+def body_of(data: object, name: str) -> bytes:
+    if isinstance(data, str):
+        return data.encode("utf-8")
+    if isinstance(data, (bytes, bytearray, memoryview)):
+        return bytes(data)
+    raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
+
+
+def milliseconds_of(seconds: float, name: str) -> int:
+    if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
+        raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
+    if not 0 <= seconds < math.inf:
+        raise ValueError(f"{name} must be a finite number of seconds from 0, not {seconds}")
+    return round(seconds * 1000)
+
+
+def duration_of(seconds: float | None, name: str) -> str | None:
+    return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
+
+
+def condition_of(revision: int | None) -> dict[str, str]:
+    if revision is None:
+        return {}
+    return {"If-None-Match": "*"} if revision == 0 else {"If-Match": f'"{operator.index(revision)}"'}
+
+
+def path_of(collection: str, name: str) -> str:
+    """The path of a key, log or lock."""
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
+    # Some proxies refuse an encoded slash, and others rewrite "a//b" and "a/../b". So only such keys encode theirs.
+    keeps_slashes = collection == "kv" and {"", ".", ".."}.isdisjoint(name.split("/"))
+    return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
+
+
+def with_query(path: str, query: Mapping[str, object]) -> str:
+    """Appends parameters. None and False are left out."""
+    for name, value in query.items():
+        if value is not None and value is not False:
+            text = "true" if value is True else quote(str(value), safe="")
+            path += f"{'&' if '?' in path else '?'}{name}={text}"
+    return path
+
+
+def header_lines(headers: Mapping[str, str]) -> bytes:
+    for name, value in headers.items():
+        if not value.isprintable():
+            # The value may be a secret, so the message leaves it out.
+            raise ValueError(f"the value for the header {name} contains a control character")
+    return "".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode("utf-8")

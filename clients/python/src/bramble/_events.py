@@ -1,0 +1,120 @@
+"""A stream of server-sent events that resumes at another gateway after any failure."""
+
+from __future__ import annotations
+
+import collections
+import os
+from typing import NamedTuple
+
+from ._errors import Unavailable
+from ._gateways import Gateways, Request, Response, logger
+
+# A gateway sends a comment every ten seconds.
+_SILENCE_MAX_S = 15.0
+_RECONNECT_PAUSE_S = 0.2
+
+
+class Event(NamedTuple):
+    #: "message" by default, and "comment" for a keep-alive.
+    name: str
+    id: str | None
+    data: str
+
+
+class EventParser:
+    """Returns only complete events, so a broken connection never moves the position past an undelivered one."""
+
+    def __init__(self) -> None:
+        self._partial = bytearray()
+        self._name = "message"
+        self._id: str | None = None
+        self._data: list[str] = []
+
+    def feed(self, piece: bytes) -> list[Event]:
+        self._partial += piece
+        if b"\n" not in piece:
+            return []
+        *lines, self._partial = self._partial.split(b"\n")
+        events = []
+        for line in (raw.decode("utf-8", "replace").rstrip("\r") for raw in lines):
+            field, _, value = line.partition(":")
+            value = value[1:] if value.startswith(" ") else value
+            if not line:
+                if self._data or self._id is not None:
+                    events.append(Event(self._name, self._id, "\n".join(self._data)))
+                self._name, self._id, self._data = "message", None, []
+            elif not field:
+                events.append(Event("comment", None, ""))
+            elif field == "event":
+                self._name = value
+            elif field == "id":
+                self._id = value
+            elif field == "data":
+                self._data.append(value)
+        return events
+
+
+class EventStream:
+    """Until its first connection it fails like any request. After that it outlasts every outage."""
+
+    def __init__(self, gateways: Gateways, target: str, last_id: str | None) -> None:
+        self._gateways = gateways
+        self._target = target
+        self._response: Response | None = None
+        self._pid = os.getpid()
+        self._parser = EventParser()
+        self._events: collections.deque[Event] = collections.deque()
+        self.has_connected = False
+        #: The target of a connection that has no `last_id` to resume from.
+        self.first_target = target
+        self.last_id = last_id
+
+    def close(self) -> None:
+        if self._response is not None:
+            self._response.connection.close()
+        self._response = None
+
+    async def next(self) -> Event:
+        while not self._events:
+            if self._pid != os.getpid():
+                self._pid = os.getpid()
+                self.close()
+            response = self._response or await self._connect()
+            try:
+                piece = await response.connection.read_piece()
+            except OSError:
+                piece = b""
+            if piece:
+                self._events.extend(self._parser.feed(piece))
+            else:
+                self.close()
+                self._gateways.leave(response.gateway)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        event = self._events.popleft()
+        if event.id is not None:
+            self.last_id = event.id
+        return event
+
+    async def _connect(self) -> Response:
+        headers = {"Accept": "text/event-stream"}
+        if self.last_id is not None:
+            headers["Last-Event-ID"] = self.last_id
+        target = self.first_target if self.last_id is None else self._target
+        while self._response is None:
+            try:
+                self._response = await self._gateways.send(Request("GET", target, headers, is_stream=True), _stream_of)
+            except Unavailable as error:
+                if not self.has_connected:
+                    raise
+                logger.warning("Still reconnecting to %s: %s", self._target, error)
+                await self._gateways.runtime.sleep(_RECONNECT_PAUSE_S)
+        self.has_connected = True
+        self._parser = EventParser()
+        return self._response
+
+
+def _stream_of(response: Response) -> Response:
+    if not response.headers["content-type"].startswith("text/event-stream"):
+        raise ValueError("not an event stream")
+    response.connection.timeout = _SILENCE_MAX_S
+    return response

@@ -1,0 +1,93 @@
+"""Turns event streams into the records of a log and the changes of keys."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import json
+from collections.abc import Iterable
+
+from ._arguments import path_of, with_query
+from ._errors import Unavailable
+from ._events import EventStream
+from ._operations import Operations
+from ._results import Change, Record, record_from
+
+
+class LogFollower:
+    def __init__(
+        self, operations: Operations, log: str, after: str | int | None, last: int | None, start: int | None
+    ) -> None:
+        if last is not None and start is not None:
+            raise ValueError("give last or start, not both")
+        self._operations = operations
+        self._log = log
+        self._last = last if after is None else None
+        self._path = path_of("logs", log)
+        self.stream = EventStream(operations._gateways, self._path, None if after is None else str(after))
+        self.stream.first_target = with_query(self._path, {"from": start, "last": last})
+
+    async def next(self) -> Record:
+        if self._last is not None and self._last >= 0:
+            # The start becomes an offset. Otherwise a reconnect before the first record would skip what came between.
+            for info in await self._operations.logs():
+                if info.name == self._log:
+                    self.stream.first_target = with_query(self._path, {"from": max(info.start, info.end - self._last)})
+            self._last = None
+        while True:
+            event = await self.stream.next()
+            if event.name == "message" and event.data:
+                return record_from(json.loads(event.data), event.id)
+
+
+class KeyWatcher:
+    """After the event `reset`, a gateway sends all keys that exist, but not the deletions that it has compacted.
+
+    The watcher finds those by listing the keys. The gateway may take its snapshot after that listing, so the watcher
+    lists again at each keep-alive, until every key that the caller knows is either sent again or reported as deleted.
+    """
+
+    def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str]) -> None:
+        self._operations = operations
+        self._prefix = prefix
+        # For each key that the caller knows, a fingerprint of its last change.
+        self._known: dict[str, tuple[int | None, int] | None] = dict.fromkeys(known)
+        self._knows_all = since is None
+        self._unconfirmed: set[str] = set()
+        self._deletions: collections.deque[Change] = collections.deque()
+        target = with_query("/v1/kv", {"prefix": prefix})
+        self.stream = EventStream(operations._gateways, target, None if since is None else str(since))
+
+    async def next(self) -> Change:
+        while not self._deletions:
+            event = await self.stream.next()
+            if event.name == "message" and event.data:
+                data = json.loads(event.data)
+                change = Change(data["key"], data["value"], data["revision"])
+                if self._remember(change):
+                    return change
+            elif event.name == "reset":
+                self.stream.last_id = None
+                self._unconfirmed = set(self._known)
+            if event.name in ("reset", "comment") and self._unconfirmed:
+                with contextlib.suppress(Unavailable):
+                    await self._find_deletions()
+        return self._deletions.popleft()
+
+    def _remember(self, change: Change) -> bool:
+        """Returns False if the caller has the change already."""
+        self._unconfirmed.discard(change.key)
+        if change.value is None:
+            is_news = change.key in self._known or not self._knows_all
+            self._known.pop(change.key, None)
+            return is_news
+        fingerprint = (change.revision, hash(change.value))
+        is_news = self._known.get(change.key) != fingerprint
+        self._known[change.key] = fingerprint
+        return is_news
+
+    async def _find_deletions(self) -> None:
+        for key in sorted(self._unconfirmed.difference(await self._operations.entries(self._prefix))):
+            self._unconfirmed.remove(key)
+            del self._known[key]
+            self._deletions.append(Change(key, None, None))

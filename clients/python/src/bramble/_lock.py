@@ -1,0 +1,228 @@
+"""Distributed locks with the interface of threading.Lock, a fencing token and a notice of loss."""
+
+from __future__ import annotations
+
+import inspect
+import math
+import threading
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from ._arguments import milliseconds_of, path_of
+from ._errors import LockLost, LockTimeout, own_problem
+from ._lease import Lease, LockOptions
+from ._results import Fence
+from ._runtime import Flag, PerProcess, now, run_blocking
+
+if TYPE_CHECKING:
+    from ._async_client import AsyncClient
+    from ._client import Client
+
+
+class _Turns:
+    """The threads or tasks that use one lock object, in order. Only the first one has a lease."""
+
+    def __init__(self) -> None:
+        self._mutex = threading.Lock()
+        self._queue: list[Flag] = []
+        #: The turn and the lease of the caller that has acquired the lock and not yet released it.
+        self.holder: tuple[Flag, Lease] | None = None
+
+    async def wait(self, turn: Flag, until: float) -> bool:
+        with self._mutex:
+            self._queue.append(turn)
+        while self._queue[0] is not turn:
+            if now() >= until:
+                return False
+            await turn.wait(until - now())
+        return True
+
+    def leave(self, turn: Flag) -> None:
+        with self._mutex:
+            self._queue.remove(turn)
+            if self._queue:
+                self._queue[0].set()
+
+    def take_holder(self) -> tuple[Flag, Lease] | None:
+        with self._mutex:
+            holder, self.holder = self.holder, None
+        return holder
+
+
+class BaseLock:
+    """What Lock and AsyncLock share."""
+
+    def __init__(
+        self,
+        client: Client | AsyncClient,
+        name: str,
+        wait: float | None = None,
+        shared: bool = False,
+        slots: int | None = None,
+        ttl: float = 10,
+        *,
+        on_lost: Callable[[Any], object] | None = None,
+    ) -> None:
+        path_of("locks", name)
+        milliseconds_of(ttl, "ttl")
+        self.name = name
+        self._gateways = client._gateways
+        self._options = LockOptions(name, bool(shared), slots, float(ttl), client._has_watchdog)
+        self._wait = math.inf if wait is None else max(0.0, wait)
+        self._on_lost = on_lost
+        self._turns = PerProcess(_Turns)
+        self._lease: Lease | None = None
+
+    def __repr__(self) -> str:
+        state = "lost" if self.lost else "held" if self.locked() else "not held"
+        return f"<bramble.{type(self).__name__} {self.name!r} {state}, token {self.token}>"
+
+    @property
+    def token(self) -> int | None:
+        """The fencing token of the current or last hold. It grows from holder to holder."""
+        return None if self._lease is None else self._lease.token
+
+    @property
+    def lost(self) -> bool:
+        """Whether the current or last hold ended before its release. Another client may hold the lock by now."""
+        return self._lease is not None and self._lease.loss() is not None
+
+    @property
+    def remaining(self) -> float:
+        """For how many seconds the lock is held without another renewal; 0 if it is not held."""
+        return 0.0 if self._lease is None else self._lease.remaining
+
+    @property
+    def fence(self) -> Fence:
+        """The name and the fencing token, for writes by other processes. Raises like `check`."""
+        lease = self._lease
+        # A forked child may write for its parent: the servers check the fencing token.
+        if lease is not None and (lease.is_released or not lease.is_inherited) and (loss := lease.loss()):
+            raise LockLost(dict(loss, mayHaveHappened=False))
+        if lease is None or lease.token is None or lease.is_released:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+        return Fence(self.name, lease.token)
+
+    def locked(self) -> bool:
+        """Whether this object holds the lock now. `Client.locks` lists the holders in the whole cluster."""
+        return self.remaining > 0
+
+    def check(self) -> None:
+        """Raises LockLost if the lock was lost, and ValueError if it is not acquired."""
+        lease = self._lease
+        if lease is not None and (loss := lease.loss()):
+            raise LockLost(dict(loss, mayHaveHappened=False))
+        if lease is None or lease.is_released:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+
+    def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
+        """The servers have refused a write with this fencing token."""
+        lease = self._lease
+        if lease is not None and lease.token == token:
+            lease.lose(problem)
+
+    async def _acquire(self, blocking: bool, timeout: float | None) -> bool:
+        if timeout is None or timeout == -1:
+            timeout = self._wait if blocking else 0
+        elif not blocking:
+            raise ValueError("cannot specify a timeout for a non-blocking call")
+        elif not timeout >= 0:
+            raise ValueError("timeout must be a non-negative number or -1")
+        until = now() + timeout
+        runtime = self._gateways.runtime
+        turns, turn = self._turns.get(), runtime.flag()
+        lease = Lease(self._gateways, self._options)
+        is_acquired = False
+        try:
+            if await turns.wait(turn, until) and await lease.acquire(until):
+                self._lease = lease
+                runtime.spawn(lease.keep(self._notify), f"bramble lock {self.name}")
+                turns.holder, is_acquired = (turn, lease), True
+        finally:
+            if not is_acquired:
+                turns.leave(turn)
+        return is_acquired
+
+    def _notify(self) -> object:
+        return self._on_lost and self._on_lost(self)
+
+    async def _enter(self) -> None:
+        if not await self._acquire(True, None):
+            detail = f'Cannot acquire lock "{self.name}": it is still held after {self._wait:g} s'
+            raise LockTimeout(dict(own_problem("wait-cancelled", detail, 409), code=2))
+
+    async def _release(self, raises_loss: bool) -> None:
+        turns = self._turns.get()
+        holder = turns.take_holder()
+        if holder is None:
+            inherited = self._lease
+            if inherited is None or not inherited.is_inherited or inherited.is_released:
+                raise RuntimeError(f'cannot release lock "{self.name}": it is not acquired')
+            await inherited.release()
+            return
+        turn, lease = holder
+        try:
+            loss = await lease.release()
+        finally:
+            turns.leave(turn)
+        if loss and raises_loss:
+            raise LockLost(dict(loss, mayHaveHappened=False))
+
+    async def _wait_lost(self, timeout: float | None) -> bool:
+        lease = self._lease
+        if lease is None:
+            raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+        await lease.wait_for_end(math.inf if timeout is None else now() + timeout)
+        return lease.loss() is not None
+
+
+class Lock(BaseLock):
+    """A distributed lock, made by `Client.lock`. Like threading.Lock, it is reusable, shareable and not reentrant."""
+
+    def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
+        """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
+        return run_blocking(self._acquire(blocking, timeout))
+
+    def release(self) -> None:
+        """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
+        run_blocking(self._release(raises_loss=True))
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lock is lost or released, or for `timeout` seconds. Returns whether it is lost."""
+        return run_blocking(self._wait_lost(timeout))
+
+    def __enter__(self) -> Lock:
+        run_blocking(self._enter())
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        run_blocking(self._release(raises_loss=kind is None))
+
+
+class AsyncLock(BaseLock):
+    """A distributed lock, made by `AsyncClient.lock`. A task on the event loop renews it."""
+
+    async def acquire(self, blocking: bool = True, timeout: float | None = -1) -> bool:
+        """Returns whether the lock was acquired. Without `timeout`, the lock's own `wait` applies."""
+        return await self._acquire(blocking, timeout)
+
+    async def release(self) -> None:
+        """Raises LockLost if the lock was lost while it was held, and RuntimeError if it is not acquired."""
+        await self._release(raises_loss=True)
+
+    async def wait_lost(self, timeout: float | None = None) -> bool:
+        """Waits until the lock is lost or released, or for `timeout` seconds. Returns whether it is lost."""
+        return await self._wait_lost(timeout)
+
+    async def __aenter__(self) -> AsyncLock:
+        await self._enter()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._release(raises_loss=kind is None)
+
+    def _notify(self) -> object:
+        result = super()._notify()
+        if inspect.iscoroutine(result):
+            self._gateways.runtime.spawn(result, f"bramble on_lost {self.name}")
+        return result

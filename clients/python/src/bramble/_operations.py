@@ -1,0 +1,216 @@
+"""The requests of the API, written once for both clients."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ._arguments import body_of, condition_of, duration_of, path_of, with_query
+from ._errors import Error, LockLost, NotFound, own_problem
+from ._gateways import Gateways, Request, Response
+from ._lock import BaseLock
+from ._results import Entry, Fence, LockInfo, LogInfo, Record, lock_info_from, log_info_from, record_from
+from ._transaction import CompareAndSwap, Delete, Put, Write, transaction_body
+from ._writer import Writer
+
+
+class Operations:
+    """Writes take `lock`, to be refused once that lock is lost, and `idempotency_key`, to be repeated by the caller."""
+
+    def __init__(self, gateways: Gateways) -> None:
+        self._gateways = gateways
+        self._writer = Writer(gateways)
+
+    # Keys
+
+    async def get(self, key: str, *, stale: bool = False) -> str | None:
+        """The value of a key, or None. With `stale`, any server may respond from its own, possibly older state."""
+        return (await self.entry(key, stale=stale)).value
+
+    async def entry(self, key: str, *, stale: bool = False) -> Entry:
+        """The value and the revision of a key; (None, 0) if it is absent."""
+        request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
+        try:
+            return await self._gateways.send(request, _entry_of)
+        except NotFound:
+            return Entry(None, 0)
+
+    async def keys(self, prefix: str = "", *, stale: bool = False) -> dict[str, str]:
+        """The values of all keys that start with `prefix`."""
+        return {one["key"]: one["value"] for one in await self._list("/v1/kv", prefix=prefix, stale=stale)}
+
+    async def entries(self, prefix: str = "", *, stale: bool = False) -> dict[str, Entry]:
+        """The values and revisions of all keys that start with `prefix`."""
+        listed = await self._list("/v1/kv", prefix=prefix, stale=stale)
+        return {one["key"]: Entry(one["value"], one["revision"]) for one in listed}
+
+    async def put(
+        self,
+        key: str,
+        value: str | bytes,
+        lock: BaseLock | Fence | None = None,
+        revision: int | None = None,
+        bound: bool = False,
+        *,
+        ttl: float | None = None,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Sets a key to UTF-8 text and returns its new revision.
+
+        With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
+        `lock` ends. A key with a `ttl` is deleted after so many seconds.
+        """
+        target = with_query(path_of("kv", key), {"bound": bool(bound), "ttl": duration_of(ttl, "ttl")})
+        request = Request("PUT", target, condition_of(revision), body_of(value, "value"))
+        return int(await self._write(request, "revision", lock, idempotency_key))
+
+    async def add(
+        self, key: str, number: int = 1, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> int | Any:
+        """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read."""
+        request = Request("POST", with_query(path_of("kv", key), {"add": str(number)}))
+        return await self._write(request, "value", lock, idempotency_key)
+
+    async def delete(
+        self,
+        key: str,
+        lock: BaseLock | Fence | None = None,
+        revision: int | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> None:
+        """Deletes a key, or raises NotFound. With `revision`, the key must have that revision."""
+        if revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
+            await self.transaction([Delete(key, 0)], lock, idempotency_key=idempotency_key)
+            return
+        request = Request("DELETE", path_of("kv", key), condition_of(revision))
+        await self._write(request, "revision", lock, idempotency_key)
+
+    async def compare_and_swap(
+        self,
+        key: str,
+        expect: str | bytes | None,
+        value: str | bytes,
+        lock: BaseLock | Fence | None = None,
+        *,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Sets a key whose value is `expect` (None: absent) and returns its revision, or raises ComparisonFailed."""
+        return (await self.transaction([CompareAndSwap(key, expect, value)], lock, idempotency_key=idempotency_key))[0]
+
+    async def transaction(
+        self, writes: Iterable[Write], lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> list[int]:
+        """Executes all writes or none. Returns for each the offset (Append), the sum (Add) or the revision."""
+        writes = list(writes)
+        request = Request("POST", "/v1/writes", {"Content-Type": "application/json"}, transaction_body(writes))
+        if any(isinstance(write, Put) and write.ttl is not None for write in writes):
+            request = request._replace(needs_new_gateway=True)
+        return list(await self._write(request, "results", lock, idempotency_key))
+
+    # Logs
+
+    async def create_log(
+        self, log: str, guard: str | None = None, *, keep_bytes: int | None = None, keep_age: float | None = None
+    ) -> None:
+        """Creates a log unless it exists. Only the holder of the lock `guard` may append.
+
+        `keep_bytes` and `keep_age` (seconds) set the retention, also of an existing log.
+        """
+        query = {"guard": guard, "keep-bytes": keep_bytes, "keep-age": duration_of(keep_age, "keep_age")}
+        await self._write(Request("PUT", with_query(path_of("logs", log), query)), "log")
+
+    async def set_retention(self, log: str, *, keep_bytes: int | None = None, keep_age: float | None = None) -> None:
+        """Replaces the retention limits of an existing log. Without limits, the log keeps all records."""
+        guards = {info.name: info.guard for info in await self.logs()}
+        if log not in guards:
+            raise NotFound(own_problem("no-such-log", f'Cannot set the retention of log "{log}": no such log', 404))
+        if keep_bytes is not None or keep_age is not None:
+            await self.create_log(log, guards[log], keep_bytes=keep_bytes, keep_age=keep_age)
+            return
+        target = with_query(path_of("logs", log), {"guard": guards[log], "keep-all": True})
+        await self._write(Request("PUT", target), "log")
+
+    async def append(
+        self, log: str, data: str | bytes, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
+    ) -> int:
+        """Appends one record and returns its offset."""
+        request = Request("POST", path_of("logs", log), {}, body_of(data, "data"))
+        return int(await self._write(request, "offset", lock, idempotency_key))
+
+    async def read(
+        self,
+        log: str,
+        start: int | None = None,
+        limit: int | None = None,
+        *,
+        last: int | None = None,
+        stale: bool = False,
+    ) -> list[Record]:
+        """Up to `limit` records: from the oldest, from the offset `start`, or from `last` records before the end."""
+        query = {"as": "jsonl", "from": start, "limit": limit, "last": last, "stale": stale}
+        return await self._gateways.send(Request("GET", with_query(path_of("logs", log), query)), _records_of)
+
+    async def logs(self, *, stale: bool = False) -> list[LogInfo]:
+        """All logs that the API token may see."""
+        return [log_info_from(one) for one in await self._list("/v1/logs", stale=stale)]
+
+    async def trim_log(self, log: str, before: int) -> None:
+        """Deletes the records below the offset `before`. The others keep their offsets."""
+        # Without the parameter, this request would delete the log.
+        await self._write(Request("DELETE", with_query(path_of("logs", log), {"before": str(before)})), "log")
+
+    async def delete_log(self, log: str) -> None:
+        """Deletes a log and its records."""
+        await self._write(Request("DELETE", path_of("logs", log)), "log")
+
+    # Locks
+
+    async def locks(self) -> list[LockInfo]:
+        """All locks and semaphores that are held or waited for."""
+        return [lock_info_from(one) for one in await self._list("/v1/locks")]
+
+    async def force_release(self, name: str) -> None:
+        """Takes a lock from its holders, which notice that with their next renewal or write."""
+        # A retry could take the lock from the next holder.
+        request = Request("DELETE", path_of("locks", name), is_write=True, is_repeatable=False)
+        await self._gateways.send(request, Response.json)
+
+    async def status(self) -> dict[str, Any]:
+        """The version and the counters of the current gateway."""
+        return await self._gateways.send(Request("GET", "/v1/status"), lambda response: dict(response.json()))
+
+    async def _list(self, path: str, **query: object) -> list[Mapping[str, Any]]:
+        return await self._gateways.send(Request("GET", with_query(path, query)), _objects_of)
+
+    async def _write(
+        self, request: Request, field: str, lock: BaseLock | Fence | None = None, idempotency_key: str | None = None
+    ) -> Any:
+        """Returns one field of the response."""
+        if lock is not None and not isinstance(lock, (BaseLock, Fence)):
+            raise TypeError(f"lock must be a Lock, an AsyncLock or a Fence, not {type(lock).__name__}")
+        fence = lock.fence if isinstance(lock, BaseLock) else lock
+        headers = {**request.headers, "Bramble-Token": f"{fence.name}:{fence.token}"} if fence else request.headers
+        request = request._replace(headers=headers, is_write=True)
+        try:
+            return await self._writer.send(request, lambda response: response.json()[field], idempotency_key)
+        except Error as error:
+            if fence is None or error.reason != "token-not-current":
+                raise
+            if isinstance(lock, BaseLock):
+                lock._refused(fence.token, error.problem)
+            raise LockLost(error.problem) from None
+
+
+def _entry_of(response: Response) -> Entry:
+    # A proxy that compresses makes the tag weak: W/"7".
+    return Entry(response.body.decode("utf-8"), int(response.headers["etag"].split('"')[1]))
+
+
+def _records_of(response: Response) -> list[Record]:
+    return [record_from(json.loads(line)) for line in response.body.splitlines()]
+
+
+def _objects_of(response: Response) -> list[Mapping[str, Any]]:
+    return [dict(one) for one in response.json()]

@@ -1,0 +1,103 @@
+"""The values that the client returns, and how they are read from the gateway's JSON."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+
+class Entry(NamedTuple):
+    """The value of a key and its revision. An absent key is (None, 0)."""
+
+    value: str | None
+    revision: int
+
+
+class Change(NamedTuple):
+    """A change of a key. `value` is None for a deletion. `revision` is None if the servers have compacted it."""
+
+    key: str
+    value: str | None
+    revision: int | None
+
+
+class Record(NamedTuple):
+    """A record of a log. To resume after it, pass `id` to `follow` as `after`."""
+
+    log: str
+    offset: int
+    data: bytes
+    id: str
+
+    @property
+    def text(self) -> str:
+        """The data, decoded as UTF-8."""
+        return self.data.decode("utf-8")
+
+
+class LogInfo(NamedTuple):
+    """A log. It retains the offsets from `start` up to, but not including, `end`. `keep_age` is in seconds."""
+
+    name: str
+    guard: str | None
+    start: int
+    end: int
+    bytes: int
+    keep_bytes: int | None
+    keep_age: float | None
+
+
+class Holder(NamedTuple):
+    """A holder of a lock. `ttl` and `remaining` describe its lease, in seconds."""
+
+    client: str | None
+    token: int
+    mode: str
+    ttl: float
+    remaining: float | None
+
+
+class Waiter(NamedTuple):
+    """A client that waits for a lock."""
+
+    client: str | None
+    mode: str
+
+
+class LockInfo(NamedTuple):
+    """A lock that is held or waited for. The first of `waiters` gets it next."""
+
+    name: str
+    holders: tuple[Holder, ...]
+    waiters: tuple[Waiter, ...]
+
+
+class Fence(NamedTuple):
+    """A lock's name and fencing token. Another process can pass it to writes as `lock`."""
+
+    name: str
+    token: int
+
+
+def record_from(json: Mapping[str, Any], event_id: str | None = None) -> Record:
+    data = base64.b64decode(json["data"]) if json.get("encoding") == "base64" else json["data"].encode("utf-8")
+    return Record(json["log"], json["offset"], data, event_id or str(json["offset"]))
+
+
+def log_info_from(json: Mapping[str, Any]) -> LogInfo:
+    keep = json.get("keep") or {}
+    keep_age = _seconds(keep.get("ageMs"))
+    return LogInfo(json["log"], json["guard"], json["start"], json["count"], json["bytes"], keep.get("bytes"), keep_age)
+
+
+def lock_info_from(json: Mapping[str, Any]) -> LockInfo:
+    holders = tuple(
+        Holder(one.get("client"), one["token"], one["mode"], one["ttlMs"] / 1000, _seconds(one.get("remainingMs")))
+        for one in json["holders"]
+    )
+    return LockInfo(json["lock"], holders, tuple(Waiter(one.get("client"), one["mode"]) for one in json["queue"]))
+
+
+def _seconds(milliseconds: float | None) -> float | None:
+    return None if milliseconds is None else milliseconds / 1000
