@@ -1,0 +1,174 @@
+"""Keys, logs and transactions against a real gateway."""
+
+from __future__ import annotations
+
+import inspect
+import multiprocessing
+import pickle
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from support import MAIN, NODE, Relay, Service, eventually, in_child, start_gateway
+
+import bramble
+
+
+@pytest.mark.parametrize("key", ["plain", "a/b c?&#%", "grün/😀", "a//b/../c", "end/"])
+def test_keys_and_values_round_trip(client: bramble.Client, name: str, key: str) -> None:
+    key = f"{name}/{key}"
+    assert client.entry(key) == (None, 0)
+    revision = client.put(key, "\ufeffgrün\r\n")
+    assert client.get(key) == client.get(key, stale=True) == "\ufeffgrün\r\n"
+    assert client.entries(name) == {key: ("\ufeffgrün\r\n", revision)}
+    client.put(key, b"")
+    assert client.keys(name) == {key: ""}
+    client.delete(key)
+    with pytest.raises(bramble.NotFound):
+        client.delete(key)
+
+
+def test_conditional_writes_fail_without_effect(client: bramble.Client, name: str) -> None:
+    revision = client.put(name, "a", revision=0)
+    for write in (
+        lambda: client.put(name, "b", revision=0),
+        lambda: client.put(name, "b", revision=revision + 1),
+        lambda: client.delete(name, revision=revision + 1),
+        lambda: client.delete(name, revision=0),
+        lambda: client.compare_and_swap(name, "other", "b"),
+        lambda: client.compare_and_swap(name, None, "b"),
+    ):
+        with pytest.raises(bramble.ComparisonFailed) as caught:
+            write()
+        assert not caught.value.may_have_happened
+    assert client.compare_and_swap(name, "a", "b") > revision
+
+
+def test_a_transaction_executes_all_writes_or_none(client: bramble.Client, name: str) -> None:
+    client.create_log(name)
+    writes: list[bramble.Write] = [bramble.Append(name, b"\xff"), bramble.Add(f"{name}/n", 5), bramble.Put(name, "v")]
+    with pytest.raises(bramble.ComparisonFailed):
+        client.transaction([*writes, bramble.CompareAndSwap(name, "other", "w")])
+    assert client.keys(name) == {}
+    assert client.transaction(iter(writes)) == [0, 5, client.entry(name).revision]
+    client.transaction([bramble.Delete(name)])
+    assert client.keys(name) == {f"{name}/n": "5"}
+    assert [record.data for record in client.read(name)] == [b"\xff"]
+
+
+def test_logs_are_created_read_trimmed_and_deleted(client: bramble.Client, name: str) -> None:
+    client.create_log(name, keep_age=3600)
+    large = bytes(range(256)) * 4096
+    assert [client.append(name, data) for data in ("a\u2028\nb", large, "c")] == [0, 1, 2]
+    assert [record.data for record in client.read(name, limit=2)] == ["a\u2028\nb".encode(), large]
+    assert [record.text for record in client.read(name, last=1)] == ["c"]
+    client.trim_log(name, 2)
+    client.set_retention(name, keep_bytes=5_000_000)
+    [info] = [info for info in client.logs() if info.name == name]
+    assert (info.start, info.end, info.keep_bytes, info.keep_age) == (2, 3, 5_000_000, None)
+    with pytest.raises(bramble.Error):
+        client.trim_log(name, None)  # type: ignore[arg-type]
+    client.delete_log(name)
+    with pytest.raises(bramble.NotFound):
+        client.set_retention(name, keep_bytes=5_000_000)
+
+
+def test_an_oversized_record_is_refused_for_certain(client: bramble.Client, name: str) -> None:
+    with pytest.raises(bramble.Error) as caught:
+        client.append(name, bytes(20_000_000))
+    assert (caught.value.status, caught.value.may_have_happened) == (413, False)
+
+
+def test_an_idempotency_key_spans_clients(client: bramble.Client, url: str, name: str) -> None:
+    assert client.add(name, idempotency_key=name) == bramble.Client(url).add(name, idempotency_key=name) == 1
+
+
+def test_a_write_whose_response_is_lost_happens_once(relay: Relay, url: str, name: str) -> None:
+    client = bramble.Client([relay.url, url], timeout=3)
+    assert client.add(name) == 1
+    relay.drops_responses = True
+    assert [client.add(name), client.add(name)] == [2, 3]
+
+
+def test_threads_and_forked_children_share_a_client(client: bramble.Client, name: str) -> None:
+    def work(worker: int) -> None:
+        for number in range(10):
+            client.put(f"{name}/{worker}", f"{worker} {number}")
+            assert client.get(f"{name}/{worker}") == f"{worker} {number}"
+            client.add(name)
+
+    work(0)
+    children = [in_child(lambda worker=worker: work(worker)) for worker in range(1, 4)]  # type: ignore[misc]
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(work, range(4, 8)))
+    for join in children:
+        join()
+    assert client.get(name) == "80"
+
+
+def _append_to_absent_log(url: str) -> None:
+    bramble.Client(url).append("absent", "x")
+
+
+def test_an_error_leaves_a_process_pool(url: str) -> None:
+    with multiprocessing.get_context("fork").Pool(1) as pool, pytest.raises(bramble.NotFound) as caught:
+        pool.apply(_append_to_absent_log, (url,))
+    assert caught.value.reason == "no-such-log"
+
+
+@pytest.mark.parametrize("kind", [bramble.Error, *bramble.Error.__subclasses__()])
+def test_every_error_can_be_pickled(kind: type[bramble.Error]) -> None:
+    error = kind({"detail": "text", "reason": "why", "status": 409, "mayHaveHappened": False})
+    copy = pickle.loads(pickle.dumps(error))
+    assert (type(copy), str(copy), vars(copy)) == (kind, "text", vars(error))
+
+
+def test_https_and_api_tokens(server: Service, tmp_path: Path, name: str) -> None:
+    cert, key, tokens = (str(tmp_path / file) for file in ("cert.pem", "key.pem", "tokens.json"))
+    openssl = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
+    names = ["-addext", "subjectAltName=IP:127.0.0.1"]
+    subprocess.run([*openssl.split(), *names, "-out", cert, "-keyout", key], check=True, capture_output=True)
+    token = subprocess.check_output([NODE, MAIN, "gateway", "token", "tester", "--tokens", tokens], text=True)
+    with start_gateway(server, "--tokens", tokens, "--tls-cert", cert, "--tls-key", key) as gateway:
+        client = bramble.Client(gateway.address, token, cafile=cert)
+        client.create_log(name)
+        client.append(name, bytes(500_000))
+        assert next(client.follow(name)).data == bytes(500_000)
+        with pytest.raises(bramble.AccessDenied):
+            bramble.Client(gateway.address, "wrong", cafile=cert).put(name, "v")
+        with pytest.raises(bramble.Unavailable, match=r"self.signed"):
+            bramble.Client(gateway.address, token, timeout=1).put(name, "v")
+
+
+def test_both_clients_have_the_same_methods() -> None:
+    def methods(kind: type) -> dict[str, list[str]]:
+        found = inspect.getmembers(kind, inspect.isfunction)
+        return {name: list(inspect.signature(one).parameters) for name, one in found if not name.startswith("_")}
+
+    blocking, concurrent = methods(bramble.Client), methods(bramble.AsyncClient)
+    assert blocking.pop("close") == concurrent.pop("aclose")
+    assert blocking == concurrent
+
+
+@pytest.mark.current
+def test_keys_with_a_ttl_expire(client: bramble.Client, name: str) -> None:
+    client.put(f"{name}/long", "v", ttl=3600)
+    client.put(f"{name}/a", "v", ttl=2)
+    client.transaction([bramble.Put(f"{name}/b", "v", ttl=2)])
+    eventually(lambda: list(client.keys(name)) == [f"{name}/long"])
+
+
+@pytest.mark.current
+def test_retention_can_be_removed(client: bramble.Client, name: str) -> None:
+    client.create_log(name, guard=name, keep_age=60)
+    client.set_retention(name)
+    assert [(info.guard, info.keep_age) for info in client.logs() if info.name == name] == [(name, None)]
+
+
+@pytest.mark.current
+def test_writes_use_no_idempotency_keys(relay: Relay, name: str) -> None:
+    client = bramble.Client(relay.url)
+    assert [client.add(name) for _ in range(3)] == [1, 2, 3]
+    eventually(lambda: b"sequence=3" in relay.requests)
+    assert b"Idempotency-Key" not in relay.requests
