@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { COMMANDS, type Command, runProgram } from 'bramble/cli';
 import { LAB } from '../experiments/lab/lab.ts';
 import { CHAOS } from '../experiments/scenarios/chaos.ts';
-import { GATEWAY, GATEWAY_TOKEN } from '../gateway/command.ts';
+import { GATEWAY_COMMANDS } from '../gateway/command.ts';
 import manifest from '../package.json' with { type: 'json' };
 import { AGENT, AGENT_GUARD, AGENT_HOLD } from './agent.ts';
 import { FAULT_ADD, FAULT_CLEAR, FAULT_LIST } from './fault.ts';
@@ -27,8 +27,7 @@ export interface Build {
 function withOwn(commands: readonly Command[]): Command[] {
   const [server, ...others] = commands as [Command, ...Command[]];
   const faults = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];
-  const gateway = [GATEWAY, GATEWAY_TOKEN];
-  return [server, AGENT, AGENT_GUARD, AGENT_HOLD, ...gateway, LAB, CHAOS, ...faults, ...others];
+  return [server, AGENT, AGENT_GUARD, AGENT_HOLD, ...GATEWAY_COMMANDS, LAB, CHAOS, ...faults, ...others];
 }
 
 /** `build`: what a single binary or a package was made from; null if the program runs from a checkout. */

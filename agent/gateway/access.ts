@@ -2,53 +2,63 @@
  * Decides who may send a request, before anything of it is done.
  *
  * Invariants:
- * - A web page of another origin is refused, with and without a token. Browsers say where a request comes from.
- * - Where no token is needed, the gateway answers only to names that are its own. Otherwise a page could make its own
- *   name lead here (DNS rebinding), and would be of the same origin.
+ * - A web page of an origin that is not allowed is refused, with and without an API token (origins.ts).
+ * - Where no API token is needed, the gateway responds only to names that are its own. Otherwise a page could make its
+ *   own name lead here (DNS rebinding), and would be of the same origin.
  */
 
-import { type OwnReason, problem } from './problem.ts';
-import type { Request } from './server.ts';
+import type { Request } from './messages.ts';
+import { Origins } from './origins.ts';
+import { type OwnReason, type Problem, problem } from './problem.ts';
 import { ANYBODY, type Holder, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
-  /** Null: no token is needed. */
+  /** Null: no API token is needed. */
   readonly tokens: Pick<Tokens, 'find'> | null;
   /** Whether a `Host` header means this gateway. */
   readonly isOwnName: (host: string) => boolean;
+  readonly allowedOrigins?: readonly string[];
 }
 
 type Head = Pick<Request, 'headers' | 'host'>;
 
 export class Access {
   readonly #options: AccessOptions;
+  readonly origins: Origins;
 
   constructor(options: AccessOptions) {
+    const { tokens, isOwnName, allowedOrigins = [] } = options;
     this.#options = options;
+    this.origins = new Origins(allowedOrigins, tokens === null ? isOwnName : () => true);
   }
 
   /** Returns who sends the request, or throws a Problem. `right`: null for what any client may see. */
   admit(head: Head, right: Right | null): Holder {
-    refuseForeignPages(head);
+    this.origins.check(head);
     const { tokens, isOwnName } = this.#options;
     if (tokens === null) {
       if (head.host !== null && !isOwnName(head.host)) throw otherHost(head.host);
       return ANYBODY;
     }
     if (right === null) return ANYBODY;
-    const holder = this.#holderOf(head, tokens);
+    const holder = holderOf(head.headers.authorization ?? '', tokens);
     checkRight(holder, right);
     return holder;
   }
+}
 
-  #holderOf({ headers }: Head, tokens: Pick<Tokens, 'find'>): Holder {
-    const given = headers.authorization ?? '';
-    const token = /^Bearer +(\S+) *$/i.exec(given)?.[1] ?? passwordOf(given);
-    if (token === null) throw unauthorized('token-missing', 'Send the header "Authorization: Bearer TOKEN"');
-    const holder = tokens.find(token);
-    if (holder === null) throw unauthorized('token-unknown', 'This gateway does not know the token');
-    return holder;
+function holderOf(authorization: string, tokens: Pick<Tokens, 'find'>): Holder {
+  const bearer = /^Bearer +(\S+) *$/i.exec(authorization)?.[1];
+  const token = bearer ?? passwordOf(authorization);
+  if (token === null) {
+    const detail = 'Send the header "Authorization: Bearer TOKEN", or the API token as the password';
+    throw unauthorized('token-missing', detail, CHALLENGES);
   }
+  const holder = tokens.find(token);
+  if (holder !== null) return holder;
+  // A browser would respond to the Basic challenge with a login dialog, over the page that sent a bearer token.
+  const challenges = bearer === undefined ? CHALLENGES : [`${BEARER}, error="invalid_token"`];
+  throw unauthorized('token-unknown', 'This gateway does not know the API token', challenges);
 }
 
 /** Programs that know only names and passwords send the token as the password. */
@@ -59,28 +69,14 @@ function passwordOf(authorization: string): string | null {
   return text.slice(text.indexOf(':') + 1);
 }
 
-const unauthorized = (reason: OwnReason, detail: string) =>
-  problem(reason, detail, { 'www-authenticate': 'Bearer' });
+const BEARER = 'Bearer realm="bramble"';
+/** One line each, and Basic first: some clients read only one challenge of a line, or only the first line. */
+const CHALLENGES = ['Basic realm="bramble", charset="UTF-8"', BEARER];
 
-function refuseForeignPages({ headers, host }: Head): void {
-  const { origin } = headers;
-  const site = headers['sec-fetch-site'];
-  const isForeign =
-    origin === undefined
-      ? site !== undefined && site !== 'same-origin' && site !== 'none'
-      : hostOfOrigin(origin) !== host?.toLowerCase();
-  if (isForeign) {
-    const from = origin === undefined ? 'another site' : JSON.stringify(origin.slice(0, 200));
-    throw problem('foreign-origin', `A web page of ${from} may neither read nor write here`);
-  }
-}
+const unauthorized = (reason: OwnReason, detail: string, challenges: string[]): Problem =>
+  problem(reason, detail, { 'www-authenticate': challenges });
 
-/** The host and port of an origin, as a `Host` header has them; null for `null` and the like. */
-function hostOfOrigin(origin: string): string | null {
-  return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]?.toLowerCase() ?? null;
-}
-
-function otherHost(host: string): ReturnType<typeof problem> {
+function otherHost(host: string): Problem {
   const name = JSON.stringify(host.slice(0, 200));
   const words = `This gateway does not answer to the name ${name}; use its address, or start it with --host-names`;
   return problem('other-host', words);
@@ -89,7 +85,10 @@ function otherHost(host: string): ReturnType<typeof problem> {
 /** Throws unless the holder has a right. `why` ends the message where the route alone does not explain it. */
 export function checkRight({ name, may }: Holder, right: Right, why = ''): void {
   if (may.includes(right)) return;
-  throw problem('not-allowed', `The token "${name}" may ${may.join(' and ')}, not ${right}${why}`);
+  throw problem(
+    'not-allowed',
+    `The token "${name}" may ${may.join(' and ') || 'do nothing'}, not ${right}${why}`,
+  );
 }
 
 /** Throws unless the holder reaches a name, or every name that begins with it. */

@@ -1,8 +1,8 @@
-/** The command lines of `bramble gateway` and `bramble gateway token`. Each loads its code only when it runs. */
+/** The command lines of `bramble gateway` and of the commands for its API tokens. Each loads its code only when it runs. */
 
-import { CONFIG_FLAG, type Command, JSON_FLAG } from 'bramble/cli';
+import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from 'bramble/cli';
 
-export const GATEWAY: Command = {
+const GATEWAY: Command = {
   words: ['gateway'],
   family: 'gateway',
   summary: 'Run a gateway: locks, logs and keys over HTTP, for any language',
@@ -65,6 +65,13 @@ export const GATEWAY: Command = {
       help: 'without tokens: further host names under which it answers; addresses and the machine’s own names are known',
     },
     {
+      name: 'allow-origin',
+      type: 'list',
+      placeholder: 'ORIGIN,…',
+      help: 'let web pages of these origins use it, such as https://app.example; * is all, and needs --tokens',
+      variable: 'BRAMBLE_GATEWAY_ALLOW_ORIGIN',
+    },
+    {
       name: 'timeout',
       type: 'duration',
       placeholder: 'TIME',
@@ -85,23 +92,25 @@ export const GATEWAY: Command = {
   },
 };
 
-export const GATEWAY_TOKEN: Command = {
+const TOKENS_FLAG: Flag = {
+  name: 'tokens',
+  type: 'text',
+  placeholder: 'FILE',
+  help: 'the file of tokens',
+  variable: 'BRAMBLE_GATEWAY_TOKENS',
+  default: 'tokens.json',
+};
+
+const TOKEN: Command = {
   words: ['gateway', 'token'],
   family: 'local',
   summary: 'Make a named token for clients of the gateway, and print it',
   details: [
-    'Puts it into the file of tokens, which is made if there is none. A token of the same name is replaced. Running gateways take it within a second.',
+    'Puts it into the file of tokens, which is made if there is none. A token of the same name is replaced, which revokes it. Running gateways take the change within a second.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
-    {
-      name: 'tokens',
-      type: 'text',
-      placeholder: 'FILE',
-      help: 'the file of tokens',
-      variable: 'BRAMBLE_GATEWAY_TOKENS',
-      default: 'tokens.json',
-    },
+    TOKENS_FLAG,
     {
       name: 'may',
       type: 'list',
@@ -122,7 +131,39 @@ export const GATEWAY_TOKEN: Command = {
     'bramble gateway token display --may read',
   ],
   async run(context) {
-    const { makeToken } = await import('./make-token.ts');
+    const { makeToken } = await import('./token-commands.ts');
     return makeToken(context);
   },
 };
+
+const TOKEN_LIST: Command = {
+  words: ['gateway', 'token', 'list'],
+  family: 'local',
+  summary: 'List the gateway’s tokens and their rights, without their secrets',
+  positionals: [],
+  flags: [TOKENS_FLAG, JSON_FLAG],
+  examples: ['bramble gateway token list --tokens /etc/bramble/tokens.json'],
+  async run(context) {
+    const { listTokens } = await import('./token-commands.ts');
+    return listTokens(context);
+  },
+};
+
+const TOKEN_REVOKE: Command = {
+  words: ['gateway', 'token', 'revoke'],
+  family: 'local',
+  summary: 'Remove a token from the file of tokens',
+  details: [
+    'Within a second, the gateways that read this file refuse the token and end its streams. Locks that its connections hold are released. Its leases cannot be renewed, so they expire.',
+  ],
+  positionals: [{ name: 'NAME' }],
+  flags: [TOKENS_FLAG, JSON_FLAG],
+  exitNotes: ['1 the file has no such token.'],
+  examples: ['bramble gateway token revoke thermostat'],
+  async run(context) {
+    const { revokeToken } = await import('./token-commands.ts');
+    return revokeToken(context);
+  },
+};
+
+export const GATEWAY_COMMANDS: readonly Command[] = [GATEWAY, TOKEN, TOKEN_LIST, TOKEN_REVOKE];

@@ -24,6 +24,8 @@ export interface GatewayConfig {
   readonly certificate: CertificateFiles | null;
   /** Further host names by which browsers may reach the gateway. */
   readonly hostNames: readonly string[];
+  /** The origins of other web pages that may use the gateway, as browsers send them; `*`: all. */
+  readonly allowedOrigins: readonly string[];
 }
 
 export interface CertificateFiles {
@@ -80,5 +82,19 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
     tokensFile,
     certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
     hostNames: settings.list('host-names') ?? [],
+    allowedOrigins: (settings.list('allow-origin') ?? []).map((one) => originOf(one, tokensFile !== null)),
   };
+}
+
+function originOf(text: string, hasTokens: boolean): string {
+  if (text === '*') {
+    if (hasTokens) return text;
+    throw badConfiguration('--allow-origin * needs --tokens: otherwise every web page could read and write');
+  }
+  if (/^[a-z][a-z0-9+.-]*:\/\/[^/?#@*\s]+\/?$/i.test(text) && URL.canParse(text)) {
+    const { protocol, host } = new URL(text);
+    return `${protocol}//${host}`;
+  }
+  const form = 'a scheme, a host and an optional port, such as https://app.example:8443';
+  throw badConfiguration(`--allow-origin has ${JSON.stringify(text)}; it must be ${form}`);
 }

@@ -1,64 +1,96 @@
-/** Finds the route of a request in the table, and runs it for a client that may send it. */
+/**
+ * Finds the route of a request in the table, and runs it for a client that may send it.
+ *
+ * Invariant: a request that waits or streams ends when its API token no longer allows it.
+ */
 
 import type { Access } from './access.ts';
-import { badRequest, problem } from './problem.ts';
-import { Call, type Parts, type Route } from './route.ts';
-import type { Dispatch, Request } from './server.ts';
+import { Call, type Parts } from './call.ts';
+import { conditionalRead } from './conditions.ts';
+import type { Headers, Outcome, Request } from './messages.ts';
+import { type Problem, problem } from './problem.ts';
+import type { Route } from './route.ts';
+import { shown } from './schemas.ts';
 
 interface Known {
   readonly route: Route;
   readonly pattern: RegExp;
-  readonly names: readonly string[];
 }
-
-interface Found {
-  readonly route: Route;
-  readonly names: Readonly<Record<string, string>>;
-}
-
-const PARAMETER = /\{(\w+)(\+?)\}/g;
 
 function compile(route: Route): Known {
-  const names = [...route.path.matchAll(PARAMETER)].map((match) => match[1] as string);
-  const pattern = route.path.replace(PARAMETER, (_, _name, rest) => (rest === '+' ? '(.+)' : '([^/]+)'));
-  return { route, pattern: new RegExp(`^${pattern}$`), names };
+  const pattern = route.path
+    .replaceAll('.', '\\.')
+    .replace(/\{(\w+)(\+?)\}/g, (_, name, rest) => `(?<${name}>${rest === '+' ? '.+' : '[^/]+'})`);
+  return { route, pattern: new RegExp(`^${pattern}$`) };
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    throw badRequest(`The path has ${JSON.stringify(text)}, which is no UTF-8 after decoding`);
-  }
+function methodsOf(there: readonly Known[]): string {
+  const methods = there.flatMap(({ route }) => (route.method === 'GET' ? ['GET', 'HEAD'] : [route.method]));
+  return [...new Set(methods), 'OPTIONS'].join(', ');
 }
 
-export function dispatcher(routes: readonly Route[], access: Access, parts: Parts): Dispatch {
-  const known = routes.map(compile);
-  return async (request) => {
-    const { route, names } = find(known, request);
-    const holder = access.admit(request, route.right);
-    return route.run(new Call({ route, request, names, parts, holder }));
-  };
-}
+export class Dispatcher {
+  readonly #known: readonly Known[];
+  readonly #access: Access;
+  readonly #parts: Parts;
+  /** The requests in flight that an API token allowed. */
+  readonly #calls = new Set<Call>();
 
-/** A HEAD request takes the way of a GET. */
-function find(known: readonly Known[], { method, path }: Pick<Request, 'method' | 'path'>): Found {
-  const there = known.filter(({ pattern }) => pattern.test(path));
-  if (there.length === 0) {
-    throw problem(
-      'no-such-route',
-      `There is no ${path.slice(0, 200)} here; /v1/openapi.json describes what there is`,
-    );
+  constructor(routes: readonly Route[], access: Access, parts: Parts) {
+    this.#known = routes.map(compile);
+    this.#access = access;
+    this.#parts = parts;
   }
-  const wanted = method === 'HEAD' ? 'GET' : method;
-  const found = there.find(({ route }) => route.method === wanted);
-  if (found === undefined) {
-    const allow = there.map(({ route }) => route.method).join(', ');
-    throw problem('no-such-method', `${path.slice(0, 200)} does not take ${method}, only ${allow}`, {
-      allow,
-    });
+
+  /** The headers that every response to this request has, a problem too. */
+  headersFor(headers: Request['headers']): Headers {
+    return this.#access.origins.responseHeaders(headers);
   }
-  const values = found.pattern.exec(path)?.slice(1) ?? [];
-  const names = Object.fromEntries(values.map((value, at) => [found.names[at] as string, decoded(value)]));
-  return { route: found.route, names };
+
+  async run(request: Request): Promise<Outcome> {
+    const { method, path } = request;
+    const isServerWide = method === 'OPTIONS' && path === '*';
+    const there = this.#known.filter(({ pattern }) => isServerWide || pattern.test(path));
+    if (there.length === 0) {
+      throw problem('no-such-route', `There is no route ${shown(path)}; /v1/openapi.json lists the routes`);
+    }
+    if (method === 'OPTIONS') {
+      this.#access.admit(request, null);
+      const allow = methodsOf(there);
+      const preflight = this.#access.origins.preflightHeaders(request.headers, allow);
+      return { status: 204, headers: { allow, ...preflight } };
+    }
+    const found = there.find(({ route }) => route.method === (method === 'HEAD' ? 'GET' : method));
+    if (found === undefined) {
+      const allow = methodsOf(there);
+      throw problem('no-such-method', `${shown(path)} does not take ${method}, only ${allow}`, { allow });
+    }
+    return this.#call(found, request);
+  }
+
+  /** Call this when the API tokens have changed. */
+  checkAgain(): void {
+    for (const call of this.#calls) {
+      try {
+        call.checkAgain(this.#access);
+      } catch (error) {
+        call.request.cancel(error as Problem);
+      }
+    }
+  }
+
+  async #call({ route, pattern }: Known, request: Request): Promise<Outcome> {
+    const holder = this.#access.admit(request, route.right);
+    const names = pattern.exec(request.path)?.groups ?? {};
+    const call = new Call({ route, request, names, parts: this.#parts, holder });
+    if (holder.isNamed && !request.signal.aborted) {
+      this.#calls.add(call);
+      request.signal.addEventListener('abort', () => this.#calls.delete(call));
+    }
+    await call.readBody();
+    const outcome = await route.run(call);
+    if (route.method !== 'GET') return outcome;
+    const vary: Headers = route.forms === undefined ? {} : { vary: 'Accept' };
+    return conditionalRead(request, { ...outcome, headers: { ...outcome.headers, ...vary } });
+  }
 }

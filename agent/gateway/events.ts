@@ -1,34 +1,69 @@
-/** Server-sent events (the HTML standard, section 9.2), and the comments that keep an idle stream alive. */
+/**
+ * Server-sent events (the HTML standard, section 9.2).
+ *
+ * An EventSource gives up for good after any status but 200. So a stream of events begins, and stays open, while no
+ * server responds.
+ */
 
-import type { Clock } from 'bramble';
+import { type Clock, UnavailableError } from 'bramble';
+import { jsonText, type Stream } from './messages.ts';
+import { contentTypeOf } from './negotiation.ts';
 import type { Outlet } from './outlet.ts';
+import { EVENTS } from './parameters.ts';
 
-/** Proxies close a connection on which nothing comes for half a minute or more. */
+/** Proxies close a connection that is idle for half a minute or more. */
 const COMMENT_EVERY_MS = 10_000;
+const COMMENT = ':\n\n';
+const RETRY_MS = 1_000;
 
 export interface ServerEvent {
   /** Without a name it is a `message`. */
   readonly name?: string;
-  readonly id?: string;
-  readonly data: unknown;
+  readonly id?: string | undefined;
+  /** Without data the client dispatches nothing, but remembers the id. */
+  readonly data?: unknown;
 }
 
 export function eventText({ name, id, data }: ServerEvent): string {
-  const head = `${name === undefined ? '' : `event: ${name}\n`}${id === undefined ? '' : `id: ${id}\n`}`;
-  return `${head}data: ${JSON.stringify(data)}\n\n`;
+  const fields = { event: name, id, data: data === undefined ? undefined : jsonText(data) };
+  const lines = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return `${lines.map(([field, value]) => `${field}: ${value}\n`).join('')}\n`;
 }
 
-/** Calls `use` while comments keep the stream alive. A client comes back a second after its stream has ended. */
-export async function withComments(outlet: Outlet, clock: Clock, use: () => Promise<void>): Promise<void> {
-  await outlet.write('retry: 1000\n\n');
-  let timer = clock.after(COMMENT_EVERY_MS, comment);
-  function comment(): void {
-    outlet.tell(':\n\n');
-    timer = clock.after(COMMENT_EVERY_MS, comment);
-  }
-  try {
-    await use();
-  } finally {
-    timer.cancel();
+/** A stream of the events that `send` writes. Comments keep it alive. */
+export function eventStream(clock: Clock, send: (outlet: Outlet) => Promise<void>): Stream {
+  return {
+    headers: { 'content-type': contentTypeOf(EVENTS) },
+    filler: COMMENT,
+    async stream(outlet) {
+      await outlet.write(`retry: ${RETRY_MS}\n\n`);
+      let timer = clock.after(COMMENT_EVERY_MS, comment);
+      function comment(): void {
+        outlet.tell(COMMENT);
+        timer = clock.after(COMMENT_EVERY_MS, comment);
+      }
+      try {
+        await send(outlet);
+      } finally {
+        timer.cancel();
+      }
+    },
+  };
+}
+
+/** Retries `attempt` while the servers are unavailable, until the signal aborts. */
+export async function outlastOutage<T>(
+  clock: Clock,
+  signal: AbortSignal,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!(error instanceof UnavailableError)) throw error;
+    }
+    await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
   }
 }

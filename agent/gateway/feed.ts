@@ -13,7 +13,7 @@
 const KEPT_BYTES_MAX = 1_048_576;
 
 export interface Source<Item> {
-  /** Grows from item to item. */
+  /** Grows from item to item. If it does not, the source has started again, and the feed ends. */
   position(item: Item): number;
   bytes(item: Item): number;
   /** Iterates over new items for as long as the caller wants; errors end the feed. */
@@ -69,7 +69,12 @@ export class Feed<Item> {
 
   async #run(): Promise<void> {
     try {
-      for await (const item of this.#source.news(this.#over.signal)) this.#add(item);
+      let position = Number.NEGATIVE_INFINITY;
+      for await (const item of this.#source.news(this.#over.signal)) {
+        if (this.#source.position(item) <= position) break;
+        position = this.#source.position(item);
+        this.#add(item);
+      }
     } catch {
       // Each follower learns the reason from its own iteration.
     }
@@ -123,8 +128,8 @@ export class Feed<Item> {
   }
 }
 
-/** The same function, which computes its result once for each item: a thousand followers then share its bytes. */
-export function remembered<Item extends object>(
+/** A thousand followers share the bytes of one item. */
+export function memoize<Item extends object>(
   bytesOf: (item: Item) => Uint8Array,
 ): (item: Item) => Uint8Array {
   const known = new WeakMap<Item, Uint8Array>();

@@ -1,51 +1,82 @@
-/** Keys over HTTP: their values are bodies, and their revisions are entity tags (RFC 9110, section 8.8.3). */
+/** Single keys over HTTP: a value is a body, and its revision is the entity tag. */
 
-import { CODES, type KvChange, type KvEntry } from 'bramble';
-import { eventText, withComments } from './events.ts';
-import { remembered } from './feed.ts';
-import type { Outlet } from './outlet.ts';
-import { EVENTS, LAST_EVENT_ID, LINES, ONCE, STALE, TOKEN, writeOptionsOf } from './parameters.ts';
-import { badRequest, refused } from './problem.ts';
-import { type Call, json, type Parameter, type Route } from './route.ts';
-import type { Reply, Standing } from './server.ts';
+import { CODES, type PutOptions, RefusedError, type WriteOptions } from 'bramble';
+import { checkRight } from './access.ts';
+import type { Call } from './call.ts';
+import { conditionFailed, conditionsOf, etagOf, failedCondition, onlyRevision } from './conditions.ts';
+import { checkCharset } from './headers.ts';
+import type { Reply } from './messages.ts';
+import { contentTypeOf } from './negotiation.ts';
+import { inHeader, inPath, inQuery, STALE, WRITE, writeOptionsOf } from './parameters.ts';
+import { badRequest, problem, refused } from './problem.ts';
+import { type Form, json, type Route } from './route.ts';
+import {
+  decimal,
+  duration,
+  Entry,
+  Key,
+  KeyRevision,
+  KeyTtlMs,
+  Signed,
+  Sum,
+  Switch,
+  Text,
+  Value,
+} from './schemas.ts';
 
 /** Larger than any value, so that the servers' own limit decides. */
 const VALUE_BODY_BYTES_MAX = 262_144;
+/** How often a write that depends on a read is retried while other clients change the key. */
+const ATTEMPTS_MAX = 100;
+/** With larger summands, the refusals of sums that overflow would reveal a number bit by bit. */
+const BLIND_SUMMAND_MAX = 2 ** 32;
 
-const IF_MATCH: Parameter = {
-  name: 'If-Match',
-  in: 'header',
-  type: 'text',
-  help: 'The ETag that the client knows. The write is refused with 412 if the key has changed since.',
+const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'one' });
+const IF_MATCH = inHeader(
+  'If-Match',
+  Text,
+  'Entity tags, or `*` for any: 412 unless the key has one of them.',
+);
+const IF_NONE_MATCH = inHeader(
+  'If-None-Match',
+  Text,
+  'Entity tags, or `*` for any. If the key has one of them, a read gets 304 and a write 412.',
+);
+const BOUND = inQuery(
+  'bound',
+  Switch,
+  'An ephemeral key: it is deleted when the grant in `Bramble-Token` ends.',
+);
+const TTL = inQuery(
+  'ttl',
+  duration(KeyTtlMs),
+  'The key is deleted after this time, unless it is written again.',
+);
+const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
+
+const TEXT: Form = { word: 'text', type: 'text/plain', help: 'the value alone' };
+/** Libraries such as axios accept JSON and text alike, and their programs expect the value. */
+const JSON_FORM: Form = {
+  word: 'json',
+  type: 'application/json',
+  help: 'the key, its value and its revision',
+  schema: Entry,
+  losesTies: true,
 };
-
-const IF_NONE_MATCH: Parameter = {
-  name: 'If-None-Match',
-  in: 'header',
-  type: 'text',
-  help: '`*`: the write is refused with 412 if the key exists.',
-};
-
-const BOUND: Parameter = {
-  name: 'bound',
-  in: 'query',
-  type: 'switch',
-  help: 'The key ends with the lock of `Bramble-Token`: when the lock is released, or when its holder dies.',
-};
-
-const etagOf = (revision: number): string => `"${revision}"`;
 
 async function get(call: Call): Promise<Reply> {
-  const key = call.name('key');
-  const entry = await call.client.kv.get(key, { stale: call.switch('stale') });
+  const key = call.need(KEY);
+  const form = call.form();
+  const entry = await call.client.kv.get(key, { stale: call.get(STALE) });
   if (entry === null) throw refused(CODES.notFound, 'no-such-key', `There is no key "${key}"`);
-  const etag = etagOf(entry.revision);
-  const known = (call.text('If-None-Match') ?? '').split(',').map((one) => one.trim().replace(/^W\//, ''));
-  if (known.includes(etag) || known.includes('*')) return { status: 304, headers: { etag } };
-  return { status: 200, headers: { 'content-type': 'text/plain; charset=utf-8', etag }, body: entry.value };
+  const { value, revision } = entry;
+  const headers = { etag: etagOf(revision) };
+  if (form === JSON_FORM) return json(Entry, { key, value, revision }, { headers });
+  return { status: 200, headers: { 'content-type': contentTypeOf(TEXT), ...headers }, body: value };
 }
 
-function textOf(body: Buffer): string {
+function textOf({ request, body }: Call): string {
+  checkCharset(request.headers, body);
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(body);
   } catch {
@@ -53,200 +84,135 @@ function textOf(body: Buffer): string {
   }
 }
 
-/** The revision that the key must have, by `If-Match`; absent: any. */
-function knownRevision(call: Call): { readonly ifRevision?: number } {
-  const known = call.text(IF_MATCH.name);
-  if (known === null) return {};
-  const revision = /^"(\d{1,16})"$/.exec(known.trim())?.[1];
-  // Revisions begin with 1, so a tag that is none of this gateway's matches nothing.
-  if (revision === undefined || Number(revision) === 0) {
-    throw refused(CODES.comparisonFailed, 'revision-differs', `No key has the revision ${known}`);
+/**
+ * Runs a write under the request's conditions. The servers compare with one revision. For other conditions the gateway
+ * reads the key, and writes only if it is still unchanged.
+ */
+async function conditionally<T>(
+  call: Call,
+  write: (options: WriteOptions & PutOptions) => Promise<T>,
+): Promise<T> {
+  const options = writeOptionsOf(call);
+  const conditions = conditionsOf(call.request);
+  const { ifMatch, ifNoneMatch } = conditions;
+  if (ifMatch === null && ifNoneMatch === null) return write(options);
+  if (ifMatch?.length === 0) throw conditionFailed(IF_MATCH.name);
+  const only = onlyRevision(conditions);
+  if (only !== null) return write({ ...options, ifRevision: only });
+  // A retry would read another revision, and the servers would take it for another request.
+  if (options.sender !== undefined) {
+    throw badRequest(
+      'With Idempotency-Key or a client id, give one entity tag in If-Match, or If-None-Match: *',
+    );
   }
-  return { ifRevision: Number(revision) };
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const ifRevision = (await call.client.kv.get(call.need(KEY)))?.revision ?? 0;
+    const failed = failedCondition(conditions, ifRevision);
+    if (failed !== null) throw conditionFailed(failed);
+    try {
+      return await write({ ...options, ifRevision });
+    } catch (error) {
+      if (!(error instanceof RefusedError && /^(revision-differs|key-exists)$/.test(error.reason)))
+        throw error;
+    }
+  }
+  throw problem('too-busy', 'The key changes too often to evaluate the condition');
 }
 
-/** The same, or 0 if the key must be absent, by `If-None-Match: *`. */
-function expectedRevision(call: Call): { readonly ifRevision?: number } {
-  const absent = call.text(IF_NONE_MATCH.name);
-  if (absent === null) return knownRevision(call);
-  if (absent.trim() !== '*') throw badRequest('A write takes If-None-Match: * alone');
-  if (call.text(IF_MATCH.name) === null) return { ifRevision: 0 };
-  throw badRequest('Give If-Match or If-None-Match, not both');
-}
+const lifetimeOf = (call: Call): PutOptions => ({ bound: call.get(BOUND), ttlMs: call.get(TTL) });
 
 async function put(call: Call): Promise<Reply> {
-  const key = call.name('key');
-  const value = textOf(await call.body());
-  const bound = call.switch('bound') ? { bound: true } : {};
-  const options = { ...writeOptionsOf(call), ...expectedRevision(call), ...bound };
-  const { revision } = await call.client.kv.put(key, value, options);
-  return json(200, { key, revision }, { etag: etagOf(revision) });
+  const key = call.need(KEY);
+  const value = textOf(call);
+  const { revision } = await conditionally(call, (options) =>
+    call.client.kv.put(key, value, { ...options, ...lifetimeOf(call) }),
+  );
+  return json(KeyRevision, { key, revision }, { headers: { etag: etagOf(revision) } });
+}
+
+/** Throws if an API token that may not read could learn a number by adding this. */
+export function checkSummand(call: Call, by: number): void {
+  if (Math.abs(by) > BLIND_SUMMAND_MAX)
+    checkRight(call.holder, 'read', `, so it adds at most ±${BLIND_SUMMAND_MAX}`);
 }
 
 async function add(call: Call): Promise<Reply> {
-  const key = call.name('key');
-  const { value, revision } = await call.client.kv.add(key, call.integer('add') ?? 1, writeOptionsOf(call));
-  return json(200, { key, value, revision }, { etag: etagOf(revision) });
+  const key = call.need(KEY);
+  const by = call.get(ADD) ?? 1;
+  checkSummand(call, by);
+  const { value, revision } = await conditionally(call, (options) =>
+    call.client.kv.add(key, by, { ...options, ...lifetimeOf(call) }),
+  );
+  const sum = { key, value: call.may('read') ? value : null, revision };
+  return json(Sum, sum, { headers: { etag: etagOf(revision) } });
 }
 
 async function remove(call: Call): Promise<Reply> {
-  const key = call.name('key');
-  const { revision } = await call.client.kv.delete(key, {
-    ...writeOptionsOf(call),
-    ...knownRevision(call),
-  });
-  return json(200, { key, revision });
+  const key = call.need(KEY);
+  const { revision } = await conditionally(call, (options) => call.client.kv.delete(key, options));
+  return json(KeyRevision, { key, revision });
 }
 
-// --- many keys -------------------------------------------------------------------------------------------------------
-
-async function list(call: Call): Promise<Reply | Standing> {
-  const prefix = call.text('prefix') ?? '';
-  const form = call.form();
-  if (form === 'events') return watch(call, prefix);
-  const entries = call.client.kv.list(prefix, { stale: call.switch('stale') });
-  // The first entry is read before the answer begins, so that an error still has its status.
-  const first = await entries.next();
-  const isLines = form === LINES.word;
-  const type = isLines ? LINES.type : 'application/json';
-  return {
-    headers: { 'content-type': type },
-    async stream(outlet) {
-      let before = isLines ? '' : '[';
-      for (let step = first; !step.done; step = await entries.next()) {
-        await outlet.write(`${before}${JSON.stringify(plain(step.value))}`);
-        before = isLines ? '\n' : ',\n';
-      }
-      const isEmpty = first.done === true;
-      await outlet.write(isLines ? (isEmpty ? '' : '\n') : isEmpty ? '[]\n' : ']\n');
-    },
-  };
-}
-
-const plain = ({ key, value, revision }: KvEntry) => ({ key, value, revision });
-
-const changeBytes = remembered(({ key, value, revision }: KvChange) =>
-  Buffer.from(eventText({ id: String(revision), data: { key, value, revision } })),
-);
-
-/** The revision after which a stream begins; undefined: with the keys that exist. */
-function sinceOf(call: Call): number | undefined {
-  const id = call.text(LAST_EVENT_ID.name)?.trim() || null;
-  if (id === null) return call.integer('since');
-  if (/^\d{1,16}$/.test(id)) return Number(id);
-  throw badRequest(`${LAST_EVENT_ID.name} is ${JSON.stringify(id)}, not a revision`);
-}
-
-function watch(call: Call, prefix: string): Standing {
-  const since = sinceOf(call);
-  return {
-    headers: { 'content-type': EVENTS.type },
-    stream: (outlet) => withComments(outlet, call.clock, () => tellChanges(call, prefix, since, outlet)),
-  };
-}
-
-/**
- * Sends all changes after `since`. If the servers no longer keep all of them, a deletion may be missing: the client is
- * then told to forget its keys, and gets all that exist.
- */
-async function tellChanges(
-  call: Call,
-  prefix: string,
-  since: number | undefined,
-  outlet: Outlet,
-): Promise<void> {
-  const gap = new AbortController();
-  const signal = AbortSignal.any([outlet.signal, gap.signal]);
-  const { kv } = call.client;
-  const always = { signal, onOutage: () => {} };
-  const own = (after: KvChange | null): AsyncIterable<KvChange> => {
-    const from = after?.revision ?? since;
-    if (from === undefined) return kv.watch(prefix, { ...always, initial: true });
-    return kv.watch(prefix, { ...always, since: from, onGap: () => gap.abort() });
-  };
-  const feed = call.feeds.of<KvChange>(`keys ${prefix}`, {
-    position: ({ revision }) => revision,
-    bytes: ({ key, value }) => key.length + (value?.length ?? 0),
-    news: (ending) => kv.watch(prefix, { signal: ending, onOutage: () => {} }),
-  });
-  if (since === undefined) await outlet.write(eventText({ name: 'reset', data: { prefix } }));
-  try {
-    for await (const change of feed.follow(own, signal)) await outlet.write(changeBytes(change));
-  } catch (error) {
-    if (!gap.signal.aborted || outlet.signal.aborted) throw error;
-    await tellChanges(call, prefix, undefined, outlet);
-  }
-}
-
-// --- the table -------------------------------------------------------------------------------------------------------
-
-const REVISION = { key: 'string', revision: 'integer' };
+const ETAG = { ETag: 'The revision of the key, in double quotes.' };
+const path = '/v1/kv/{key+}';
+const KEY_AND_CONDITIONS = [KEY, IF_MATCH, IF_NONE_MATCH];
 
 export const KEY_ROUTES: readonly Route[] = [
   {
+    id: 'getKey',
     method: 'GET',
-    path: '/v1/kv/{key+}',
-    type: 'text/plain',
+    path,
     summary: 'Read a key',
     details: 'The body is the value, and the ETag its revision.',
     right: 'read',
-    parameters: [
-      STALE,
-      { ...IF_NONE_MATCH, help: 'An ETag that the client knows: 304 if it is the present one.' },
-    ],
-    answer: { status: 200, help: 'The value as it is' },
+    parameters: [...KEY_AND_CONDITIONS, STALE],
+    forms: [TEXT, JSON_FORM],
+    hasFallbackForm: true,
+    responses: {
+      200: { help: 'The value', headers: ETAG },
+      304: { help: 'The key has a revision in `If-None-Match`', headers: ETAG },
+    },
     run: get,
   },
   {
+    id: 'putKey',
     method: 'PUT',
-    path: '/v1/kv/{key+}',
+    path,
     summary: 'Set a key',
-    details: 'The body becomes the value: text in UTF-8. The ETag of the answer is the new revision.',
+    details: 'The body becomes the value: text in UTF-8. The status is 200 also if the key is new.',
     right: 'write',
-    parameters: [IF_MATCH, IF_NONE_MATCH, TOKEN, BOUND, ONCE],
-    body: { help: 'The value', type: 'text/plain', bytesMax: VALUE_BODY_BYTES_MAX },
-    answer: { status: 200, help: 'The key and its new revision', fields: REVISION },
+    parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, ...WRITE],
+    body: {
+      help: 'The value',
+      bytesMax: VALUE_BODY_BYTES_MAX,
+      // Some generators know no bodies of plain text.
+      content: { 'text/plain': Value, 'application/octet-stream': null },
+    },
+    responses: { 200: { help: 'The key and its new revision', schema: KeyRevision, headers: ETAG } },
     run: put,
   },
   {
+    id: 'addToKey',
     method: 'POST',
-    path: '/v1/kv/{key+}',
+    path,
     summary: 'Add to a number',
-    details: 'An absent key counts as 0. 412 if the value is no number.',
+    details: 'An absent key counts as 0. 412 if the value is no whole number. To store a value, use PUT.',
     right: 'write',
-    parameters: [
-      { name: 'add', in: 'query', type: 'signed', help: 'How much to add, 1 by default; it may be below 0.' },
-      TOKEN,
-      ONCE,
-    ],
-    answer: { status: 200, help: 'The new value', fields: { ...REVISION, value: 'integer' } },
+    parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, ...WRITE],
+    bodyHint: 'use PUT to store a value, or ?add=N to add to a number',
+    bodyIgnoredWith: ADD,
+    responses: { 200: { help: 'The new value', schema: Sum, headers: ETAG } },
     run: add,
   },
   {
+    id: 'deleteKey',
     method: 'DELETE',
-    path: '/v1/kv/{key+}',
+    path,
     summary: 'Delete a key',
     details: '404 if there is none.',
     right: 'write',
-    parameters: [IF_MATCH, TOKEN, ONCE],
-    answer: { status: 200, help: 'The key and the revision of its deletion', fields: REVISION },
+    parameters: [...KEY_AND_CONDITIONS, ...WRITE],
+    responses: { 200: { help: 'The key and the revision of its deletion', schema: KeyRevision } },
     run: remove,
-  },
-  {
-    method: 'GET',
-    path: '/v1/kv',
-    summary: 'List keys, or follow their changes',
-    details:
-      'As events, the stream first sends `reset` and all keys that exist, and then each change; the value of a deleted key is null. The id of an event is its revision. After `Last-Event-ID` the stream goes on with the next change. If the servers no longer keep the changes since then, it begins anew with `reset`: forget the keys that you have.',
-    right: 'read',
-    parameters: [
-      { name: 'prefix', in: 'query', type: 'text', help: 'Only keys that begin so.', names: 'all' },
-      { name: 'since', in: 'query', type: 'integer', help: 'As events: begin after this revision.' },
-      LAST_EVENT_ID,
-      STALE,
-    ],
-    forms: [{ word: 'json', type: 'application/json', help: 'one JSON list' }, LINES, EVENTS],
-    answer: { status: 200, help: 'The keys in their order', fields: { ...REVISION, value: 'string' } },
-    run: list,
   },
 ];

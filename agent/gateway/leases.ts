@@ -1,127 +1,160 @@
 /**
  * Leases over HTTP: locks that no connection and no gateway holds. A client renews its lease by requests to any gateway.
  *
- * Invariant: a client that holds a lock by a lease and a connection loses it with either: at once when the connection
- * ends, and after the lease when the client stands still. If the gateway ends, the lock stays with the lease.
+ * Invariants for a lease with a stream (`POST /v1/locks/LOCK?lease=`):
+ * - The end of the connection releases the lease, unless it was renewed since the connection broke.
+ * - If the gateway stops, or the API token is revoked, the lock stays with the lease until that expires.
+ * - A stream never takes a lock again for a lease that has lost it. A client that reconnects must learn of the loss.
  */
 
-import { CODES, type Lease } from 'bramble';
-import { Lines } from './lock-lines.ts';
-import { CLIENT, holderOf, LINES, LOCK_PARAMETERS, lockOptionsOf } from './parameters.ts';
-import { problemOf, refused } from './problem.ts';
-import { type Call, json, type Route } from './route.ts';
-import type { Reply, Standing } from './server.ts';
+import { CODES, type Lease as LeaseState } from 'bramble';
+import type { Call } from './call.ts';
+import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
+import type { Reply, Stream } from './messages.ts';
+import { ReaderGone } from './outlet.ts';
+import { CLIENT, holderOf, inPath, inQuery, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
+import { afterEffect, refused } from './problem.ts';
+import { json, type Route } from './route.ts';
+import { decimal, duration, Lease, LeaseName, Name, Positive, ReleasedLease } from './schemas.ts';
 
-/** One call waits for so long, and the next one goes on with the same place in the queue. */
+/** One call waits for so long, and the next one continues with the same place in the queue. */
 const WAIT_MS = 10_000;
+const ABANDONED_MS = 30_000;
+const WAIT_OVER = new Error('The wait is over');
 
-export const LEASE_HELP =
-  '32 hexadecimal digits of the client’s own, a secret. The lock then belongs to this lease, which the client renews (`POST /v1/leases/…`). If the gateway dies, ask another one with the same lease.';
+const LEASE = inPath('lease', LeaseName, '32 hexadecimal digits that the client chooses, a secret.');
+const LOCK = inQuery('lock', Name, 'The name of the lock.', { names: 'one', isRequired: true });
+const WAIT = inQuery(
+  'wait',
+  duration(),
+  'How long this request waits. It gets 202 after `10s` at the latest.',
+);
+const TOKEN = inQuery(
+  'token',
+  decimal(Positive),
+  'Renew only the grant with this fencing token; otherwise 409.',
+);
 
-export function holdByLease(call: Call, lease: string): Standing {
-  const lock = call.name('lock');
-  return {
-    headers: { 'content-type': LINES.type },
-    async stream(outlet) {
-      const lines = new Lines(lock, outlet, call.clock);
-      try {
-        await lines.turn('waiting');
-        const { token, ttlMs } = await obtain(call, lease, outlet.signal);
-        await lines.turn('leased', { token, ttlMs });
-        await new Promise((resolve) => outlet.signal.addEventListener('abort', resolve, { once: true }));
-      } catch (error) {
-        if (!outlet.signal.aborted) await lines.turn('refused', { problem: problemOf(error).body });
-      } finally {
-        lines.stop();
-        if (!call.stopping.aborted) await call.client.leases.release(lease).catch(() => {});
-      }
-    },
-  };
+export interface LeaseStreamOptions {
+  readonly lock: string;
+  readonly lease: string;
+  readonly waitMs: number | undefined;
 }
 
-async function obtain(call: Call, lease: string, signal: AbortSignal): Promise<Lease> {
-  const lock = call.name('lock');
-  const options = { lease, ttlMs: call.duration('ttl'), ...lockOptionsOf(call), signal };
-  const deadline = call.clock.now() + (call.duration('wait') ?? Number.POSITIVE_INFINITY);
-  for (;;) {
-    const waitMs = Math.max(0, Math.min(WAIT_MS, deadline - call.clock.now()));
-    const taken = await call.client.leases.acquire(lock, { ...options, waitMs });
-    if (taken.token !== null) return taken;
-    if (call.clock.now() >= deadline) {
-      throw refused(CODES.notHolder, 'wait-cancelled', `Cannot acquire lock "${lock}": the wait is over`);
+export async function holdByLease(call: Call, { lock, lease, waitMs }: LeaseStreamOptions): Promise<Stream> {
+  const { client, clock, leaseStreams, stopping } = call.parts;
+  const options = { lease, once: true, ...lockOptionsOf(call) };
+  const openedAt = clock.now();
+  const deadline = openedAt + (waitMs ?? Number.POSITIVE_INFINITY);
+  const isNewest = leaseStreams.attach(lease);
+  /** A failure ends the stream and leaves the lease: it may hold another lock, or this one through another stream. */
+  const detach = async (cause: unknown, brokeAt = clock.now()): Promise<void> => {
+    const isOver = cause === WAIT_OVER || (cause instanceof ReaderGone && !cause.isUnresponsive);
+    if (!isNewest() || !isOver || stopping.aborted) return;
+    await client.leases.releaseUnlessRenewed(lease, clock.now() - brokeAt).catch(() => {});
+  };
+  const waitIsOver = () =>
+    refused(CODES.notHolder, 'wait-cancelled', `Cannot acquire lock "${lock}": the wait is over`);
+
+  const first = client.leases.acquire(lock, { ...options, waitMs: 0 });
+  try {
+    await beforeHead(clock, first);
+    if (waitMs === 0 && (await first).token === null) throw WAIT_OVER;
+  } catch (error) {
+    await detach(error);
+    throw error === WAIT_OVER ? waitIsOver() : error;
+  }
+  return lockStream(lock, clock, async (lines, { signal }) => {
+    // A proxy may deliver a request long after its client has given up on it.
+    let brokeAt = signal.aborted ? Math.min(leaseStreams.brokeAt(), openedAt - ABANDONED_MS) : undefined;
+    signal.addEventListener('abort', () => {
+      brokeAt = leaseStreams.brokeAt();
+    });
+    try {
+      lines.turn('waiting');
+      let taken = await first;
+      while (taken.token === null) {
+        const leftMs = deadline - clock.now();
+        if (leftMs <= 0) throw WAIT_OVER;
+        taken = await client.leases.acquire(lock, { ...options, signal, waitMs: Math.min(WAIT_MS, leftMs) });
+      }
+      lines.turn('leased', { token: taken.token, ttlMs: taken.ttlMs });
+      await untilAborted(signal);
+    } catch (error) {
+      await detach(error, brokeAt);
+      throw error === WAIT_OVER ? waitIsOver() : error;
     }
+  });
+}
+
+const leaseReply = (lease: LeaseState): Reply =>
+  json(Lease, lease, { status: lease.token === null ? 202 : 200 });
+
+async function acquire(call: Call): Promise<Reply> {
+  const lease = call.need(LEASE);
+  const options = { lease, ...lockOptionsOf(call) };
+  const { signal, halfClosed } = call.request;
+  const waitMs = Math.min(WAIT_MS, call.get(WAIT) ?? WAIT_MS);
+  const { leases } = call.client;
+  const ending = AbortSignal.any([signal, halfClosed]);
+  try {
+    return leaseReply(await leases.acquire(call.need(LOCK), { ...options, waitMs, signal: ending }));
+  } catch (error) {
+    if (!ending.aborted || error !== ending.reason) throw error;
+    if (signal.aborted) throw afterEffect(error);
+    // The client may have died, so its place in the queue is not renewed for the rest of the wait.
+    return leaseReply(await leases.acquire(call.need(LOCK), { ...options, waitMs: 0 }));
   }
 }
 
-/** 202 says that the lease still waits for its lock. */
-const leaseReply = (lease: Lease): Reply => json(lease.token === null ? 202 : 200, lease);
-
-async function acquire(call: Call): Promise<Reply> {
-  const lock = call.text('lock');
-  if (lock === null) throw refused(CODES.badRequest, 'bad-name', 'Say which lock, as ?lock=NAME');
-  const ttlMs = call.duration('ttl');
-  const waitMs = Math.min(WAIT_MS, call.duration('wait') ?? WAIT_MS);
-  const lease = call.name('lease');
-  const { signal } = call;
-  return leaseReply(
-    await call.client.leases.acquire(lock, { lease, ttlMs, waitMs, signal, ...lockOptionsOf(call) }),
-  );
-}
-
 async function renew(call: Call): Promise<Reply> {
-  return leaseReply(await call.client.leases.renew(call.name('lease'), holderOf(call)));
+  const lease = call.need(LEASE);
+  return leaseReply(await call.client.leases.renew(lease, { ...holderOf(call), token: call.get(TOKEN) }));
 }
 
 async function release(call: Call): Promise<Reply> {
-  const lease = call.name('lease');
+  const lease = call.need(LEASE);
   await call.client.leases.release(lease);
-  return json(200, { lease });
+  return json(ReleasedLease, { lease });
 }
 
-const FIELDS = {
-  lease: 'string',
-  lock: 'string',
-  token: 'integer or null',
-  ttlMs: 'integer',
-  remainingMs: 'number',
+const COMMON = { path: '/v1/leases/{lease}', right: 'write', isRepeatable: true } as const;
+const HELD_OR_WAITING = {
+  200: { help: 'The lease holds the lock', schema: Lease },
+  202: { help: 'The lease waits for the lock, and `token` is null', schema: Lease },
 };
 
 export const LEASE_ROUTES: readonly Route[] = [
   {
+    ...COMMON,
+    id: 'acquireLease',
     method: 'PUT',
-    path: '/v1/leases/{lease}',
-    summary: 'Take a lock by a lease, without a connection',
+    summary: 'Acquire a lock by a lease, without a connection',
     details:
-      'The client chooses the lease: 32 hexadecimal digits, a secret. 200 has the lock’s `token`. 202 says that the lease still waits: send the same request again, to any gateway, to keep its place. Draw a new lease for each lock that you take: with one that has ended, the request is refused, or takes the lock anew with another `token`.',
-    right: 'write',
-    parameters: [
-      { name: 'lock', in: 'query', type: 'text', help: 'The name of the lock.', names: 'one' },
-      { name: 'wait', in: 'query', type: 'duration', help: 'How long this request waits, `10s` at most.' },
-      { name: 'ttl', in: 'query', type: 'duration', help: 'How long the lease lasts without a renewal.' },
-      ...LOCK_PARAMETERS,
-    ],
-    answer: { status: 200, help: 'The lease', fields: FIELDS },
+      'After 202, send the same request again, to any gateway, to keep the place in the queue. Choose a new lease for each acquisition: one that has ended takes the lock again, with another `token`.',
+    parameters: [LOCK, LEASE, WAIT, ...LOCK_OPTIONS],
+    responses: HELD_OR_WAITING,
     run: acquire,
   },
   {
+    ...COMMON,
+    id: 'renewLease',
     method: 'POST',
-    path: '/v1/leases/{lease}',
     summary: 'Renew a lease',
     details:
-      'Renew it every quarter of `ttlMs`. The lock is certainly held for `ttlMs` from the moment when the client sent the request. 409: it has ended.',
-    right: 'write',
-    parameters: [CLIENT],
-    answer: { status: 200, help: 'The lease', fields: FIELDS },
+      'Renew it every quarter of `ttlMs`. After 200, the lock is held for `ttlMs` from the moment when the client sent the request. 409: the lease has ended.',
+    parameters: [LEASE, TOKEN, CLIENT],
+    responses: HELD_OR_WAITING,
     run: renew,
   },
   {
+    ...COMMON,
+    id: 'releaseLease',
     method: 'DELETE',
-    path: '/v1/leases/{lease}',
     summary: 'Release a lease, or end its wait',
-    details: 'The next client has the lock at once.',
-    right: 'write',
-    parameters: [],
-    answer: { status: 200, help: 'The lease', fields: { lease: 'string' } },
+    details: 'The next client has the lock at once. 409: the lease had ended before.',
+    parameters: [LEASE],
+    responses: { 200: { help: 'The lease has ended', schema: ReleasedLease } },
     run: release,
   },
 ];

@@ -1,19 +1,25 @@
 /** What a client reads on a connection that waits for a lock or holds one: a line of JSON at once, and then every second. */
 
 import type { Clock, Timer } from 'bramble';
-import type { Outlet } from './outlet.ts';
+import type * as z from 'zod';
+import { jsonText, type Stream } from './messages.ts';
+import { type Outlet, ReaderGone } from './outlet.ts';
+import { LINES } from './parameters.ts';
+import { problemOf } from './problem.ts';
+import type { LockLine } from './schemas.ts';
 
 const LINE_EVERY_MS = 1_000;
+/** How long the head of the response waits for the servers' first reply, so that a refusal has its status. */
+const HEAD_MS_MAX = 1_000;
 
-/** `leased`: the lock is the client's as long as the client renews its lease. */
-type State = 'waiting' | 'held' | 'leased' | 'lost' | 'refused';
+type Line = z.output<typeof LockLine>;
 
 export class Lines {
   readonly #lock: string;
   readonly #outlet: Outlet;
   readonly #clock: Clock;
   #timer: Timer | null = null;
-  #state: State = 'waiting';
+  #state: Line['state'] = 'waiting';
 
   constructor(lock: string, outlet: Outlet, clock: Clock) {
     this.#lock = lock;
@@ -21,10 +27,16 @@ export class Lines {
     this.#clock = clock;
   }
 
-  async turn(state: State, more: object = {}): Promise<void> {
+  get state(): Line['state'] {
+    return this.#state;
+  }
+
+  /** Writes a line with `more`, and then repeats the state alone. */
+  turn(state: Line['state'], more: Omit<Line, 'lock' | 'state'> = {}): void {
     this.#state = state;
+    if (state === 'held' || state === 'leased') this.#outlet.holdsLock();
+    this.#outlet.push(this.#line(more));
     this.#repeat();
-    await this.#outlet.write(this.#line(more));
   }
 
   stop(): void {
@@ -40,6 +52,45 @@ export class Lines {
   }
 
   #line(more: object): string {
-    return `${JSON.stringify({ lock: this.#lock, state: this.#state, ...more })}\n`;
+    return `${jsonText({ lock: this.#lock, state: this.#state, ...more })}\n`;
   }
+}
+
+/** A stream of the lines that `hold` writes. If it throws, the last line has the problem. */
+export function lockStream(
+  lock: string,
+  clock: Clock,
+  hold: (lines: Lines, outlet: Outlet) => Promise<void>,
+): Stream {
+  return {
+    headers: { 'content-type': LINES.type },
+    async stream(outlet) {
+      const lines = new Lines(lock, outlet, clock);
+      try {
+        await hold(lines, outlet);
+      } catch (error) {
+        const state = lines.state === 'held' ? 'lost' : 'refused';
+        if (!(error instanceof ReaderGone)) lines.turn(state, { problem: problemOf(error).body });
+      } finally {
+        lines.stop();
+      }
+    },
+  };
+}
+
+/** Waits until one of the promises settles, but only briefly: a client takes a gateway without a response for dead. */
+export async function beforeHead(clock: Clock, ...promises: readonly Promise<unknown>[]): Promise<void> {
+  const late = Promise.withResolvers<void>();
+  const timer = clock.after(HEAD_MS_MAX, late.resolve);
+  await Promise.race([...promises, late.promise]).finally(() => timer.cancel());
+}
+
+/** Rejects with the reason of the first signal that aborts. */
+export function untilAborted(...signals: AbortSignal[]): Promise<never> {
+  return new Promise((_, reject) => {
+    for (const signal of signals) {
+      if (signal.aborted) reject(signal.reason);
+      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
+    }
+  });
 }

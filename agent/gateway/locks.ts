@@ -1,79 +1,74 @@
 /**
- * Locks over HTTP: a client holds a lock for as long as its connection stands.
+ * Locks over HTTP: a client holds a lock for as long as its connection is open.
  *
- * The answer is one JSON object a line, at once and then every second, also while the client waits. Only the line that
+ * The response is one JSON object a line, at once and then every second, also while the client waits. Only the line that
  * grants has `token`. So proxies keep the connection, and the gateway soon learns that the client has gone.
  *
- * Invariant: when the connection ends, the gateway gives the lock back or takes the wait back.
+ * Invariant: when the connection ends, the gateway releases the lock or cancels the wait.
  */
 
-import type { LockHandle, LockInfo } from 'bramble';
+import type { LockInfo } from 'bramble';
+import * as z from 'zod';
 import { reaches } from './access.ts';
-import { holdByLease, LEASE_HELP } from './leases.ts';
-import { Lines } from './lock-lines.ts';
-import type { Outlet } from './outlet.ts';
-import { LINES, LOCK_PARAMETERS, lockOptionsOf } from './parameters.ts';
-import { problemOf } from './problem.ts';
-import { type Call, json, type Route } from './route.ts';
-import type { Reply, Standing } from './server.ts';
+import type { Call } from './call.ts';
+import { holdByLease } from './leases.ts';
+import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
+import type { Reply, Stream } from './messages.ts';
+import { inPath, inQuery, LINES, LOCK_OPTIONS, lockOptionsOf } from './parameters.ts';
+import { json, type Route } from './route.ts';
+import { duration, LeaseName, Lock, LockLine, Name, ReleasedLock } from './schemas.ts';
 
-/** Resolves when one of the signals is aborted. */
-function firstOf(...signals: readonly AbortSignal[]): Promise<void> {
-  const any = AbortSignal.any([...signals]);
-  return new Promise((resolve) => {
-    if (any.aborted) resolve();
-    else any.addEventListener('abort', () => resolve(), { once: true });
+const LOCK = inPath('lock', Name, 'The name of the lock.', { names: 'one' });
+const WAIT = inQuery(
+  'wait',
+  duration(),
+  'The longest wait, such as `10s`; by default there is no limit. With `0s`, a lock that is held is refused with 409.',
+);
+const LEASE = inQuery(
+  'lease',
+  LeaseName,
+  '32 hexadecimal digits that the client chooses, a secret. The lock then belongs to this lease, which the client renews (`POST /v1/leases/…`). If the gateway dies, send the same request to another one. A lease that has lost its lock is refused with `lease-ended`.',
+);
+
+async function holdLock(call: Call): Promise<Stream> {
+  const lock = call.need(LOCK);
+  const waitMs = call.get(WAIT);
+  const lease = call.get(LEASE);
+  if (lease !== undefined) return holdByLease(call, { lock, lease, waitMs });
+  const { clock } = call.parts;
+  const queued = Promise.withResolvers<void>();
+  const left = new AbortController();
+  const signal = AbortSignal.any([call.request.signal, left.signal]);
+  const acquiring = call.client.lock(lock, {
+    waitMs,
+    ...lockOptionsOf(call),
+    signal,
+    onQueued: queued.resolve,
+  });
+  await (waitMs === 0 ? acquiring : beforeHead(clock, acquiring, queued.promise));
+  return lockStream(lock, clock, async (lines, outlet) => {
+    untilAborted(outlet.signal).catch((reason) => left.abort(reason));
+    if (waitMs !== 0) lines.turn('waiting');
+    const handle = await acquiring;
+    try {
+      lines.turn('held', { token: handle.token, mode: handle.mode, ttlMs: handle.ttlMs });
+      await untilAborted(outlet.signal, handle.signal);
+    } finally {
+      // Durable, since any gateway may be given the token. Not awaited, so that a last line reaches the client before
+      // the next holder has the lock. A lost lock cannot be released.
+      handle.release({ durable: true }).catch(() => {});
+    }
   });
 }
 
-async function holdLock(call: Call): Promise<Standing> {
-  const lock = call.name('lock');
-  const waitMs = call.duration('wait');
-  const ttlMs = call.duration('ttl');
-  const lease = call.text('lease');
-  if (lease !== null) return holdByLease(call, lease);
-  const acquire = (signal: AbortSignal): Promise<LockHandle> =>
-    call.client.lock(lock, { waitMs, ttlMs, ...lockOptionsOf(call), signal });
-  // A client that does not wait gets the refusal as the status of its answer.
-  const soon = waitMs === 0 ? await acquire(call.signal) : null;
-  return {
-    headers: { 'content-type': LINES.type },
-    async stream(outlet) {
-      const lines = new Lines(lock, outlet, call.clock);
-      try {
-        if (soon === null) await lines.turn('waiting');
-        await holdWhileThere(soon ?? (await acquire(outlet.signal)), lines, outlet);
-      } catch (error) {
-        if (!outlet.signal.aborted) await lines.turn('refused', { problem: problemOf(error).body });
-      } finally {
-        lines.stop();
-      }
-    },
-  };
-}
+const Locks = z.array(Lock);
 
-async function holdWhileThere(handle: LockHandle, lines: Lines, outlet: Outlet): Promise<void> {
-  const { token, ttlMs, mode, signal } = handle;
-  try {
-    await lines.turn('held', { token, mode, ttlMs });
-    await firstOf(signal, outlet.signal);
-    if (signal.aborted && !outlet.signal.aborted) {
-      await lines.turn('lost', { problem: problemOf(signal.reason).body });
-    }
-  } finally {
-    // A lost lock cannot be released, and its client knows already. The release is durable, since any gateway may be
-    // given the token.
-    await handle.release({ durable: true }).catch(() => {});
-  }
-}
-
-// --- looking at locks ------------------------------------------------------------------------------------------------
-
-const shown = ({ lock, grants, waiters }: LockInfo) => ({
+const listed = ({ lock, grants, waiters }: LockInfo): z.output<typeof Lock> => ({
   lock,
-  holders: grants.map(({ token, mode, ttlMs, remainingMs, client }) => ({
+  holders: grants.map(({ token, mode, slots, ttlMs, remainingMs, client }) => ({
     token,
     mode,
+    slots,
     ttlMs,
     remainingMs,
     client,
@@ -84,72 +79,52 @@ const shown = ({ lock, grants, waiters }: LockInfo) => ({
 
 async function list(call: Call): Promise<Reply> {
   const locks = await call.client.locks.list();
-  return json(200, locks.filter(({ lock }) => reaches(call.holder, lock)).map(shown));
+  return json(Locks, locks.filter(({ lock }) => reaches(call.holder, lock)).map(listed));
 }
 
 async function forceRelease(call: Call): Promise<Reply> {
-  const lock = call.name('lock');
+  const lock = call.need(LOCK);
   await call.client.locks.forceRelease(lock);
-  return json(200, { lock });
+  return json(ReleasedLock, { lock });
 }
-
-// --- the table -------------------------------------------------------------------------------------------------------
 
 export const LOCK_ROUTES: readonly Route[] = [
   {
+    id: 'listLocks',
     method: 'GET',
     path: '/v1/locks',
     summary: 'List the locks that clients hold or wait for',
     details:
-      '`remainingMs` is what is left of a lease on the leader’s clock. `client` is who holds the lock or waits for it, if known. The first in `queue` gets the lock next.',
+      '`remainingMs` is what is left of a lease on the leader’s clock. The first in `queue` gets the lock next.',
     right: 'read',
     parameters: [],
-    answer: {
-      status: 200,
-      help: 'A list',
-      fields: { lock: 'string', holders: 'array', waiters: 'integer', queue: 'array' },
-    },
+    responses: { 200: { help: 'The locks in the order of their names', schema: Locks } },
     run: list,
   },
   {
+    id: 'holdLock',
     method: 'POST',
     path: '/v1/locks/{lock}',
-    type: LINES.type,
-    summary: 'Wait for a lock, and hold it as long as the connection stands',
+    summary: 'Wait for a lock, and hold it while the connection is open',
     details:
-      'A line of JSON comes at once and then every second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it along with writes as `Bramble-Token`. `lost` and `refused` say why in `problem`, and end the answer. To release the lock, close the connection.',
+      'A line of JSON comes at once and then every second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it with writes as `Bramble-Token`. `lost` and `refused` have a `problem`, and end the response. To release the lock, close the connection.',
     right: 'write',
-    parameters: [
-      {
-        name: 'wait',
-        in: 'query',
-        type: 'duration',
-        help: 'The longest wait, such as `10s`; without it, for ever. `0s`: a lock that is held is refused with 409.',
-      },
-      ...LOCK_PARAMETERS,
-      { name: 'lease', in: 'query', type: 'text', help: LEASE_HELP },
-      {
-        name: 'ttl',
-        in: 'query',
-        type: 'duration',
-        help: 'After how long the lock passes on if the gateway dies; `2s` by default.',
-      },
-    ],
-    answer: {
-      status: 200,
-      help: 'Lines, until the lock or the connection ends',
-      fields: { lock: 'string', state: 'string', token: 'integer', problem: 'object' },
+    parameters: [LOCK, WAIT, LEASE, ...LOCK_OPTIONS],
+    isRepeatable: true,
+    responses: {
+      200: { help: 'Lines, until the lock or the connection ends', type: LINES.type, schema: LockLine },
     },
     run: holdLock,
   },
   {
+    id: 'forceRelease',
     method: 'DELETE',
     path: '/v1/locks/{lock}',
     summary: 'Take a lock away from its holders',
     details: 'The next client has it at once. A holder learns of it with its next renewal.',
     right: 'administer',
-    parameters: [],
-    answer: { status: 200, help: 'The lock', fields: { lock: 'string' } },
+    parameters: [LOCK],
+    responses: { 200: { help: 'The lock', schema: ReleasedLock } },
     run: forceRelease,
   },
 ];

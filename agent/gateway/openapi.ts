@@ -1,101 +1,126 @@
-/** Describes the gateway in OpenAPI 3.1, from the table by which it serves requests. */
+/** Describes the gateway in OpenAPI 3.1, from the routes and schemas by which it serves requests. */
 
-import { OWN_REASONS } from './problem.ts';
-import type { Parameter, Route } from './route.ts';
+import * as z from 'zod';
+import type { Form, Parameter, ResponseRow, Route } from './route.ts';
+import { ProblemDetails, Switch } from './schemas.ts';
 
-const TYPES: Readonly<Record<Parameter['type'], object>> = {
-  integer: { type: 'integer', minimum: 0 },
-  signed: { type: 'integer' },
-  duration: { type: 'string', pattern: '^\\d+(\\.\\d+)?(ms|s|m|h)$', examples: ['10s'] },
-  switch: { type: 'boolean' },
-  text: { type: 'string' },
-};
+type JsonSchema = Record<string, unknown>;
 
 const PROBLEM = {
-  description: 'An error (RFC 9457). If `mayHaveHappened` is false, nothing has happened.',
-  content: { 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } },
+  description: 'An error (RFC 9457). If `mayHaveHappened` is false, the request had no effect.',
+  type: 'application/problem+json',
 };
 
-const PROBLEM_SCHEMA = {
-  type: 'object',
-  required: ['type', 'title', 'status', 'detail', 'code', 'reason', 'mayHaveHappened'],
-  properties: {
-    type: { type: 'string' },
-    title: { type: 'string' },
-    status: { type: 'integer' },
-    detail: { type: 'string', description: 'What was tried, and what stood in the way.' },
-    code: { type: ['integer', 'null'], description: 'The code of the server that refused; null: none did.' },
-    reason: { type: 'string', examples: Object.keys(OWN_REASONS) },
-    mayHaveHappened: { type: 'boolean' },
-  },
-};
+/** Converts schemas to JSON Schema, and collects the named ones. */
+class Components {
+  readonly schemas: Record<string, unknown> = {};
 
-function schemaOf(fields: Readonly<Record<string, string>>): object {
-  const properties = Object.entries(fields).map(([name, type]) => {
-    const types = type.split(' or ');
-    return [name, { type: types.length === 1 ? type : types }];
-  });
-  return { type: 'object', properties: Object.fromEntries(properties) };
+  /** Null: any bytes. */
+  of(schema: z.ZodType | null): JsonSchema {
+    if (schema === null) return { type: 'string', format: 'binary' };
+    // As a field, so that a named schema becomes a reference.
+    const converted = z.toJSONSchema(z.object({ schema }), { io: 'input' });
+    const { properties, $defs } = JSON.parse(JSON.stringify(converted, forGenerators));
+    Object.assign(this.schemas, $defs);
+    return properties.schema;
+  }
 }
 
-function parametersOf({ path, parameters, forms }: Route): object[] {
-  const inPath = [...path.matchAll(/\{(\w+)\+?\}/g)].map(([, name]) => ({
-    name,
-    in: 'path',
-    required: true,
-    schema: { type: 'string' },
-  }));
-  const declared = parameters.map(({ name, in: place, type, help }) => ({
+/** Rewrites what zod emits in the form that code generators handle best. */
+function forGenerators(key: string, value: unknown): unknown {
+  if (key === '$ref') return String(value).replace('#/$defs/', '#/components/schemas/');
+  if (key === 'readOnly' || key === 'propertyNames' || (key === 'id' && typeof value === 'string'))
+    return undefined;
+  const { anyOf, ...rest } = (value ?? {}) as { readonly anyOf?: readonly JsonSchema[] };
+  if (anyOf === undefined) return value;
+  const [first, second] = anyOf;
+  return second?.type === 'null'
+    ? { ...first, type: [first?.type, 'null'], ...rest }
+    : { oneOf: anyOf, ...rest };
+}
+
+function parameterOf(parameter: Parameter, components: Components): object {
+  const { name, in: place, help, schema, isRequired } = parameter;
+  return {
     name,
     in: place,
     description: help,
-    schema: TYPES[type],
-  }));
-  if (forms === undefined) return [...inPath, ...declared];
+    ...((isRequired || place === 'path') && { required: true }),
+    ...(schema === Switch && { allowEmptyValue: true }),
+    schema: components.of(schema),
+  };
+}
+
+function formParameter(forms: readonly Form[]): object {
   const words = forms.map(({ word, help }) => `\`${word}\`: ${help}`).join('. ');
-  const as = {
+  return {
     name: 'as',
     in: 'query',
-    description: `The form of the answer, if the header Accept does not say it. ${words}.`,
+    description: `The form of the response, in place of the header Accept. ${words}.`,
     schema: { type: 'string', enum: forms.map(({ word }) => word) },
   };
-  return [...inPath, ...declared, as];
 }
 
-function contentOf({ forms, answer, type = 'application/json' }: Route): object {
-  const schema = answer.fields === undefined ? { type: 'string' } : schemaOf(answer.fields);
-  const media = forms?.map((form) => form.type) ?? [type];
-  return Object.fromEntries(
-    media.map((one) => [one, { schema: one.includes('json') ? schema : { type: 'string' } }]),
-  );
-}
-
-function operationOf(route: Route): object {
-  const { summary, details, right, body, answer } = route;
-  const requestBody = {
-    required: true,
-    description: body?.help,
-    content: { [body?.type ?? '']: { schema: { type: 'string' } } },
-  };
+function responseOf(row: ResponseRow, forms: readonly Form[], components: Components): object {
+  const { help, schema, type = 'application/json', headers = {} } = row;
+  const content = (schema === undefined ? forms : [{ type, schema }]).map((form) => {
+    const fallback = form.type === 'application/octet-stream' ? null : z.string();
+    return [form.type, { schema: components.of(form.schema ?? fallback) }];
+  });
+  const described = Object.entries(headers).map(([name, description]) => [
+    name,
+    { description, schema: { type: 'string' } },
+  ]);
   return {
+    description: help,
+    ...(described.length > 0 && { headers: Object.fromEntries(described) }),
+    ...(content.length > 0 && { content: Object.fromEntries(content) }),
+  };
+}
+
+function operationOf(route: Route, isOpen: boolean, components: Components): object {
+  const { id, summary, details, right, body, forms } = route;
+  const parameters = route.parameters.map((parameter) => parameterOf(parameter, components));
+  const responses = Object.entries(route.responses).map(([status, row]) => [
+    status,
+    responseOf(row, status === '304' ? [] : (forms ?? []), components),
+  ]);
+  const content = Object.entries(body?.content ?? {}).map(([type, schema]) => [
+    type,
+    { schema: components.of(schema) },
+  ]);
+  const problem = responseOf(
+    { help: PROBLEM.description, type: PROBLEM.type, schema: ProblemDetails },
+    [],
+    components,
+  );
+  return {
+    operationId: id,
     summary,
     description: details,
-    parameters: parametersOf(route),
-    ...(body === undefined ? {} : { requestBody }),
-    responses: {
-      [answer.status]: { description: answer.help, content: contentOf(route) },
-      default: PROBLEM,
-    },
-    security: right === null ? [] : [{ token: [] }],
+    parameters: forms === undefined ? parameters : [...parameters, formParameter(forms)],
+    ...(body && {
+      requestBody: { required: true, description: body.help, content: Object.fromEntries(content) },
+    }),
+    responses: { ...Object.fromEntries(responses), default: problem },
+    // The empty requirement makes the others optional.
+    security: right === null ? [] : [{ token: [] }, { password: [] }, ...(isOpen ? [{}] : [])],
   };
 }
 
-/** `isOpen`: the gateway asks for no token. */
-export function openApi(routes: readonly Route[], options: { version: string; isOpen: boolean }): object {
+/** `isOpen`: the gateway needs no API token. */
+export function openApi(
+  routes: readonly Route[],
+  options: { version: string; isOpen: boolean },
+): Record<string, unknown> {
+  const components = new Components();
   const paths: Record<string, Record<string, object>> = {};
   for (const route of routes) {
     const path = route.path.replaceAll('+}', '}');
-    paths[path] = { ...paths[path], [route.method.toLowerCase()]: operationOf(route) };
+    paths[path] = {
+      ...paths[path],
+      [route.method.toLowerCase()]: operationOf(route, options.isOpen, components),
+    };
   }
   return {
     openapi: '3.1.0',
@@ -108,12 +133,13 @@ export function openApi(routes: readonly Route[], options: { version: string; is
     servers: [{ url: '/' }],
     paths,
     components: {
-      schemas: { Problem: PROBLEM_SCHEMA },
+      schemas: components.schemas,
       securitySchemes: {
-        token: {
+        token: { type: 'http', scheme: 'bearer', description: 'One of the gateway’s API tokens.' },
+        password: {
           type: 'http',
-          scheme: 'bearer',
-          description: options.isOpen ? 'This gateway needs none.' : 'One of the gateway’s named tokens.',
+          scheme: 'basic',
+          description: 'Any user name, and an API token as the password.',
         },
       },
     },

@@ -1,12 +1,12 @@
 /**
- * What a standing answer writes to: one reader, who may be slow or gone.
+ * What a stream writes to: one reader, who may be slow or gone.
  *
  * Invariants:
  * - A writer waits until its reader has room, so that a slow reader makes the gateway keep one piece, not many.
  * - The gateway cuts off a reader that takes nothing for LOOKS_MAX looks. The reader can resume where it was.
  * - If slow readers together keep more than BEHIND_BYTES_MAX, the gateway cuts sooner. Their number alone is no reason:
  *   many of them use up the kernel's memory for sockets, and the kernel then delays good readers for seconds, too.
- * - The gateway counts looks, not time. Its own standstill therefore costs a reader one look at most.
+ * - The gateway counts looks, not time. Its own stall therefore costs a reader one look at most.
  */
 
 import { once } from 'node:events';
@@ -21,6 +21,13 @@ const BEHIND_BYTES_MAX = 96 * 1_048_576;
 /** The reader has gone, or was cut off. */
 export class ReaderGone extends Error {
   override readonly name = 'ReaderGone';
+  /** True if the connection timed out. It then broke long before the gateway knew. */
+  readonly isUnresponsive: boolean;
+
+  constructor(isUnresponsive = false) {
+    super('The client has gone');
+    this.isUnresponsive = isUnresponsive;
+  }
 }
 
 /** The readers of one gateway that have not yet taken what was written to them. */
@@ -58,22 +65,26 @@ export class Outlet {
   readonly #clock: Clock;
   readonly #slow: SlowReaders;
   readonly #gone = new AbortController();
+  /** Call this once the connection holds a lock: a full gateway then closes it last. */
+  readonly holdsLock: () => void;
 
-  constructor(response: ServerResponse, clock: Clock, slow: SlowReaders) {
+  constructor(response: ServerResponse, clock: Clock, slow: SlowReaders, onHolding = (): void => {}) {
+    this.holdsLock = onHolding;
     this.#response = response;
     this.#clock = clock;
     this.#slow = slow;
-    response.on('close', () => this.#leave());
+    response.on('close', () => this.end());
     // The reader may have left before the answer began.
-    if (response.destroyed) this.#leave();
+    if (response.destroyed) this.end();
   }
 
-  #leave(): void {
+  /** Aborts the signal. The connection stays open, so `push` can still give the reason. */
+  end(reason: unknown = new ReaderGone()): void {
     this.#slow.remove(this);
-    this.#gone.abort(new ReaderGone('The reader has gone'));
+    this.#gone.abort(reason);
   }
 
-  /** Aborts when the reader has gone. */
+  /** Aborts when the reader has gone, or the stream was cancelled. */
   get signal(): AbortSignal {
     return this.#gone.signal;
   }
@@ -98,9 +109,14 @@ export class Outlet {
     }
   }
 
+  /** Writes a line without waiting for the reader. */
+  push(line: string): void {
+    if (!this.#response.destroyed && !this.#response.writableEnded) this.#response.write(line);
+  }
+
   /** Writes a line that the reader may miss: nothing is written while earlier lines wait for it. */
   tell(line: string): void {
-    if (!this.signal.aborted && !this.#response.writableNeedDrain) this.#response.write(line);
+    if (!this.#response.writableNeedDrain) this.push(line);
   }
 
   destroy(): void {

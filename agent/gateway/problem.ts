@@ -16,6 +16,9 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from 'bramble';
+import type * as z from 'zod';
+import type { Headers } from './messages.ts';
+import type { ProblemDetails, ProblemTable } from './schemas.ts';
 
 /** The gateway's own reasons, besides those of the servers. */
 export const OWN_REASONS = {
@@ -26,15 +29,17 @@ export const OWN_REASONS = {
   'foreign-origin': { status: 403, title: 'The request comes from a web page of another origin' },
   'no-such-route': { status: 404, title: 'There is no such address here' },
   'no-such-method': { status: 405, title: 'The address does not take this method' },
-  'not-acceptable': { status: 406, title: 'The answer does not come in the wanted form' },
+  'not-acceptable': { status: 406, title: 'The response is not available in the requested form' },
   'too-slow': { status: 408, title: 'The request took too long to arrive' },
   'too-large': { status: 413, title: 'The body is too large' },
+  'unsupported-content': { status: 415, title: 'The body’s encoding or charset is not supported' },
+  'expectation-failed': { status: 417, title: 'The Expect header cannot be met' },
   'head-too-large': { status: 431, title: 'The head of the request is too large' },
   'other-host': { status: 421, title: 'The gateway does not answer to this host name' },
   'too-busy': { status: 503, title: 'The gateway has too much to do' },
   unreachable: { status: 503, title: 'No server could be reached' },
   'outcome-unknown': { status: 504, title: 'It may or may not have happened' },
-  'not-supported': { status: 501, title: 'The cluster cannot do this' },
+  'not-supported': { status: 501, title: 'The gateway does not implement this' },
   internal: { status: 500, title: 'The gateway has a fault' },
 } as const satisfies Readonly<Record<string, { readonly status: number; readonly title: string }>>;
 
@@ -60,26 +65,18 @@ const STATUS_OF_REASON: Readonly<Record<string, number>> = {
   'key-of-another-request': 422,
   'values-full': 507,
   'token-required': 428,
+  'sequence-too-old': 409,
+  'client-id-unknown': 409,
 };
 
-/** The body of an answer that tells of an error, of type application/problem+json. */
-export interface ProblemBody {
-  readonly type: string;
-  readonly title: string;
-  readonly status: number;
-  readonly detail: string;
-  /** The code that a server gave; null: no server did. */
-  readonly code: Code | null;
-  readonly reason: string;
-  readonly mayHaveHappened: boolean;
-}
+type ProblemBody = Readonly<z.output<typeof ProblemDetails>>;
 
 export class Problem extends Error {
   override readonly name = 'Problem';
   readonly body: ProblemBody;
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Headers;
 
-  constructor(body: Omit<ProblemBody, 'type'>, headers: Readonly<Record<string, string>> = {}) {
+  constructor(body: Omit<ProblemBody, 'type'>, headers: Headers = {}) {
     super(body.detail);
     this.body = { type: `/v1/problems#${body.reason}`, ...body };
     this.headers = body.status === 503 ? { 'retry-after': '1', ...headers } : headers;
@@ -87,21 +84,21 @@ export class Problem extends Error {
 }
 
 /** A refusal of the gateway itself: nothing was sent to the servers. */
-export function problem(
-  reason: OwnReason,
-  detail: string,
-  headers: Readonly<Record<string, string>> = {},
-): Problem {
+export function problem(reason: OwnReason, detail: string, headers: Headers = {}): Problem {
   const mayHaveHappened = reason === 'outcome-unknown' || reason === 'internal';
   return new Problem({ ...OWN_REASONS[reason], detail, code: null, reason, mayHaveHappened }, headers);
 }
 
 export const badRequest = (detail: string): Problem => problem('bad-request', detail);
 
-/** The answer is no, in the words of a server's code. */
-export function refused(code: Code, reason: string, detail: string): Problem {
+/** A refusal that a server would have given, with its code and reason. */
+export function refused(
+  code: Code,
+  reason: string,
+  detail: string,
+  status = STATUS_OF_REASON[reason] ?? STATUS_OF_CODE[code],
+): Problem {
   const { meaning: title } = codeRow(code);
-  const status = STATUS_OF_REASON[reason] ?? STATUS_OF_CODE[code];
   return new Problem({ title, status, detail, code, reason, mayHaveHappened: false });
 }
 
@@ -113,7 +110,7 @@ export function problemOf(error: unknown): Problem {
   }
   const { code, message: detail } = error;
   if (error instanceof UnknownOutcomeError) return problem('outcome-unknown', detail);
-  if (error instanceof UnavailableError && !(error instanceof RefusedError)) {
+  if (error instanceof UnavailableError && !(error instanceof RefusedError) && error.definite) {
     return problem('unreachable', detail);
   }
   const known = code ?? CODES.unavailable;
@@ -128,10 +125,16 @@ export function problemOf(error: unknown): Problem {
   });
 }
 
+/** The same problem, for a request of which an earlier step had an effect or may have had one. */
+export function afterEffect(error: unknown): Problem {
+  const { body, headers } = problemOf(error);
+  return new Problem({ ...body, mayHaveHappened: true }, headers);
+}
+
 /** The table behind `type`: every reason that a problem can have. */
-export function problemTable(): object {
+export function problemTable(): z.output<typeof ProblemTable> {
   const own = Object.entries(OWN_REASONS).map(([reason, row]) => ({ reason, ...row }));
   const codes = Object.values(CODES).map((code) => ({ ...codeRow(code), status: STATUS_OF_CODE[code] }));
-  const reasons = ['revision-differs', ...REASONS.filter((reason) => reason !== 'none')];
+  const reasons = REASONS.filter((reason) => reason !== 'none');
   return { ofTheGateway: own, codesOfTheServers: codes, reasonsOfTheServers: reasons };
 }

@@ -21,11 +21,15 @@ import { aboutRoutes } from './about.ts';
 import { Access } from './access.ts';
 import { BATCH_ROUTES } from './batch.ts';
 import { type CertificateFiles, type GatewayConfig, readCertificate, readGatewayConfig } from './config.ts';
-import { dispatcher } from './dispatch.ts';
+import { Dispatcher } from './dispatch.ts';
 import { Feeds } from './feed.ts';
+import { KEY_LIST_ROUTES } from './key-lists.ts';
 import { KEY_ROUTES } from './keys.ts';
+import { LeaseStreams } from './lease-streams.ts';
 import { LEASE_ROUTES } from './leases.ts';
+import { Listings } from './listings.ts';
 import { LOCK_ROUTES } from './locks.ts';
+import { LOG_READ_ROUTES } from './log-reads.ts';
 import { LOG_ROUTES } from './logs.ts';
 import { Numbers } from './numbers.ts';
 import type { Route } from './route.ts';
@@ -34,6 +38,8 @@ import { Tokens } from './tokens.ts';
 
 /** A certificate that its owner has renewed counts after this time. */
 const CERTIFICATE_LOOK_MS = 60_000;
+/** A new or revoked API token counts after this time. */
+const TOKENS_LOOK_MS = 500;
 /** How long the client may take to give back what its locks hold. */
 const CLOSE_MS_MAX = 2_000;
 
@@ -42,26 +48,29 @@ export async function runGateway(context: Context): Promise<number> {
   const config = readGatewayConfig(context);
   const logger = createLogger({ node: 'gateway' });
   const stopAsked = whenStopAsked();
-  const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, nodeClock, logger);
+  const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
   const certificate = config.certificate === null ? null : readCertificate(config.certificate);
   const client = await openClient(config, logger);
   const numbers = new Numbers();
   const stopping = new AbortController();
-  const access = new Access({ tokens, isOwnName: ownNamesOf(config) });
+  const access = new Access({ tokens, isOwnName: ownNamesOf(config), allowedOrigins: config.allowedOrigins });
   const routes = allRoutes({ version: context.version, isOpen: tokens === null, numbers });
-  const server = new GatewayServer({
-    dispatch: dispatcher(routes, access, {
-      client,
-      clock: nodeClock,
-      feeds: new Feeds(),
-      stopping: stopping.signal,
-    }),
+  const leaseStreams = new LeaseStreams(nodeClock);
+  context.onEnd(() => leaseStreams.close());
+  const dispatcher = new Dispatcher(routes, access, {
+    client,
     clock: nodeClock,
-    logger,
-    numbers,
-    certificate,
+    feeds: new Feeds(),
+    listings: new Listings(),
+    leaseStreams,
+    stopping: stopping.signal,
   });
+  const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, numbers, certificate });
   const address = await listen(server, config);
+  const reloading =
+    tokens === null
+      ? undefined
+      : setInterval(() => tokens.reload() && dispatcher.checkAgain(), TOKENS_LOOK_MS);
   const stopLooking =
     config.certificate === null ? () => {} : followCertificate(config.certificate, server, logger);
   if (tokens === null && !isLoopback(config.host)) {
@@ -75,6 +84,7 @@ export async function runGateway(context: Context): Promise<number> {
   manager.stopping();
   stopping.abort();
   stopLooking();
+  clearInterval(reloading);
   await server.close();
   await Promise.race([client.close(), new Promise<void>((end) => nodeClock.after(CLOSE_MS_MAX, end))]);
   return EXIT.fine;
@@ -82,7 +92,15 @@ export async function runGateway(context: Context): Promise<number> {
 
 /** The whole table: what the gateway serves, and what it says of itself. */
 export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Route[] {
-  const service = [...KEY_ROUTES, ...LOG_ROUTES, ...BATCH_ROUTES, ...LOCK_ROUTES, ...LEASE_ROUTES];
+  const service = [
+    ...KEY_ROUTES,
+    ...KEY_LIST_ROUTES,
+    ...LOG_ROUTES,
+    ...LOG_READ_ROUTES,
+    ...BATCH_ROUTES,
+    ...LOCK_ROUTES,
+    ...LEASE_ROUTES,
+  ];
   return [...service, ...aboutRoutes(service, about)];
 }
 

@@ -6,13 +6,12 @@
  * A prefix counts for the names of keys, logs and locks. Without `prefixes` a token reaches all names. Without `may` it
  * may read and write.
  *
- * Invariant: a file that is changed counts within a second, without a restart. If the changed file cannot be used, the
- * tokens before it stay.
+ * Invariant: if a changed file cannot be used, the previous tokens stay.
  */
 
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
-import type { Clock, Logger } from 'bramble';
+import type { Logger } from 'bramble';
 import { badConfiguration, openToOthers } from 'bramble/cli';
 
 export const RIGHTS = ['read', 'write', 'administer'] as const;
@@ -32,7 +31,6 @@ export const ANYBODY: Holder = { name: 'anybody', isNamed: false, may: RIGHTS, p
 
 /** A client could guess a shorter token. */
 const TOKEN_CHARACTERS_MIN = 16;
-const LOOK_EVERY_MS = 1_000;
 
 export interface TokenEntry {
   readonly token: string;
@@ -56,26 +54,43 @@ function problemWith(entry: Partial<TokenEntry> | null): string | null {
   }
   const isPrefixes =
     Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((one) => typeof one === 'string');
-  if (prefixes !== undefined && !isPrefixes) return 'has "prefixes", which must be a list of texts';
+  if (prefixes !== undefined && !isPrefixes) return 'has "prefixes", which must be a list of strings';
   return null;
 }
 
-/** The holders by their tokens' digests. Throws with what is wrong if the text is no file of tokens. */
-export function parseTokens(text: string, path: string): ReadonlyMap<string, Holder> {
-  let json: unknown;
+export function readTokensFile(path: string): string {
   try {
-    json = JSON.parse(text);
+    return readFileSync(path, 'utf8');
   } catch (error) {
     throw badConfiguration(`Cannot read the tokens in ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** The entries by name. Throws with what is wrong if the text is no file of tokens. */
+export function parseEntries(text: string, path: string): Map<string, TokenEntry> {
+  let json: unknown;
+  try {
+    json = JSON.parse(text.replace(/^\ufeff/, ''));
+  } catch (error) {
+    // The message may quote the file, and with it a secret.
+    const where = /line \d+ column \d+/.exec((error as Error).message)?.[0];
+    throw badConfiguration(`Cannot read the tokens in ${path}: invalid JSON${where ? ` at ${where}` : ''}`);
   }
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     throw badConfiguration(`The tokens in ${path} must be one JSON object, by name`);
   }
-  const holders = new Map<string, Holder>();
   for (const [name, value] of Object.entries(json)) {
     const wrong = problemWith(value);
     if (wrong !== null) throw badConfiguration(`The token "${name}" in ${path} ${wrong}`);
-    const { token, may = ['read', 'write'], prefixes = null } = value as TokenEntry;
+  }
+  return new Map(Object.entries(json));
+}
+
+/** The holders by their tokens' digests. The file may have none: its last token may be revoked. */
+export function parseTokens(text: string, path: string): ReadonlyMap<string, Holder> {
+  const holders = new Map<string, Holder>();
+  for (const [name, entry] of parseEntries(text, path)) {
+    const { token, may = ['read', 'write'], prefixes = null } = entry;
     const id = digest(token);
     const twin = holders.get(id);
     if (twin !== undefined) {
@@ -83,66 +98,59 @@ export function parseTokens(text: string, path: string): ReadonlyMap<string, Hol
     }
     holders.set(id, { name, isNamed: true, may, prefixes });
   }
-  if (holders.size === 0) throw badConfiguration(`The file ${path} has no tokens`);
   return holders;
 }
 
 export class Tokens {
   readonly #path: string;
-  readonly #clock: Clock;
   readonly #logger: Logger;
   #holders: ReadonlyMap<string, Holder>;
+  /** What the file was at the last look, so that an error is logged once. */
   #version: string;
-  #lookedAt: number;
 
   /** Throws a CommandError if the file cannot be used. */
-  constructor(path: string, clock: Clock, logger: Logger) {
+  constructor(path: string, logger: Logger) {
     this.#path = path;
-    this.#clock = clock;
     this.#logger = logger;
     this.#version = this.#readVersion();
     this.#holders = this.#read();
-    this.#lookedAt = clock.now();
     const warning = openToOthers('file of tokens', path, statSync(path).mode);
     if (warning !== null) logger.log('warn', warning);
   }
 
   /** The holder of a token; null: no holder has it. */
   find(token: string): Holder | null {
-    this.#look();
     return this.#holders.get(digest(token)) ?? null;
   }
 
-  #look(): void {
-    if (this.#clock.now() < this.#lookedAt + LOOK_EVERY_MS) return;
-    this.#lookedAt = this.#clock.now();
+  /** Reads the file again if it has changed. Returns true if other tokens count now. */
+  reload(): boolean {
+    const version = this.#readVersion();
+    if (version === this.#version) return false;
+    this.#version = version;
     try {
-      const version = this.#readVersion();
-      if (version === this.#version) return;
-      this.#version = version;
       this.#holders = this.#read();
-      this.#logger.log('info', `Read the tokens in ${this.#path} anew`);
+      this.#logger.log('info', `Reloaded the tokens in ${this.#path}`);
+      return true;
     } catch (error) {
-      this.#logger.log('error', `${(error as Error).message}; the tokens before it stay`);
+      this.#logger.log('error', `${(error as Error).message}; the previous tokens stay`);
+      return false;
     }
   }
 
   #readVersion(): string {
     try {
-      const { mtimeMs, size, ino } = statSync(this.#path);
-      return `${mtimeMs} ${size} ${ino}`;
-    } catch (error) {
-      throw badConfiguration(`Cannot read the tokens in ${this.#path}: ${(error as Error).message}`);
+      const { ctimeMs, size, ino } = statSync(this.#path);
+      return `${ctimeMs} ${size} ${ino}`;
+    } catch {
+      return 'unreadable';
     }
   }
 
   #read(): ReadonlyMap<string, Holder> {
-    let text: string;
-    try {
-      text = readFileSync(this.#path, 'utf8');
-    } catch (error) {
-      throw badConfiguration(`Cannot read the tokens in ${this.#path}: ${(error as Error).message}`);
-    }
-    return parseTokens(text, this.#path);
+    const holders = parseTokens(readTokensFile(this.#path), this.#path);
+    if (holders.size === 0)
+      this.#logger.log('warn', `${this.#path} has no tokens, so every client is refused`);
+    return holders;
   }
 }

@@ -2,11 +2,15 @@
  * Decides which connections stay when there are too many. Does no IO.
  *
  * Invariants: at the limit, the address with the most connections gives one up, so that it cannot keep other
- * addresses out. It gives up an older connection that does nothing before its newest one.
+ * addresses out. It gives up an idle connection before its newest one. A connection that holds a lock stays, unless such
+ * connections leave too little room for all others.
  */
 
-/** `idle`: the client has sent no request, or has its answer. `answering`: the answer is ready, but not yet taken. */
-export type State = 'idle' | 'working' | 'answering';
+/**
+ * `idle`: the client has sent no request, or has its response. `answering`: the response is ready, but not yet read.
+ * `holding`: closing the connection would release a lock.
+ */
+export type State = 'idle' | 'working' | 'answering' | 'holding';
 
 interface Known {
   readonly from: string;
@@ -14,6 +18,8 @@ interface Known {
 }
 
 export const CONNECTIONS_MAX = 256;
+/** The share of the limit that holders cannot keep from other addresses. */
+const SHARE_OF_OTHERS = 1 / 8;
 
 export class Connections<Connection> {
   /** In the order in which their states last changed. */
@@ -54,18 +60,22 @@ export class Connections<Connection> {
   }
 
   #victim(newest: Connection, from: string): Connection {
-    const crowd = this.#largest();
-    const there = [...this.#known].filter(([one, known]) => known.from === crowd && one !== newest);
+    const all = [...this.#known];
+    const others = all.filter(([, { state }]) => state !== 'holding');
+    const candidates = others.length > this.#max * SHARE_OF_OTHERS ? others : all;
+    const crowd = largest(candidates.map(([, known]) => known.from));
+    const there = candidates.filter(([one, known]) => known.from === crowd && one !== newest);
     const first = (state: State): Connection | undefined =>
       there.find(([, known]) => known.state === state)?.[0];
-    // A request under way is worth more than one more connection from the same address, but less than the first one
+    // A request in flight is worth more than one more connection from the same address, but less than the first one
     // from another address.
-    return first('idle') ?? first('answering') ?? (crowd === from ? newest : (first('working') ?? newest));
+    const busy = crowd === from ? undefined : (first('working') ?? first('holding'));
+    return first('idle') ?? first('answering') ?? busy ?? newest;
   }
+}
 
-  #largest(): string {
-    const counts = new Map<string, number>();
-    for (const { from } of this.#known.values()) counts.set(from, (counts.get(from) ?? 0) + 1);
-    return [...counts].reduce((most, one) => (one[1] > most[1] ? one : most))[0];
-  }
+function largest(addresses: readonly string[]): string {
+  const counts = new Map<string, number>();
+  for (const from of addresses) counts.set(from, (counts.get(from) ?? 0) + 1);
+  return [...counts].reduce((most, one) => (one[1] > most[1] ? one : most))[0];
 }

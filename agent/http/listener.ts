@@ -3,35 +3,50 @@
  * request at a time on each, and read bodies.
  */
 
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
-import { Server as SecureServer } from 'node:https';
+import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
+import type { Server as SecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { Connections } from './connections.ts';
+import { Connections, type State } from './connections.ts';
 
 export interface ListenerOptions {
   /** By default as many as connections.ts has. */
   readonly connectionsMax?: number;
-  /** Answers a request. Calls `answering` once the answer is ready, and only its reader is waited for. */
+  /** How many requests may wait on a connection behind the one that is served; by default none. */
+  readonly pipelinedMax?: number;
+  /** Responds to a request. Calls `turn` when the response is ready, or with another state of the connection. */
   readonly serve: (
     request: IncomingMessage,
     response: ServerResponse,
-    answering: () => void,
+    turn: (state?: State) => void,
   ) => Promise<void>;
   /** Called when a connection is closed for want of room. */
   readonly onRefused?: () => void;
 }
 
+/** The requests of one connection that have no response yet. */
+interface Pipeline {
+  count: number;
+  /** Resolves when the newest of them has its response. */
+  last: Promise<void>;
+}
+
+const endpointsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
+
 export class Listener {
   readonly #server: Server | SecureServer;
   readonly #options: ListenerOptions;
+  /** TCP sockets, so that a connection counts before its TLS handshake too. */
   readonly #connections: Connections<Socket>;
+  /** By their endpoints, which a TLS socket shares with its TCP socket. */
+  readonly #sockets = new Map<string, Socket>();
+  readonly #pipelines = new WeakMap<Socket, Pipeline>();
 
   constructor(server: Server | SecureServer, options: ListenerOptions) {
     this.#server = server;
     this.#options = options;
     this.#connections = new Connections(options.connectionsMax);
-    const event = server instanceof SecureServer ? 'secureConnection' : 'connection';
-    server.on(event, (socket: Socket) => this.#connected(socket));
+    server.on('connection', (socket: Socket) => this.#connected(socket));
     server.on('request', (request, response) => void this.#serve(request, response));
   }
 
@@ -54,28 +69,49 @@ export class Listener {
 
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    this.#server.closeAllConnections();
+    for (const socket of this.#sockets.values()) socket.destroy();
     await closed;
   }
 
   #connected(socket: Socket): void {
     socket.on('error', () => {});
     const victim = this.#connections.add(socket, socket.remoteAddress ?? '');
-    socket.on('close', () => this.#connections.remove(socket));
+    const endpoints = endpointsOf(socket);
+    this.#sockets.set(endpoints, socket);
+    socket.on('close', () => {
+      this.#connections.remove(socket);
+      if (this.#sockets.get(endpoints) === socket) this.#sockets.delete(endpoints);
+    });
     if (victim === null) return;
+    // Its `close` comes later, and the next connection must not choose it again.
+    this.#connections.remove(victim);
     this.#options.onRefused?.();
     victim.destroy();
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { socket } = request;
-    // Clients that wait for answers send one request at a time. If a client does not wait, all its answers would
-    // have to be kept here.
-    if (this.#connections.stateOf(socket) !== 'idle') return void socket.destroy();
-    this.#connections.turn(socket, 'working');
-    response.on('close', () => this.#connections.turn(socket, 'idle'));
+    const socket = this.#sockets.get(endpointsOf(request.socket));
+    if (socket === undefined) return void request.socket.destroy();
+    const pipeline = this.#pipelines.get(socket) ?? { count: 0, last: Promise.resolve() };
+    this.#pipelines.set(socket, pipeline);
+    // Each request that waits takes memory.
+    if (pipeline.count > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
+    const before = pipeline.count++ === 0 ? null : pipeline.last;
+    pipeline.last = new Promise((resolve) => {
+      response.on('close', () => {
+        pipeline.count -= 1;
+        this.#connections.turn(socket, 'idle');
+        resolve();
+      });
+    });
     response.on('error', () => {});
-    await this.#options.serve(request, response, () => this.#connections.turn(socket, 'answering'));
+    // RFC 9112, section 9.3.2: pipelined writes run in their order.
+    if (before !== null) await before;
+    if (!request.socket.writable) return;
+    this.#connections.turn(socket, 'working');
+    await this.#options.serve(request, response, (state = 'answering') =>
+      this.#connections.turn(socket, state),
+    );
   }
 }
 
@@ -101,4 +137,16 @@ export async function readBody(
   }
   if (refusal !== null) throw refusal;
   return Buffer.concat(parts);
+}
+
+/** Responds on a connection whose request could not be parsed, and closes its sending half. */
+export function endWithProblem(socket: Socket, status: number, body: string): void {
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    `date: ${new Date().toUTCString()}`,
+    'content-type: application/problem+json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    'connection: close',
+  ];
+  socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }

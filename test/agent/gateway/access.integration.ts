@@ -1,13 +1,16 @@
 // Gateways of a cluster with a key: their tokens, their own key to the servers, and their certificate.
 
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
+import { connect as connectTls } from 'node:tls';
 import test from 'ava';
 import { connect, RefusedError } from '#core/index.ts';
 import { jsonOf, startGateway } from '../../support/gateways.ts';
 import { bramble, eventually, freePort, startServer, temporaryFolder } from '../../support/processes.ts';
+import { connectTo } from './raw.ts';
 
 test('a gateway with tokens: each token reaches only its prefix, and a new token works without a restart', async (t) => {
   const server = await startServer(t, { secure: true });
@@ -106,7 +109,8 @@ test('a gateway answers HTTPS with its owner’s certificate', async (t) => {
   const who = ['-subj', '/CN=gateway', '-addext', 'subjectAltName=IP:127.0.0.1'];
   execFileSync('openssl', ['req', ...how, ...who, '-keyout', key, '-out', cert], { stdio: 'ignore' });
   const flags = ['--insecure', '--tls-cert', cert, '--tls-key', key];
-  const { url } = await startGateway(t, [server.address], { flags });
+  const gateway = await startGateway(t, [server.address], { flags });
+  const { url } = gateway;
   t.regex(url, /^https:/);
   const status = await new Promise((resolve, reject) => {
     get(`${url}/v1/kv`, { ca: readFileSync(cert) }, (answer) => resolve(answer.statusCode)).on(
@@ -115,4 +119,17 @@ test('a gateway answers HTTPS with its owner’s certificate', async (t) => {
     );
   });
   t.is(status, 200);
+
+  const silent = Array.from({ length: 20 }, () => connectTo(gateway));
+  t.teardown(() => {
+    for (const socket of silent) socket.destroy();
+  });
+  await Promise.all(silent.map((socket) => once(socket, 'connect')));
+  const halfClosed = async (request: string): Promise<string> => {
+    const socket = connectTls({ host: '127.0.0.1', port: Number(new URL(url).port), ca: readFileSync(cert) });
+    return (await socket.end(`${request} HTTP/1.0\r\n\r\n`).toArray()).join('');
+  };
+  t.regex(await halfClosed('POST /v1/kv/count'), /"value":1/);
+  const connections = /"connections":(\d+)/.exec(await halfClosed('GET /v1/status'))?.[1];
+  t.true(Number(connections) > silent.length, 'connections count before their handshake');
 });

@@ -52,6 +52,20 @@ test('Access: a web page of another origin is refused, with and without a token'
   t.is(open.admit(head({ 'sec-fetch-site': 'none' }), 'read'), ANYBODY);
 });
 
+test('Access: a page behind a proxy that replaces Host is of the same origin', (t) => {
+  const origin = 'https://home.example';
+  const authorization = 'Bearer right';
+  for (const proof of [{ 'sec-fetch-site': 'same-origin' }, { 'x-forwarded-host': 'home.example' }]) {
+    const behindProxy = head({ origin, authorization, ...proof } as unknown as Record<string, string>);
+    t.is(closed.admit(behindProxy, 'write'), sensor);
+    // Without tokens, a page could make its own name lead to the proxy.
+    t.is(
+      reasonOf(() => open.admit(behindProxy, 'write')),
+      'foreign-origin',
+    );
+  }
+});
+
 test('Access: a gateway without tokens refuses a host name that is not its own', (t) => {
   t.is(
     reasonOf(() => open.admit(head({}, 'rebound.example.org'), 'read')),
@@ -97,7 +111,7 @@ test('parseTokens: an error says what is wrong, and never quotes a secret', (t) 
   const wrong: [string, RegExp][] = [
     ['[]', /one JSON object/],
     ['{', /Cannot read the tokens/],
-    ['{}', /has no tokens/],
+    ['{"a":{"token":x0123456789abcdef}}', /invalid JSON$/],
     ['{"a":{"token":"short"}}', /"a" in FILE needs a "token" of at least 16/],
     ['{"a":{"token":"0123456789abcdef","may":["all"]}}', /must be a list of read, write, administer/],
     ['{"a":{"token":"0123456789abcdef","prefix":"x"}}', /unknown field "prefix"/],

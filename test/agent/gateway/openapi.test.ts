@@ -22,10 +22,14 @@ test('openApi: a valid description with every route of the table', async (t) => 
 });
 
 test('the table: each route describes itself, and declares no parameter twice', (t) => {
-  for (const { method, path, summary, details, parameters, answer } of routes) {
+  for (const { method, path, summary, details, parameters, responses } of routes) {
     const names = parameters.map(({ name }) => name.toLowerCase());
     t.is(new Set(names).size, names.length, `${method} ${path}`);
-    for (const text of [summary, details, answer.help, ...parameters.map(({ help }) => help)])
+    for (const text of [
+      summary,
+      details,
+      ...[...Object.values(responses), ...parameters].map(({ help }) => help),
+    ])
       t.regex(text, /\S{3}/, `${method} ${path}`);
   }
 });

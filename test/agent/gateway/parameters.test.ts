@@ -1,9 +1,11 @@
 // How the gateway reads a request's headers.
 
 import test from 'ava';
+import { Call, type Parts } from '../../../agent/gateway/call.ts';
+import type { Request } from '../../../agent/gateway/messages.ts';
+import { negotiate } from '../../../agent/gateway/negotiation.ts';
 import { CLIENT, holderOf } from '../../../agent/gateway/parameters.ts';
-import { Call, type Parts, type Route } from '../../../agent/gateway/route.ts';
-import type { Request } from '../../../agent/gateway/server.ts';
+import type { Form, Route } from '../../../agent/gateway/route.ts';
 import { ANYBODY, type Holder } from '../../../agent/gateway/tokens.ts';
 
 test('holderOf: names the holder by its token and its client header, or else by its user agent', (t) => {
@@ -19,11 +21,31 @@ test('holderOf: names the holder by its token and its client header, or else by 
     [{ 'bramble-client': 'Zo\xeb' }, ANYBODY, 'Zoë'],
     [curl, thermostat, 'thermostat'],
     [zoe, thermostat, 'Zoë (thermostat)'],
+    [{ 'bramble-client': 'x'.repeat(100) }, thermostat, `${'x'.repeat(51)} (thermostat)`],
   ];
   for (const [headers, holder, name] of cases) {
-    const request = { headers, query: new URLSearchParams() } as unknown as Request;
+    const request = { headers, query: '', repeated: [] } as unknown as Request;
     const route = { parameters: [CLIENT] } as unknown as Route;
     const call = new Call({ route, request, names: {}, parts: {} as Parts, holder });
     t.is(holderOf(call).holder, name, JSON.stringify(headers));
   }
+});
+
+test('negotiate: the most specific range gives a form its quality', (t) => {
+  const forms: Form[] = [
+    { word: 'text', type: 'text/plain', help: '' },
+    { word: 'events', type: 'text/event-stream', help: '' },
+    { word: 'json', type: 'application/json', help: '', losesTies: true },
+  ];
+  const cases: [string | undefined, string | undefined][] = [
+    [undefined, 'text'],
+    ['text/event-stream, */*', 'events'],
+    ['text/*, text/plain;q=0', 'events'],
+    ['Application/JSON; charset=utf-8', 'json'],
+    ['application/json, */*', 'text'],
+    ['application/json, */*;q=0.5', 'json'],
+    ['text/html, image/gif, *; q=.2, */*; q=.2', 'text'],
+    ['image/png', undefined],
+  ];
+  for (const [accept, word] of cases) t.is(negotiate(forms, accept)?.word, word, accept);
 });

@@ -41,3 +41,18 @@ test('Connections: a crowd from one address does not evict the few connections o
   t.is(connections.add(300, '10.0.0.9'), 1);
   t.is(connections.stateOf(-1), 'idle');
 });
+
+test('Connections: a waiter gives way before the holder of a lock, also one of a smaller address', (t) => {
+  const connections = crowd('holding');
+  for (let number = 0; number < 100; number++) {
+    connections.remove(number);
+    connections.add(1_000 + number, '10.0.0.2');
+    connections.turn(1_000 + number, 'working');
+  }
+  t.is(connections.add(-1, '10.0.0.1'), 1_000);
+});
+
+test('Connections: holders cannot keep other addresses out', (t) => {
+  t.is(crowd('holding').add(-1, '10.0.0.1'), 0);
+  t.is(crowd('holding').add(-1, '10.0.0.9'), -1);
+});

@@ -1,0 +1,159 @@
+/**
+ * One request as its handler sees it.
+ *
+ * Invariant: the whole request is validated before the handler runs. A parameter that the route does not declare is
+ * refused, since a misspelt one would change the meaning unnoticed.
+ */
+
+import type { Client, Clock } from 'bramble';
+import { type Access, checkReach } from './access.ts';
+import type { Feeds } from './feed.ts';
+import { checkHeaders } from './headers.ts';
+import type { LeaseStreams } from './lease-streams.ts';
+import type { Listings } from './listings.ts';
+import type { Request } from './messages.ts';
+import { negotiate } from './negotiation.ts';
+import { badRequest, problem } from './problem.ts';
+import type { Form, Parameter, Route } from './route.ts';
+import { shown, validate } from './schemas.ts';
+import type { Holder, Right } from './tokens.ts';
+
+/** The parts of the gateway that handlers use. */
+export interface Parts {
+  readonly client: Client;
+  readonly clock: Clock;
+  readonly feeds: Feeds;
+  readonly listings: Listings;
+  readonly leaseStreams: LeaseStreams;
+  /** Aborts when this gateway is told to stop. */
+  readonly stopping: AbortSignal;
+}
+
+export interface CallOptions {
+  readonly route: Route;
+  readonly request: Request;
+  /** The path's parameters, percent-encoded. */
+  readonly names: Readonly<Record<string, string>>;
+  readonly parts: Parts;
+  readonly holder: Holder;
+}
+
+/** Larger than what a program sends by mistake, or because it cannot send a POST without a body. */
+const IGNORED_BODY_BYTES_MAX = 262_144;
+
+export class Call {
+  readonly #route: Route;
+  readonly #query: ReadonlyMap<string, string>;
+  readonly #values = new Map<string, unknown>();
+  readonly #reached: string[] = [];
+  #body: Buffer = Buffer.alloc(0);
+  readonly request: Request;
+  readonly parts: Parts;
+  readonly client: Client;
+  readonly holder: Holder;
+
+  /** Throws a Problem if the request does not fit the route, or if the holder may not reach what it names. */
+  constructor({ route, request, names, parts, holder }: CallOptions) {
+    this.#route = route;
+    this.request = request;
+    this.parts = parts;
+    this.client = parts.client;
+    this.holder = holder;
+    this.#query = parseQuery(route, request.query);
+    checkHeaders(route, request);
+    for (const parameter of route.parameters) {
+      const { name, in: place, schema } = parameter;
+      const text =
+        place === 'header'
+          ? request.headers[name.toLowerCase()]?.toString()
+          : place === 'query'
+            ? this.#query.get(name)
+            : decoded(names[name] as string);
+      const named = text ?? (parameter.names === 'all' ? '' : undefined);
+      if (parameter.names !== undefined && named !== undefined) this.reach(named);
+      if (text !== undefined || parameter.isRequired) this.#values.set(name, validate(schema, text, name));
+    }
+  }
+
+  /** Undefined if the request does not have the parameter. */
+  get<T>(parameter: Parameter<T>): T | undefined {
+    return this.#values.get(parameter.name) as T | undefined;
+  }
+
+  /** The value of a required parameter. */
+  need<T>(parameter: Parameter<T>): T {
+    return this.get(parameter) as T;
+  }
+
+  get body(): Buffer {
+    return this.#body;
+  }
+
+  async readBody(): Promise<void> {
+    const { body, bodyHint, bodyIgnoredWith, method, path } = this.#route;
+    const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) !== undefined;
+    const bytesMax = body?.bytesMax ?? (isIgnored ? IGNORED_BODY_BYTES_MAX : 0);
+    const read = await this.request.body(bytesMax);
+    if (read !== null) this.#body = read;
+    else if (bytesMax > 0) throw problem('too-large', `The body has more than ${bytesMax} bytes`);
+    else
+      throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
+  }
+
+  may(right: Right): boolean {
+    return this.holder.may.includes(right);
+  }
+
+  /** Throws unless the API token reaches the name. */
+  reach(name: string): void {
+    checkReach(this.holder, name);
+    this.#reached.push(name);
+  }
+
+  /** Throws unless the API token, as it is now, still allows this request. */
+  checkAgain(access: Access): void {
+    const holder = access.admit(this.request, this.#route.right);
+    for (const name of this.#reached) checkReach(holder, name);
+  }
+
+  /** The form that the client wants: by the parameter `as`, else by its header `Accept`. */
+  form(): Form {
+    const { forms = [], hasFallbackForm } = this.#route;
+    const word = this.#query.get('as');
+    const found =
+      word === undefined
+        ? (negotiate(forms, this.request.headers.accept) ?? (hasFallbackForm ? forms[0] : undefined))
+        : forms.find((form) => form.word === word);
+    if (found !== undefined) return found;
+    const known = forms.map((form) => `${form.word} (${form.type})`).join(', ');
+    const wanted = word === undefined ? 'Accept matches no form' : `as is ${shown(word)}`;
+    throw problem('not-acceptable', `${wanted}; the forms are ${known}`);
+  }
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw badRequest(`The URL has ${shown(text)}, which is not percent-encoded UTF-8; write % as %25`);
+  }
+}
+
+/** URLSearchParams would replace what is not UTF-8, and so select other keys than the client named. */
+function parseQuery({ parameters, forms }: Route, query: string): ReadonlyMap<string, string> {
+  const known = parameters.filter((one) => one.in === 'query').map((one) => one.name);
+  if (forms !== undefined) known.push('as');
+  const values = new Map<string, string>();
+  for (const pair of query.replaceAll('+', ' ').split('&')) {
+    if (pair === '') continue;
+    const [head = '', ...rest] = pair.split('=');
+    const name = decoded(head);
+    if (!known.includes(name)) {
+      const others = known.length === 0 ? 'it takes none' : `known are ${known.join(', ')}`;
+      throw badRequest(`The parameter ${shown(name)} is unknown here; ${others}`);
+    }
+    if (values.has(name)) throw badRequest(`The parameter ${name} is given more than once`);
+    values.set(name, decoded(rest.join('=')));
+  }
+  return values;
+}

@@ -1,0 +1,23 @@
+/** Sequences of items as JSON, piece by piece. */
+
+import { jsonText } from './messages.ts';
+
+type Items = AsyncIterable<unknown> | Iterable<unknown>;
+
+export async function* jsonArray(items: Items): AsyncGenerator<Uint8Array> {
+  let before = '[';
+  for await (const item of items) {
+    yield Buffer.from(`${before}${jsonText(item)}`);
+    before = ',\n';
+  }
+  yield Buffer.from(before === '[' ? '[]\n' : ']\n');
+}
+
+export const jsonLine = (item: unknown): Uint8Array => Buffer.from(`${jsonText(item)}\n`);
+
+export async function* mapped<From, To>(
+  items: AsyncIterable<From> | Iterable<From>,
+  map: (item: From) => To,
+): AsyncGenerator<To> {
+  for await (const item of items) yield map(item);
+}

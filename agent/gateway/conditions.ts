@@ -1,0 +1,72 @@
+/** Entity tags and conditional requests (RFC 9110, section 13). The entity tag of a key is its revision. */
+
+import { CODES } from 'bramble';
+import type { Outcome, Request } from './messages.ts';
+import { badRequest, type Problem, refused } from './problem.ts';
+import { shown } from './schemas.ts';
+
+export const etagOf = (revision: number): string => `"${revision}"`;
+
+/** `*`, or the revisions among the tags. Other tags match nothing, so they are left out. */
+type Tags = '*' | readonly number[];
+
+export interface Conditions {
+  /** Null: the header is absent. */
+  readonly ifMatch: Tags | null;
+  readonly ifNoneMatch: Tags | null;
+}
+
+const TAG = /(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"/g;
+
+/** Returns null if the header is no list of entity tags. If-Match compares strongly, so it matches no weak tag. */
+function parseTags(header: string, comparison: 'strong' | 'weak'): Tags | null {
+  if (header === '*') return '*';
+  if (!/^[ \t,]*$/.test(header.replace(TAG, '')) || !header.includes('"')) return null;
+  return [...header.matchAll(TAG)]
+    .filter(([, weak, tag]) => (weak === undefined || comparison === 'weak') && /^[1-9]\d*$/.test(tag ?? ''))
+    .map(([, , tag]) => Number(tag))
+    .filter(Number.isSafeInteger);
+}
+
+/** A malformed header never lets a write through: If-Match then matches nothing, and If-None-Match is refused. */
+export function conditionsOf({ method, headers }: Pick<Request, 'method' | 'headers'>): Conditions {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  const ifMatch = match === undefined ? null : (parseTags(match, 'strong') ?? []);
+  const ifNoneMatch = noneMatch === undefined ? null : parseTags(noneMatch, 'weak');
+  if (noneMatch !== undefined && ifNoneMatch === null && method !== 'GET' && method !== 'HEAD') {
+    throw badRequest(`If-None-Match is ${shown(noneMatch)}; it must be * or entity tags in double quotes`);
+  }
+  return { ifMatch, ifNoneMatch };
+}
+
+/** `revision` is 0 for an absent key, and NaN for a resource without a tag. */
+const matches = (tags: Tags, revision: number): boolean =>
+  tags === '*' ? revision !== 0 : tags.includes(revision);
+
+/** Returns the header whose condition is false; null: all are true. */
+export function failedCondition({ ifMatch, ifNoneMatch }: Conditions, revision: number): string | null {
+  if (ifMatch !== null && !matches(ifMatch, revision)) return 'If-Match';
+  return ifNoneMatch !== null && matches(ifNoneMatch, revision) ? 'If-None-Match' : null;
+}
+
+export const conditionFailed = (header: string): Problem =>
+  refused(
+    CODES.comparisonFailed,
+    'revision-differs',
+    `The condition in ${header} is false. An entity tag is a key's revision in double quotes`,
+  );
+
+/** The only revision that satisfies the conditions, or 0 for an absent key; null if there may be several. */
+export function onlyRevision({ ifMatch, ifNoneMatch }: Conditions): number | null {
+  if (ifMatch === null) return ifNoneMatch === '*' ? 0 : null;
+  return ifNoneMatch === null && ifMatch !== '*' && ifMatch.length === 1 ? (ifMatch[0] as number) : null;
+}
+
+/** Applies the conditions of a GET to its successful response. */
+export function conditionalRead(request: Request, outcome: Outcome): Outcome {
+  const { etag, vary } = outcome.headers ?? {};
+  const failed = failedCondition(conditionsOf(request), Number(etag?.slice(1, -1)));
+  if (failed === null) return outcome;
+  if (failed === 'If-Match') throw conditionFailed(failed);
+  return { status: 304, headers: { ...(etag && { etag }), ...(vary && { vary }) } };
+}

@@ -1,0 +1,73 @@
+/**
+ * Refuses the request headers that would change a result and that a route cannot honour. Ignoring one of them would turn
+ * a conditional, partial or fenced write into a plain one.
+ */
+
+import type { Request } from './messages.ts';
+import { badRequest, problem } from './problem.ts';
+import type { Route } from './route.ts';
+import { shown } from './schemas.ts';
+
+/** By the names as Node has them. */
+const BEARING = new Map(
+  [
+    'If-Match',
+    'If-None-Match',
+    'If-Unmodified-Since',
+    'If-Range',
+    'Range',
+    'Content-Range',
+    'Idempotency-Key',
+    'X-Idempotency-Key',
+    'X-HTTP-Method-Override',
+    'X-HTTP-Method',
+    'X-Method-Override',
+    'Bramble-Token',
+    'Bramble-Client-Id',
+    'Bramble-Sequence',
+  ].map((name) => [name.toLowerCase(), name]),
+);
+
+/** Headers that are no lists. Of several lines Node would keep the first, or join them. */
+const SINGLE = /^(host|authorization|content-type|idempotency-key|last-event-id|bramble-.*)$/;
+
+export function checkHeaders(
+  route: Route,
+  { headers, repeated }: Pick<Request, 'headers' | 'repeated'>,
+): void {
+  const twice = repeated.find((name) => SINGLE.test(name));
+  if (twice !== undefined) throw badRequest(`The header ${twice} is given more than once`);
+  // A read has no effect, so programs may send it the headers of their writes. conditions.ts evaluates its conditions.
+  if (route.method === 'GET') return;
+  const coding = headers['content-encoding'];
+  if (coding !== undefined && !/^(identity)?$/i.test(coding)) {
+    const detail = `Content-Encoding is ${shown(coding)}; send the body uncompressed`;
+    throw problem('unsupported-content', detail, { 'accept-encoding': 'identity' });
+  }
+  for (const name of Object.keys(headers)) {
+    const dashed = name.replaceAll('_', '-');
+    if (!BEARING.has(dashed) && !dashed.startsWith('bramble-')) continue;
+    if (isHonoured(route, name, headers)) continue;
+    const known = route.parameters.filter((one) => one.in === 'header').map((one) => one.name);
+    const others = known.length === 0 ? '' : `; it takes ${known.join(', ')}`;
+    const refusal = `cannot honour the header ${BEARING.get(name) ?? shown(name)}${others}`;
+    throw badRequest(`${route.method} ${route.path.replace('+', '')} ${refusal}`);
+  }
+}
+
+function isHonoured(route: Route, name: string, headers: Request['headers']): boolean {
+  // It only labels the client.
+  if (name === 'bramble-client') return true;
+  if (name === 'idempotency-key' && route.isRepeatable) return true;
+  // RFC 9110, section 13.1.4: If-Match takes its place.
+  if (name === 'if-unmodified-since') return headers['if-match'] !== undefined;
+  return route.parameters.some((one) => one.in === 'header' && one.name.toLowerCase() === name);
+}
+
+/** Throws if the body declares a charset in which its bytes are not the same text as in UTF-8. */
+export function checkCharset(headers: Request['headers'], body: Uint8Array): void {
+  const charset = /;\s*charset="?([^";\s]*)/i.exec(headers['content-type'] ?? '')?.[1];
+  if (charset === undefined || /^utf-?8$/i.test(charset)) return;
+  if (/^(us-ascii|ascii|iso|latin|windows|cp125)/i.test(charset) && body.every((byte) => byte < 0x80)) return;
+  throw problem('unsupported-content', `Content-Type has the charset ${shown(charset)}; send UTF-8`);
+}

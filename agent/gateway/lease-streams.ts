@@ -1,0 +1,68 @@
+/**
+ * Keeps track of the `?lease=` streams of one gateway, and of the time since which their connections may be broken.
+ *
+ * A gateway sees a closed connection at once, unless it stalls. The client may have left at any time during a stall,
+ * and renewed its lease through another gateway since.
+ */
+
+import type { Clock, Timer } from 'bramble';
+
+const TICK_MS = 100;
+/** A tick that comes this long after the previous one ends a stall. */
+const STALL_MS = 300;
+/** For this long after a stall, the gateway may still be reading what arrived during it. */
+const BACKLOG_MS = 1_000;
+
+export class LeaseStreams {
+  readonly #clock: Clock;
+  /** The open streams of each lease, the oldest first. */
+  readonly #streams = new Map<string, readonly symbol[]>();
+  #timer: Timer;
+  #tickedAt: number;
+  #stall = { from: 0, until: Number.NEGATIVE_INFINITY };
+
+  /** It ticks also without streams: a request may arrive, and be abandoned, during a stall. */
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#tickedAt = clock.now();
+    this.#timer = clock.after(TICK_MS, () => this.#tick());
+  }
+
+  /** Returns a function to call when the stream has ended. That returns false if a newer stream is open. */
+  attach(lease: string): () => boolean {
+    const stream = Symbol();
+    this.#streams.set(lease, [...(this.#streams.get(lease) ?? []), stream]);
+    return () => {
+      const open = this.#streams.get(lease) ?? [];
+      const others = open.filter((one) => one !== stream);
+      if (others.length === 0) this.#streams.delete(lease);
+      else this.#streams.set(lease, others);
+      return open.at(-1) === stream;
+    };
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+
+  /** The earliest time at which a connection may have broken whose end the gateway sees now. */
+  brokeAt(): number {
+    const now = this.#look();
+    return now - this.#stall.until < BACKLOG_MS ? this.#stall.from : now;
+  }
+
+  #look(): number {
+    const now = this.#clock.now();
+    if (now - this.#tickedAt > STALL_MS) {
+      const isSame = this.#tickedAt - this.#stall.until < STALL_MS;
+      this.#stall = { from: isSame ? this.#stall.from : this.#tickedAt, until: now };
+    }
+    this.#tickedAt = now;
+    return now;
+  }
+
+  #tick(): void {
+    this.#look();
+    this.#timer = this.#clock.after(TICK_MS, () => this.#tick());
+  }
+}

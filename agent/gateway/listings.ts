@@ -1,0 +1,26 @@
+/** Limits the memory of key listings. A listing is one snapshot, so it stays in memory until its reader has it. */
+
+import { problem } from './problem.ts';
+
+const BYTES_MAX = 64 * 1_048_576;
+/** A listing of this size is never refused. */
+const SMALL_BYTES = 262_144;
+
+export class Listings {
+  /** The large listings' bytes by the signals of their requests, the oldest first. */
+  readonly #large = new Map<AbortSignal, number>();
+
+  /**
+   * Counts a listing until the signal aborts. Throws if all listings together are too large, unless this is the oldest:
+   * one listing may have any size.
+   */
+  count(signal: AbortSignal, bytes: number): void {
+    if (bytes <= SMALL_BYTES || signal.aborted) return;
+    if (!this.#large.has(signal)) signal.addEventListener('abort', () => this.#large.delete(signal));
+    this.#large.set(signal, bytes);
+    const [oldest] = this.#large.keys();
+    const total = [...this.#large.values()].reduce((sum, one) => sum + one, 0);
+    if (total > BYTES_MAX && signal !== oldest)
+      throw problem('too-busy', 'Too many large listings are in flight');
+  }
+}

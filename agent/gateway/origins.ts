@@ -1,0 +1,66 @@
+/** Which web pages may use the gateway: those of its own origin, and those of `--allow-origin` (Fetch standard, CORS). */
+
+import type { Headers, Request } from './messages.ts';
+import { problem } from './problem.ts';
+import { shown } from './schemas.ts';
+
+const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision';
+
+/** The host and port of an origin, as a `Host` header has them; null for `null` and the like. */
+function hostOf(origin: string): string | null {
+  return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]?.toLowerCase() ?? null;
+}
+
+export class Origins {
+  readonly #allowed: readonly string[];
+  readonly #isProxyName: (host: string) => boolean;
+
+  /** `allowed` may have `*`. `isProxyName`: whether a proxy may serve the gateway under this name. */
+  constructor(allowed: readonly string[], isProxyName: (host: string) => boolean) {
+    this.#allowed = allowed;
+    this.#isProxyName = isProxyName;
+  }
+
+  /** Throws if a browser says that the request comes from a page that may not use the gateway. */
+  check({ headers, host }: Pick<Request, 'headers' | 'host'>): void {
+    const { origin, 'sec-fetch-site': site } = headers;
+    if (origin === undefined) {
+      if (site === undefined || site === 'same-origin' || site === 'none') return;
+      throw problem('foreign-origin', 'A web page of another site may neither read nor write here');
+    }
+    const page = hostOf(origin);
+    if (this.#isAllowed(origin) || (page !== null && page === host?.toLowerCase())) return;
+    // A proxy may replace Host. A page can set neither of these headers without a preflight, which it would fail.
+    const forwarded = String(headers['x-forwarded-host']).split(',')[0]?.trim().toLowerCase();
+    const isSame = site === undefined ? page === forwarded : site === 'same-origin';
+    if (page !== null && isSame && this.#isProxyName(page)) return;
+    const advice = 'start the gateway with --allow-origin to let it';
+    throw problem(
+      'foreign-origin',
+      `A web page of ${shown(origin)} may neither read nor write here; ${advice}`,
+    );
+  }
+
+  responseHeaders({ origin }: Request['headers']): Headers {
+    if (this.#allowed.length === 0) return {};
+    if (origin === undefined || !this.#isAllowed(origin)) return { vary: 'Origin' };
+    // Only a page that is named may use the password that the browser remembers.
+    const who: Headers = this.#allowed.includes(origin)
+      ? { 'access-control-allow-origin': origin, 'access-control-allow-credentials': 'true' }
+      : { 'access-control-allow-origin': '*' };
+    return { vary: 'Origin', 'access-control-expose-headers': EXPOSED, ...who };
+  }
+
+  preflightHeaders(headers: Request['headers'], methods: string): Headers {
+    if (headers.origin === undefined || !this.#isAllowed(headers.origin)) return {};
+    return {
+      'access-control-allow-methods': methods,
+      'access-control-allow-headers': headers['access-control-request-headers'] ?? 'Authorization',
+      'access-control-max-age': '600',
+    };
+  }
+
+  #isAllowed(origin: string): boolean {
+    return this.#allowed.includes(origin) || this.#allowed.includes('*');
+  }
+}
