@@ -1,14 +1,11 @@
 /** Reads everything that a server's directory holds and checks that it is sound. Changes nothing. */
 
 import type { Logger } from '../base/ports.ts';
-import { isDistrusted } from './distrust.ts';
 import { asError, type FileSystem } from './file-system.ts';
 import { HandleCache } from './handle-cache.ts';
 import type { Snapshot } from './interface.ts';
-import { STORE_DIRECTORY } from './record-file.ts';
-import { expectRecords, type RecoveredRecords, verifyRecords } from './record-recovery.ts';
-import { readSnapshot, SNAPSHOT_DIRECTORY } from './snapshot-file.ts';
-import { readTrimmed } from './trimmed-files.ts';
+import { type RecoveredRecords, recoverRecords } from './record-recovery.ts';
+import { readSnapshot } from './snapshot-file.ts';
 import { type RecoveredLog, recoverLog } from './wal-recovery.ts';
 
 export interface Contents {
@@ -17,8 +14,6 @@ export interface Contents {
   readonly log: RecoveredLog;
   /** The logs' records up to the snapshot. */
   readonly records: RecoveredRecords;
-  /** The generation of each log's record files, by log id. */
-  readonly generations: ReadonlyMap<number, number>;
   /** The open record files. The caller closes them. */
   readonly handles: HandleCache;
   /** Files that are no longer needed. */
@@ -36,7 +31,7 @@ export async function readContents(
     readonly logsMax?: number;
   },
 ): Promise<Contents> {
-  const { storageId, logger, logsMax, ...limits } = options;
+  const { storageId, logger, ...limits } = options;
   const { stored, leftovers } = await readSnapshot(fileSystem, storageId);
   const snapshot = stored?.snapshot ?? null;
   const position = stored === null ? null : { ...stored.snapshot, segment: stored.segment };
@@ -47,14 +42,8 @@ export async function readContents(
   });
   try {
     const manifest = { logs: snapshot?.logs ?? [], generations };
-    const present = logsMax === undefined ? [] : await fileSystem.list(STORE_DIRECTORY);
-    // Each log has two files.
-    const isMany = logsMax !== undefined && present.length > 2 * logsMax && !isDistrusted(present);
-    const place = { directory: SNAPSHOT_DIRECTORY, index: snapshot?.index ?? 0 };
-    const records = isMany
-      ? await expectRecords(handles, { ...manifest, trimmed: await readTrimmed(fileSystem, place) }, present)
-      : await verifyRecords(handles, { ...manifest, ...limits });
-    return { snapshot, log, records, generations, handles, leftovers: [...leftovers, ...log.leftovers] };
+    const records = await recoverRecords({ fileSystem, handles }, manifest, limits);
+    return { snapshot, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
   } catch (error) {
     await handles.close();
     throw error;

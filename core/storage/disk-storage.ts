@@ -6,8 +6,8 @@
  *   locked      the file that the kernel keeps locked for that process
  *   reserve     ballast for a full disk (space.ts)
  *   wal/        the write-ahead log (wal-format.ts)
- *   snapshots/  the newest snapshot (snapshot-file.ts), and where trimmed logs' files begin (trimmed-files.ts)
- *   store/      the logs' records and their indexes, by log id (record-file.ts)
+ *   snapshots/  the newest snapshot (snapshot-file.ts)
+ *   store/      the logs' segments and their indexes, by log id (record-file.ts)
  *   files/      the logs' records by name, for people (record-names.ts, file-names.ts)
  *
  * Opening a directory first reads everything and checks that it is sound. Until then it changes only the lock and, in a
@@ -21,8 +21,7 @@ import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
 import { readContents } from './contents.ts';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
-import { distrustFiles } from './distrust.ts';
-import { type FileNames, fileNames } from './file-names.ts';
+import { fileNames } from './file-names.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './file-system.ts';
 import type { HandleCache } from './handle-cache.ts';
 import { openIdentity } from './identity.ts';
@@ -31,6 +30,7 @@ import type {
   NewSnapshot,
   RecordsState,
   Recovered,
+  RetentionSource,
   SpaceState,
   Storage,
   StorageCounters,
@@ -38,13 +38,11 @@ import type {
 } from './interface.ts';
 import { DamageError, withoutContent } from './interface.ts';
 import { refuseOtherThings } from './own-directory.ts';
-import { FILES_DIRECTORY, type RecordFile, STORE_DIRECTORY } from './record-file.ts';
-import { type RecoveredRecords, resetRecords, Scrub } from './record-recovery.ts';
+import { FILES_DIRECTORY, STORE_DIRECTORY } from './record-file.ts';
 import { RecordStore } from './record-store.ts';
 import { setAside } from './set-aside.ts';
 import { removeSnapshot, SNAPSHOT_DIRECTORY, writeSnapshot } from './snapshot-file.ts';
 import { ClosingError, Space } from './space.ts';
-import { removeTrimmed, writeTrimmed } from './trimmed-files.ts';
 import { Wal } from './wal.ts';
 import { segmentName, WAL_DIRECTORY } from './wal-format.ts';
 import type { RecoveredLog } from './wal-recovery.ts';
@@ -92,10 +90,8 @@ class DiskStorage implements Storage {
   readonly #wal: Wal;
   readonly #records: RecordStore;
   readonly #handles: HandleCache;
-  readonly #scrub: Scrub;
   readonly #lock: DirectoryLock;
   #snapshotIndex: number;
-  readonly #logsCheckedMax: number;
   /** The last entry that the start has found. */
   readonly #recoveredIndex: number;
   #saving: Promise<boolean> | null = null;
@@ -113,12 +109,10 @@ class DiskStorage implements Storage {
     readonly handles: HandleCache;
     readonly recovered: Recovered;
     readonly log: RecoveredLog;
-    readonly records: RecoveredRecords;
-    readonly generations: ReadonlyMap<number, number>;
-    readonly fileName: FileNames;
+    readonly records: RecordStore;
   }) {
-    const { options, fileSystem, counters, space, handles, recovered, fileName } = parts;
-    const { clock, entropy, logger } = options;
+    const { options, fileSystem, counters, space, handles, recovered } = parts;
+    const { clock, entropy } = options;
     this.recovered = recovered;
     this.counters = counters;
     this.#fileSystem = fileSystem;
@@ -127,7 +121,6 @@ class DiskStorage implements Storage {
     this.#lock = parts.lock;
     const { index, term, machine } = recovered.snapshot ?? { index: 0, term: 0, machine: [] };
     this.#snapshotIndex = index;
-    this.#logsCheckedMax = options.logsCheckedMax ?? LOGS_CHECKED_AT_OPEN_MAX;
     this.#recoveredIndex = recovered.entries.at(-1)?.index ?? index;
     counters.snapshotBytes = machine.length;
     const onFatal = (error: unknown) => this.#fail(error);
@@ -144,17 +137,9 @@ class DiskStorage implements Storage {
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       onDurable: (durable) => this.#durableListener(durable),
     });
-    this.#records = new RecordStore(
-      { clock, fileSystem, fileName, handles, space, counters, logger, onFatal },
-      { ...parts.records, generations: parts.generations },
-    );
-    this.isBehind = parts.records.leftovers !== null;
-    const settle = (file: RecordFile) => this.#records.settle(file);
-    // The next start then finds the damage, moves it aside and gets everything from the others.
-    const onDamage = async () => {
-      if (options.setsDamageAside === true) await distrustFiles(fileSystem, clock);
-    };
-    this.#scrub = new Scrub(parts.records.unverified, { handles, clock, logger, settle, onDamage });
+    this.#records = parts.records;
+    this.#records.start(onFatal);
+    this.isBehind = parts.records.isBehind;
   }
 
   takenOver(): void {
@@ -210,7 +195,9 @@ class DiskStorage implements Storage {
     return this.#records.replacedBytes;
   }
 
-  setRetentionSource(): void {}
+  setRetentionSource(source: RetentionSource): void {
+    this.#records.setRetentionSource(source);
+  }
 
   applyFiles(effects: readonly FileEffect[], index = Number.POSITIVE_INFINITY): void {
     assert(this.#closing === null, 'records applied after close');
@@ -294,7 +281,6 @@ class DiskStorage implements Storage {
     const isDurable = await work;
     if (!isDurable) {
       this.#records.abandon();
-      await removeTrimmed(this.#fileSystem, { directory: SNAPSHOT_DIRECTORY, index: snapshot.index });
       return false;
     }
     if (restarted === null) this.#wal.forget(position);
@@ -323,11 +309,6 @@ class DiskStorage implements Storage {
       if (!options.waits) return false;
       this.#assertOpen();
       throw new Error('a snapshot from another server was given up: the disk has failed');
-    }
-    const trimmed = this.#records.trimmedFiles;
-    // A start opens that many files anyway.
-    if (trimmed.length > this.#logsCheckedMax) {
-      await writeTrimmed(this.#fileSystem, { directory: SNAPSHOT_DIRECTORY, index: snapshot.index }, trimmed);
     }
     const machine = await snapshot.machine;
     for (;;) {
@@ -361,7 +342,6 @@ class DiskStorage implements Storage {
     // Operations that wait for room now fail. Their data was never reported durable.
     await this.#space.close();
     this.#records.closing();
-    await this.#scrub.close();
     await this.#saving?.catch(() => {});
     await this.#records.close();
     try {
@@ -425,13 +405,15 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
   const verify = options.verifyBytesMax === undefined ? {} : { verifyBytesMax: options.verifyBytesMax };
   const logsMax = options.logsCheckedMax ?? LOGS_CHECKED_AT_OPEN_MAX;
   const contents = await readContents(fileSystem, { storageId, logger, logsMax, ...verify });
-  const { snapshot, log, records, generations, handles, leftovers } = contents;
+  const { snapshot, log, handles, leftovers } = contents;
   // Everything is sound. From here on the directory is changed.
   await settleLog(fileSystem, log);
   for (const path of leftovers) await fileSystem.remove(path);
   const fileName = await fileNames(fileSystem);
-  if (records.leftovers === null) await resetRecords(fileSystem, records, { handles, fileName, logger });
   const space = new Space({ fileSystem, clock, entropy, logger });
+  const { segmentBytes = SEGMENT_BYTES, setsDamageAside = false } = options;
+  const parts = { ...opening, clock, logger, fileName, handles, space };
+  const records = await RecordStore.open({ ...parts, segmentBytes, setsDamageAside }, contents.records);
   await space.open({ reserveBytes: options.reserveBytes ?? null, fresh });
   if (log.cutBytes > 0) {
     logger.log('warn', 'cut a torn batch off the log', {
@@ -448,6 +430,6 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
     sealed: log.sealed,
     cutBytes: log.cutBytes,
   };
-  const found = { handles, recovered, log, records, generations, fileName };
+  const found = { handles, recovered, log, records };
   return new DiskStorage({ options, ...opening, space, ...found });
 }

@@ -1,253 +1,274 @@
 /**
- * What the store's worker does with the files of the logs: creates them, puts right what a start has left, trims and
- * removes them, and makes them durable for a snapshot. Each step finds a log's files as the steps before it left them.
+ * Tracks the files in store/ and their names in files/, and removes those that nothing needs. Only the worker
+ * (record-worker.ts) calls it.
+ *
+ * Invariants:
+ * - A segment is removed only when no log, no read, no durable manifest and no manifest in flight needs it.
+ * - A data file loses its name in files/ durably before it is removed. Otherwise that name could not be told from an
+ *   operator's own file.
+ * - No leftover of an earlier process outlives the sync for a manifest: recovery might take it for a segment.
  */
 
-import { Writer } from '../base/bytes.ts';
-import { crc32c } from '../base/crc32c.ts';
-import { FILE_CHUNK_BYTES, WRITTEN_AT_ONCE } from '../base/limits.ts';
-import type { Logger } from '../base/ports.ts';
+import { FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../base/limits.ts';
+import type { Clock, Logger } from '../base/ports.ts';
 import type { FileNames } from './file-names.ts';
-import { type FileSystem, isNoSpace } from './file-system.ts';
-import type { Generations } from './generations.ts';
-import type { HandleCache } from './handle-cache.ts';
-import { DamageError } from './interface.ts';
-import type { KeptRecords } from './kept-records.ts';
-import type { LeftoverFiles } from './leftover-files.ts';
-import type { PresentLogs } from './present-logs.ts';
+import type { StorageCounters } from './interface.ts';
 import {
-  createRecordFile,
+  createSegment,
   dataPath,
   FILES_DIRECTORY,
-  hasRecordFile,
-  indexOffset,
+  type Files,
   indexPath,
-  type RecordFile,
-  readIndex,
-  readRecordRange,
-  removeRecordFile,
+  newSegment,
+  type Position,
+  removeFile,
+  type Segment,
   STORE_DIRECTORY,
-  syncIfMany,
-  syncRecordFile,
-  writeRecords,
+  syncSegment,
 } from './record-file.ts';
-import type { Log } from './record-log.ts';
-import { addName, namedFiles, removeName, setName } from './record-names.ts';
-import { cut } from './record-recovery.ts';
-import type { RecordWriter } from './record-writer.ts';
-import type { RoomWaiter } from './room-waiter.ts';
+import type { Layout } from './record-layout.ts';
+import { type Log, lastSegment, neededFrom, type Reads, segmentAt } from './record-log.ts';
+import { addName, type IsOurs, namedFiles, reconcileNames, removeName, setName } from './record-names.ts';
+import type { RecoveredRecords } from './record-recovery.ts';
 import { sideBySide } from './side-by-side.ts';
-import { ClosingError, type Space } from './space.ts';
+import { DOWNGRADE_GUARD } from './snapshot-file.ts';
+import type { Space } from './space.ts';
 
-/** While a log's tail is copied, new records of that log are written only after every so many chunks of the copy. */
-const COPIED_A_WRITE = 4;
-
-/**
- * The longest tail of a log that may be copied at the ballast's expense. The rest of the ballast is for writes that
- * must succeed.
- */
-const TAIL_FROM_BALLAST_BYTES_MAX = FILE_CHUNK_BYTES;
-
-export interface LogFilesOptions {
-  readonly fileSystem: FileSystem;
+/** What the parts of the record store share. */
+export interface RecordParts extends Files {
+  readonly clock: Clock;
   readonly fileName: FileNames;
-  readonly handles: HandleCache;
   readonly space: Space;
+  readonly counters: StorageCounters;
   readonly logger: Logger;
-  /** The logs as the finished steps have left them. A log that was just deleted stays here until its files are dealt with. */
-  readonly present: PresentLogs;
-  readonly kept: KeptRecords;
-  readonly leftovers: LeftoverFiles;
-  readonly generations: Generations;
-  readonly writer: RecordWriter;
-  readonly room: RoomWaiter;
-  /** True once the worker must end after its present step. */
-  readonly hasFailed: () => boolean;
+  readonly layout: Layout;
+  readonly reads: Reads;
 }
 
+/** The segments that a manifest needs, each with its log's start in that manifest. */
+type Pins = Map<Segment, number>;
+
 export class LogFiles {
-  readonly #options: LogFilesOptions;
-  #namesChanged = true;
+  readonly #parts: RecordParts;
+  /** The logs that were created, trimmed or deleted, or whose segments changed, since the worker last looked. */
+  readonly changed = new Set<Log>();
+  /** While a snapshot is being received, several logs may have one name. The newest gets the name in files/. */
+  readonly #byName = new Map<string, Set<Log>>();
+  /** The data file that this process has linked each name to. */
+  readonly #linked = new Map<string, string>();
+  /** The segments that the names led to when files/ was last synced. */
+  #durablyNamed = new Set<Segment>();
+  #areDirectoriesSynced = false;
+  #durable: Pins = new Map();
+  #inFlight: Pins = new Map();
+  /** Segments that no log uses any more, with their log's name: those to look at, and those that a manifest pins. */
+  readonly #retired = new Map<Segment, string>();
+  readonly #pinned = new Map<Segment, string>();
+  /** Bytes of deleted and trimmed segments that the next snapshot frees. */
+  replacedBytes = 0;
+  /** The files that the start has found, and those of them that no segment uses. */
+  readonly #found: readonly string[];
+  readonly #leftovers: Set<string>;
+  #identities: Promise<ReadonlyMap<string, string>> | null = null;
+  #isGuarded = false;
+  #generation: number;
 
-  constructor(options: LogFilesOptions) {
-    this.#options = options;
+  constructor(parts: RecordParts, { logs, found, leftovers, generationMax }: RecoveredRecords) {
+    this.#parts = parts;
+    this.#found = found;
+    this.#generation = generationMax;
+    this.#leftovers = new Set(leftovers);
+    for (const log of logs) {
+      this.add(log);
+      this.#durablyNamed.add(lastSegment(log));
+      for (const segment of log.segments) this.#durable.set(segment, log.start);
+    }
   }
 
-  async create(log: Log): Promise<void> {
-    const { fileSystem, fileName, generations, hasFailed, present, room, writer } = this.#options;
-    if (hasFailed()) return;
-    await room.run(0, async () => {
-      await this.#createFiles(log.file);
-      const namesake = present.namesake(log);
-      const place = { name: fileName(log.name), path: dataPath(log.file) };
-      if (namesake === null && (await addName(fileSystem, place))) return;
-      await this.#setName(log, log.file, namesake?.file ?? null);
+  add(log: Log): void {
+    this.#byName.set(log.name, (this.#byName.get(log.name) ?? new Set<Log>()).add(log));
+  }
+
+  /** Forgets a deleted log. Returns the log that has its name now; if there is none, removes the name. */
+  async delete(log: Log): Promise<Log | null> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    this.#byName.get(log.name)?.delete(log);
+    const heir = this.#owner(log.name);
+    if (heir !== null) return heir;
+    this.#byName.delete(log.name);
+    const name = fileName(log.name);
+    await removeName(fileSystem, { name, isOurs: this.#isOurs, logger });
+    this.#linked.delete(name);
+    this.#areDirectoriesSynced = false;
+    return null;
+  }
+
+  #owner(name: string): Log | null {
+    let newest: Log | null = null;
+    for (const log of this.#byName.get(name) ?? []) if (log.id >= (newest?.id ?? 0)) newest = log;
+    return newest;
+  }
+
+  /** Returns a generation that no file has. */
+  nextGeneration(): number {
+    this.#generation += 1;
+    return this.#generation;
+  }
+
+  /** A new segment of the log. Below cluster version 5 it is the only one of a new generation, and replaces the log. */
+  segmentFrom(log: Log, base: Position): Segment {
+    const last = lastSegment(log);
+    if (this.#parts.layout.isSegmented(log)) return newSegment({ ...last, first: base.ordinal }, base);
+    return newSegment({ ...last, generation: this.nextGeneration() }, base);
+  }
+
+  /** Prepares the creation of a segment's files. Leftovers under their names belong to the segment from now on. */
+  async claim(segment: Segment): Promise<void> {
+    if (segment.first > 0 && !this.#isGuarded) {
+      await this.#parts.fileSystem.makeDirectory(DOWNGRADE_GUARD);
+      this.#isGuarded = true;
+    }
+    if (this.#leftovers.delete(dataPath(segment))) segment.isInherited = true;
+    this.#leftovers.delete(indexPath(segment));
+    this.#areDirectoriesSynced = false;
+  }
+
+  async create(segment: Segment): Promise<void> {
+    await this.claim(segment);
+    await createSegment(this.#parts.handles, segment);
+  }
+
+  /** Makes the log's name lead to its last segment, unless a newer log has the name. */
+  async link(log: Log): Promise<void> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
+    if (this.#linked.get(name) === path || this.#owner(log.name) !== log) return;
+    if (!(await addName(fileSystem, { name, path }))) {
+      await setName(fileSystem, { name, path, isOurs: this.#isOurs, logger });
+    }
+    this.#linked.set(name, path);
+    this.#areDirectoriesSynced = false;
+  }
+
+  /** Whether the file of this identity, found under `name` in files/, is a data file and not an operator's own. */
+  readonly #isOurs: IsOurs = async (identity, name) => {
+    const has = async (path: string | undefined): Promise<boolean> =>
+      path !== undefined && (await this.#parts.fileSystem.status(path))?.identity === identity;
+    if (await has(this.#linked.get(name))) return true;
+    this.#identities ??= this.#identify();
+    // The file may be gone by now, and another may have its identity.
+    return has((await this.#identities).get(identity));
+  };
+
+  async #identify(): Promise<ReadonlyMap<string, string>> {
+    const paths = new Map<string, string>();
+    await sideBySide(this.#found, FILES_AT_ONCE, async (path) => {
+      const status = path.endsWith('.index') ? null : await this.#parts.fileSystem.status(path);
+      if (status !== null) paths.set(status.identity, path);
     });
-    generations.add(log.file);
-    present.add(log);
-    this.#namesChanged = true;
-    // The records are written now, while the log's files are open. Many logs have more files than may stay open.
-    if (log.pending.length > 0 && !log.deleted) await writer.write(log);
+    return paths;
   }
 
-  /** Creates a log's files. If the start has found them, they are taken over with what they hold. */
-  async #createFiles(file: RecordFile): Promise<void> {
-    const { handles, leftovers } = this.#options;
-    file.inherited = leftovers.has(file) && (await hasRecordFile(handles, file));
-    if (!file.inherited) await createRecordFile(handles, file);
-    leftovers.taken(file);
+  /** Takes the segments from a log that it no longer needs. */
+  retire(log: Log): void {
+    const isGone = log.isDeleted && Math.min(log.heldFrom, log.syncFrom) === Number.POSITIVE_INFINITY;
+    const count = isGone ? log.segments.length : segmentAt(log, neededFrom(log));
+    for (const segment of log.segments.slice(0, count)) this.#retired.set(segment, log.name);
+    if (count > 0) log.segments = log.segments.slice(count);
   }
 
-  /** Puts right what a start with many logs has left: the end of the log's files, and its name. */
-  async settle(log: Log): Promise<void> {
-    const { file } = log;
-    if (log.deleted) return;
-    const { fileSystem, handles, room } = this.#options;
-    // If records are waiting, the next write looks at the end.
-    if (file.inherited && log.pending.length === 0) {
-      await cut(fileSystem, handles, { path: dataPath(file), size: log.bytes - file.byteBase });
-      await cut(fileSystem, handles, { path: indexPath(file), size: indexOffset(file, log.written) });
-      file.inherited = false;
-    }
-    await room.run(0, () => this.#setName(log, file, null));
-  }
-
-  /** Makes the log's name lead to `file` instead of `before`. Does nothing if a newer log has the name. */
-  async #setName(log: Log, file: RecordFile, before: RecordFile | null): Promise<void> {
-    const { fileSystem, fileName, leftovers, logger, present } = this.#options;
-    if ((present.namesake(log)?.id ?? 0) > log.id) return;
-    const status = before === null ? null : await fileSystem.status(dataPath(before));
-    const isOurs = (identity: string) => identity === status?.identity || leftovers.isOurs(identity);
-    await setName(fileSystem, { name: fileName(log.name), path: dataPath(file), isOurs, logger });
-  }
-
-  async delete(log: Log): Promise<void> {
-    const { fileSystem, fileName, generations, kept, leftovers, logger, present, room, writer } =
-      this.#options;
-    present.delete(log);
-    generations.replaced(log.file);
-    const heir = present.namesake(log);
-    const isOurs = (identity: string) => leftovers.isOurs(identity);
-    const name = { name: fileName(log.name), path: dataPath(log.file), isOurs, logger };
-    if (heir === null) await removeName(fileSystem, name);
-    else await room.run(0, () => this.#setName(heir, heir.file, log.file));
-    writer.drop(log);
-    if (kept.deleted(log.id) !== log) log.pending = [];
-    this.#namesChanged = true;
-    await generations.removeUnneeded(log.file);
-  }
-
-  /**
-   * Copies the records that are kept into a new generation. Records that arrive meanwhile are written to the old
-   * generation and copied too. If there is no room for the copy, or the tail is damaged, the old generation stays. Then
-   * only reads respect the log's new start.
-   */
-  async trim(log: Log, before: number): Promise<void> {
-    const { fileSystem, generations, handles, kept, leftovers, space, writer } = this.#options;
-    if (log.deleted || log.file.base >= before) return;
-    while (log.written < before) await writer.write(log);
-    const old = log.file;
-    const next = { id: log.id, generation: old.generation + 1 };
-    let tailBytes = Number.POSITIVE_INFINITY;
-    try {
-      const { end: byteBase, chain: chainBase } = await this.#endBefore(log, before);
-      tailBytes = log.bytes - byteBase;
-      // Without this check the copy would fill the disk before it fails, and would do so again after every snapshot.
-      if (tailBytes > TAIL_FROM_BALLAST_BYTES_MAX && !(await space.spares(tailBytes))) {
-        return this.#keepTrimmed(log, `no room for a copy of the ${tailBytes} bytes behind it`);
+  /** Removes the retired segments that no manifest needs. Returns true if there were any. */
+  async removeRetired(): Promise<boolean> {
+    const { fileSystem, fileName, reads } = this.#parts;
+    const retired = [...this.#retired];
+    this.#retired.clear();
+    const unneeded: Segment[] = [];
+    await sideBySide(retired, FILES_AT_ONCE, async ([segment, name]) => {
+      const data = await fileSystem.status(dataPath(segment));
+      if (this.#durable.has(segment) || this.#inFlight.has(segment)) {
+        const index = await fileSystem.status(indexPath(segment));
+        this.#pinned.set(segment, name);
+        this.replacedBytes += (data?.size ?? 0) + (index?.size ?? 0);
+        return;
       }
-      if (leftovers.has(next)) {
-        // The name may lead to these files, which are about to be emptied.
-        await this.#setName(log, old, null);
-      }
-      // Even if a crash has left only one of the two.
-      leftovers.removing(next);
-      const file = await createRecordFile(handles, { ...next, base: before, byteBase, chainBase });
-      await this.#copyTail(log, file);
-      await this.#setName(log, file, old);
-      generations.add(file);
-      kept.replaces(log, file);
-      generations.replaced(old);
-      log.file = file;
-      this.#namesChanged = true;
-    } catch (error) {
-      if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
-      if (isNoSpace(error) && (await this.#makesRoomFor(tailBytes))) {
-        await removeRecordFile(fileSystem, handles, next);
-        return this.trim(log, before);
-      }
-      await removeRecordFile(fileSystem, handles, next);
-      return this.#keepTrimmed(log, (error as Error).message);
-    }
-    await generations.removeUnneeded(old);
-  }
-
-  /** The bytes and the chain value of all records before this one, which is in the files or comes next. */
-  async #endBefore(log: Log, ordinal: number): Promise<Log['writtenEnd']> {
-    const index = await readIndex(this.#options.handles, log.file, { from: ordinal, to: ordinal });
-    // The index may not have been checked yet. If records follow, the copy compares them with it.
-    if (ordinal === log.written) return log.writtenEnd;
-    return { end: index.ends[0] as number, chain: index.chains[0] as number };
-  }
-
-  #keepTrimmed({ name }: Log, problem: string): void {
-    const message = 'kept the trimmed part of a log on the disk for now';
-    this.#options.logger.log('warn', message, { log: name, problem });
-  }
-
-  /**
-   * A short tail may be copied into room from the ballast: a client that trims a log on a full disk wants to free the
-   * room before the tail.
-   */
-  async #makesRoomFor(tailBytes: number): Promise<boolean> {
-    return tailBytes <= TAIL_FROM_BALLAST_BYTES_MAX && (await this.#options.space.makeRoom(tailBytes));
-  }
-
-  async #copyTail(log: Log, file: RecordFile): Promise<void> {
-    const { handles, hasFailed, writer } = this.#options;
-    const buffer = new Writer();
-    let ordinal = file.base;
-    let end = file.byteBase;
-    let chain = file.chainBase;
-    for (let chunk = 1; ordinal < log.written; chunk++) {
-      if (hasFailed()) throw new ClosingError('a stop does not wait for the copy of a long log');
-      const range = { from: ordinal, to: log.written, bytesMax: FILE_CHUNK_BYTES };
-      const batch = (await readRecordRange(handles, log.file, range)).map((data) => {
-        end += data.length;
-        chain = crc32c(data, chain);
-        return { data, end, chain };
-      });
-      await writeRecords(handles, file, { batch, ordinal, writer: buffer });
-      await syncIfMany(handles, file);
-      ordinal += batch.length;
-      // During a long copy the other logs must still be written, and so must this one. Its new records go to the old
-      // files first and are copied from there. They are written more slowly than the copy advances, so that the copy
-      // comes to an end.
-      if (ordinal < log.written) await writer.writeAny(chunk % COPIED_A_WRITE === 0 ? null : log);
-    }
-  }
-
-  /** Makes all files and names durable. Returns false if it was given up, since the server stops. */
-  async sync(isClosing: () => boolean): Promise<boolean> {
-    const { fileSystem, generations, handles } = this.#options;
-    await sideBySide(generations.files, WRITTEN_AT_ONCE, async (file) => {
-      if (!isClosing()) await syncRecordFile(handles, file);
+      unneeded.push(segment);
+      const link = `${FILES_DIRECTORY}/${fileName(name)}`;
+      if (data === null || (await fileSystem.status(link))?.identity !== data.identity) return;
+      await fileSystem.remove(link);
+      this.#areDirectoriesSynced = false;
     });
-    if (isClosing()) return false;
-    if (this.#namesChanged) {
-      this.#namesChanged = false;
-      await fileSystem.syncDirectory(STORE_DIRECTORY);
-      await fileSystem.syncDirectory(FILES_DIRECTORY);
-    }
+    if (unneeded.length === 0) return false;
+    if (unneeded.some((segment) => this.#durablyNamed.has(segment))) await this.#syncDirectories();
+    await reads.drain();
+    const paths = unneeded.flatMap((segment) => [indexPath(segment), dataPath(segment)]);
+    await sideBySide(paths, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
     return true;
   }
 
-  /** Removes what only an earlier manifest needed, and what the start has found and no log has taken over. */
-  async removeUnneeded(): Promise<void> {
-    const { fileName, generations, leftovers, logger, present, room } = this.#options;
-    await generations.removeUnneeded(null);
-    const logs = () => Array.from(present.newest(), (log) => ({ name: log.name, path: dataPath(log.file) }));
-    const names = () => namedFiles(logs(), fileName);
-    await room.run(0, () => leftovers.remove(names, logger));
+  /** `piece`, which is durable, holds the end of `source` now. */
+  split(source: Segment, piece: Segment): void {
+    for (const pins of [this.#durable, this.#inFlight]) {
+      const start = pins.get(source);
+      if (start === undefined) continue;
+      pins.set(piece, start);
+      if (piece.first <= start) pins.delete(source);
+    }
+  }
+
+  get hasLeftovers(): boolean {
+    return this.#leftovers.size > 0;
+  }
+
+  /** Repairs all names in files/, then removes the leftovers. */
+  async sweep(): Promise<void> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    const logs = this.#owners().filter((log) => lastSegment(log).exists);
+    const named = logs.map((log) => ({ name: log.name, path: dataPath(lastSegment(log)) }));
+    await reconcileNames(fileSystem, { ...namedFiles(named, fileName), isOurs: this.#isOurs, logger });
+    this.#linked.clear();
+    for (const { name, path } of named) this.#linked.set(fileName(name), path);
+    this.#areDirectoriesSynced = false;
+    if (!this.hasLeftovers) return;
+    await this.#syncDirectories();
+    await sideBySide(this.#leftovers, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    this.#leftovers.clear();
+    this.#areDirectoriesSynced = false;
+  }
+
+  #owners(): Log[] {
+    return Array.from(this.#byName.keys(), (name) => this.#owner(name) as Log);
+  }
+
+  async #syncDirectories(): Promise<void> {
+    if (!this.#areDirectoriesSynced) {
+      await this.#parts.fileSystem.syncDirectory(STORE_DIRECTORY);
+      await this.#parts.fileSystem.syncDirectory(FILES_DIRECTORY);
+    }
+    this.#areDirectoriesSynced = true;
+    this.#durablyNamed = new Set(this.#owners().map(lastSegment));
+  }
+
+  /** Makes the segments of a manifest's logs durable and pins them. Returns false if the server stops meanwhile. */
+  async sync(logs: Iterable<Log>, isClosing: () => boolean): Promise<boolean> {
+    const pins: Pins = new Map();
+    for (const log of logs) {
+      for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) pins.set(segment, log.syncFrom);
+    }
+    await sideBySide(pins.keys(), WRITTEN_AT_ONCE, async (segment) => {
+      if (!isClosing()) await syncSegment(this.#parts.handles, segment);
+    });
+    if (isClosing()) return false;
+    await this.#syncDirectories();
+    this.#inFlight = pins;
+    return true;
+  }
+
+  /** The manifest in flight has become durable, or was abandoned. */
+  endManifest(isDurable: boolean): void {
+    if (isDurable) this.#durable = this.#inFlight;
+    this.#inFlight = new Map();
+    for (const [segment, name] of this.#pinned) this.#retired.set(segment, name);
+    this.#pinned.clear();
+    this.replacedBytes = 0;
   }
 }

@@ -20,7 +20,7 @@ import { WAL_DIRECTORY } from './wal-format.ts';
 const PARTS = [
   [WAL_DIRECTORY, /^[0-9]{16}\.wal(\.new)?$/],
   [SNAPSHOT_DIRECTORY, /^[0-9]{16}\.snapshot(\.new)?$/],
-  [STORE_DIRECTORY, /^[0-9]+-[0-9]+\.(data|index)(\.link)?$/],
+  [STORE_DIRECTORY, /^[0-9]+(-[0-9]+){1,2}\.(data|index)(\.link)?$/],
 ] as const;
 const FOLDERS: readonly string[] = [FILES_DIRECTORY, ...PARTS.map(([name]) => name)];
 /**

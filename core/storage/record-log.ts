@@ -1,154 +1,148 @@
 /**
- * One log as storage keeps it: the applied records, how many of them are in the files, and the rest, which are served
- * from memory until they are written.
+ * One log as storage keeps it: its segments, and the applied records that are not written yet. Reads combine both.
  *
  * Invariants:
- * - `pending` holds exactly the records [written, count), in order.
- * - `start` is never below the base of the files.
+ * - `pending` holds exactly the records from `written` to `end`, in order.
+ * - The segments hold every record from `neededFrom` to `written`. The list is replaced, never changed, so a read can
+ *   keep the list that it began with.
  */
 
 import { assert } from '../base/assert.ts';
-import { FILE_CHUNK_BYTES } from '../base/limits.ts';
-import type { FileEffect, LogInfo } from '../state-machine/commands.ts';
+import type { FileEffect } from '../state-machine/commands.ts';
 import type { HandleCache } from './handle-cache.ts';
-import { type PendingRecord, type RecordFile, readRecordRange } from './record-file.ts';
+import {
+  diskBytes,
+  type PendingRecord,
+  type Position,
+  readIndex,
+  readSegment,
+  type Segment,
+} from './record-file.ts';
 
 export interface Log {
   readonly id: number;
   readonly name: string;
-  file: RecordFile;
-  /** The first record that is kept. The files may still hold some records before it. */
+  /** In ascending order. Empty only once the log is deleted. */
+  segments: readonly Segment[];
+  /** The first record that is not trimmed. */
   start: number;
-  count: number;
-  bytes: number;
-  chain: number;
-  /** The ordinal after the last record in the files. */
-  written: number;
-  /** The bytes of all records before that one, and the chain value there. */
-  writtenEnd: Omit<PendingRecord, 'data'>;
+  /** The end of the records in the files. */
+  written: Position;
+  /** The end of all applied records. */
+  end: Position;
   pending: PendingRecord[];
-  deleted: boolean;
-  /** True if this process has changed the log, and not only applied again what an earlier one had. */
+  isDeleted: boolean;
+  /** The first record that a backup or a follower may still read; Infinity if no such reader needs the log. */
+  heldFrom: number;
+  /** The log's start in the manifest that waits for its sync; Infinity if there is none. */
+  syncFrom: number;
+  /** True if this process has changed the log, and not only replayed the write-ahead log. */
   isChanged: boolean;
-  /** True if a snapshot that is being received created this log, before the state machine knows of it. */
-  readonly begun: boolean;
-  /** Records below this ordinal came with such a snapshot; 0 if none did. */
-  staged: number;
+  /** Records below this ordinal came with a snapshot, and may be ahead of the state machine. Null if none did. */
+  staged: number | null;
 }
 
-export function emptyLog(id: number, name: string): Log {
-  const shape = { id, generation: 1, base: 0, byteBase: 0, chainBase: 0 };
-  const file = { ...shape, bytes: 0, unsynced: true, unsyncedBytes: 0, readers: 0, inherited: false };
-  return {
-    id,
-    name,
-    file,
-    start: 0,
-    count: 0,
-    bytes: 0,
-    chain: 0,
-    written: 0,
-    writtenEnd: { end: 0, chain: 0 },
-    pending: [],
-    deleted: false,
-    isChanged: false,
-    begun: false,
-    staged: 0,
-  };
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+  readonly bytesMax: number;
 }
 
-export function recoveredLog(info: LogInfo, file: RecordFile): Log {
-  const { id, name, start, count, bytes, chain } = info;
-  return {
-    id,
-    name,
-    file,
-    start,
-    count,
-    bytes,
-    chain,
-    written: count,
-    writtenEnd: { end: bytes, chain },
-    pending: [],
-    deleted: false,
-    isChanged: false,
-    begun: false,
-    staged: 0,
-  };
+export function newLog(
+  { id, name, start }: Pick<Log, 'id' | 'name' | 'start'>,
+  segments: readonly Segment[],
+  end: Position,
+): Log {
+  const unheld = { heldFrom: Number.POSITIVE_INFINITY, syncFrom: Number.POSITIVE_INFINITY };
+  const flags = { isDeleted: false, isChanged: false, staged: null };
+  return { id, name, segments, start, written: end, end, pending: [], ...unheld, ...flags };
+}
+
+/** The first record that must stay on the disk, apart from what a durable manifest needs. */
+export function neededFrom(log: Log): number {
+  return Math.min(log.start, log.heldFrom, log.syncFrom, log.end.ordinal);
+}
+
+/** The index in `log.segments` of the segment that holds the record `ordinal`, or would get it. */
+export function segmentAt({ segments }: Pick<Log, 'segments'>, ordinal: number): number {
+  return segments.findLastIndex(({ first }) => first <= ordinal);
+}
+
+export function lastSegment(log: Log): Segment {
+  return log.segments.at(-1) as Segment;
 }
 
 /** Adds a record in memory. */
 export function appendRecord(log: Log, effect: Extract<FileEffect, { type: 'append' }>): void {
-  assert(effect.offset === log.count, () => `append at ${effect.offset} to log ${log.id} of ${log.count}`);
-  // The chain value is not computed again here. The state machine took it from the same bytes in the same turn, and
-  // every read of the file checks it.
-  const { chain } = effect;
-  log.count += 1;
-  log.bytes += effect.data.length;
-  log.chain = chain;
-  log.pending.push({ data: effect.data, end: log.bytes, chain });
+  const { offset, data, chain } = effect;
+  assert(offset === log.end.ordinal, () => `append at ${offset} to log ${log.id} of ${log.end.ordinal}`);
+  // The chain value is not recomputed. The state machine took it from the same bytes in the same turn, and every read
+  // of the file checks it.
+  const bytes = log.end.bytes + data.length;
+  log.end = { ordinal: offset + 1, bytes, chain };
+  log.pending.push({ ordinal: offset + 1, bytes, chain, data });
 }
 
-/** Returns the next records to write: at most FILE_CHUNK_BYTES, but at least one record. */
-export function nextBatch(log: Log): { readonly batch: readonly PendingRecord[]; readonly bytes: number } {
-  const batch: PendingRecord[] = [];
-  let bytes = 0;
-  for (const record of log.pending) {
-    if (batch.length > 0 && bytes + record.data.length > FILE_CHUNK_BYTES) break;
-    batch.push(record);
-    bytes += record.data.length;
-  }
-  return { batch, bytes };
+/** Returns the position before the record `ordinal`, which must be between `neededFrom` and the end. */
+export async function positionAt(handles: HandleCache, log: Log, ordinal: number): Promise<Position> {
+  if (ordinal === log.written.ordinal) return log.written;
+  const pending = log.pending[ordinal - log.written.ordinal - 1];
+  if (pending !== undefined) return { ordinal, bytes: pending.bytes, chain: pending.chain };
+  const segment = log.segments[segmentAt(log, ordinal)] as Segment;
+  return (await readIndex(handles, segment, { from: ordinal, to: ordinal }))[0];
 }
 
-/** Returns where a batch ends, or null if it is empty. */
-export function endOf(batch: readonly PendingRecord[]): Omit<PendingRecord, 'data'> | null {
-  const last = batch.at(-1);
-  return last === undefined ? null : { end: last.end, chain: last.chain };
-}
-
-/** Reads records [from, to) from the files and from memory, as Storage.readRecords promises. */
-export async function readLog(
+/** Returns the first position from `from` on that is at most `bytesMax` before `end`, or else the last record's. */
+export async function tailStart(
   handles: HandleCache,
   log: Log,
-  range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-): Promise<Uint8Array[]> {
-  const { from, bytesMax } = range;
-  if (from < log.start) {
-    throw new RangeError(`Cannot read log ${log.id} from ${from}: its first record is ${log.start}`);
+  { from, end, bytesMax }: { readonly from: number; readonly end: Position; readonly bytesMax: number },
+): Promise<Position> {
+  let low = from;
+  for (let high = end.ordinal - 1; low < high; ) {
+    const middle = Math.floor((low + high) / 2);
+    if (diskBytes(await positionAt(handles, log, middle), end) > bytesMax) low = middle + 1;
+    else high = middle;
   }
-  const to = Math.min(range.to, log.count);
-  if (from >= to) return [];
-  // Everything that may change while the disk is read is taken before that.
-  const { file, written } = log;
-  const late = fitting(log.pending.slice(Math.max(0, from - written), Math.max(0, to - written)), bytesMax);
-  if (from >= written) return late;
-  const high = Math.min(to, written);
-  file.readers += 1;
-  let records: Uint8Array[];
-  try {
-    records = await readRecordRange(handles, file, { from, to: high, bytesMax });
-  } finally {
-    file.readers -= 1;
-  }
-  if (records.length < high - from) return records;
-  let bytes = 0;
-  for (const record of records) bytes += record.length;
-  for (const record of late) {
-    bytes += record.length;
-    if (bytes > bytesMax) break;
+  return positionAt(handles, log, low);
+}
+
+/** Reads records [from, to) from the segments and from memory, as Storage.readRecords promises. */
+export async function readLog(handles: HandleCache, log: Log, range: Range): Promise<Uint8Array[]> {
+  // Everything that may change while the disk is read is taken first.
+  const { segments } = log;
+  const written = log.written.ordinal;
+  const to = Math.min(range.to, log.end.ordinal);
+  const late = log.pending.slice(Math.max(0, range.from - written), Math.max(0, to - written));
+  const records: Uint8Array[] = [];
+  let room = range.bytesMax;
+  const take = (record: Uint8Array): boolean => {
+    room -= record.length;
+    if (room < 0 && records.length > 0) return false;
     records.push(record);
+    return true;
+  };
+  for (let { from } = range, at = segmentAt(log, from); from < Math.min(to, written); at++) {
+    const end = Math.min(to, written, segments[at + 1]?.first ?? to);
+    const found = await readSegment(handles, segments[at] as Segment, { from, to: end, bytesMax: room });
+    if (!found.every(take) || found.length < end - from || room <= 0) return records;
+    from = end;
   }
+  late.every(({ data }) => take(data));
   return records;
 }
 
-function fitting(pending: readonly PendingRecord[], bytesMax: number): Uint8Array[] {
-  const records: Uint8Array[] = [];
-  let bytes = 0;
-  for (const { data } of pending) {
-    bytes += data.length;
-    if (records.length > 0 && bytes > bytesMax) break;
-    records.push(data);
+/** The reads in flight. Files are removed or truncated only after the reads that may know them have ended. */
+export class Reads {
+  readonly #inFlight = new Set<Promise<unknown>>();
+
+  track<T>(read: Promise<T>): Promise<T> {
+    this.#inFlight.add(read);
+    return read.finally(() => this.#inFlight.delete(read));
   }
-  return records;
+
+  /** Resolves when the reads that are in flight now have ended. */
+  async drain(): Promise<void> {
+    await Promise.allSettled(this.#inFlight);
+  }
 }

@@ -1,6 +1,6 @@
 /**
- * The names in files/: hard links to the logs' data files, for people to read. file-names.ts chooses them. Other files in that folder stay. If a
- * log needs the name of such a file, the file is moved aside.
+ * The names in files/: hard links to the logs' last data files, for users to read. file-names.ts chooses them. Other
+ * files in that directory stay. If a log needs the name of such a file, the file is moved aside.
  */
 
 import { assert } from '../base/assert.ts';
@@ -12,8 +12,8 @@ import { errorCode, type FileStatus, type FileSystem } from './file-system.ts';
 import { FILES_DIRECTORY } from './record-file.ts';
 import { sideBySide } from './side-by-side.ts';
 
-/** Tells by a file's identity whether it is one of the server's own files. */
-export type IsOurs = (identity: string) => boolean | Promise<boolean>;
+/** Decides by its identity whether the file under `name` is one of the server's own files. */
+export type IsOurs = (identity: string, name: string) => Promise<boolean>;
 
 /** The paths of the logs' data files by the names that they have in files/. */
 export interface NamedFiles {
@@ -78,7 +78,7 @@ export async function setName(
   if (present?.identity === wanted.identity) return;
   const mayGo =
     present === null ||
-    (await isOurs(present.identity)) ||
+    (await isOurs(present.identity, name)) ||
     (await isCopy(fileSystem, { ...present, path: target }, path));
   if (!mayGo) await displace(fileSystem, name, logger);
   const temporary = `${path}.link`;
@@ -125,15 +125,14 @@ async function displace(fileSystem: FileSystem, name: string, logger: Logger): P
   }
 }
 
-/** Removes files/`name` if it is a link to the file at `path` or to another of the server's own files. */
+/** Removes files/`name` if it is a link to one of the server's own files. */
 export async function removeName(
   fileSystem: FileSystem,
-  options: { readonly name: string; readonly path: string; readonly isOurs: IsOurs; readonly logger: Logger },
+  options: { readonly name: string; readonly isOurs: IsOurs; readonly logger: Logger },
 ): Promise<void> {
   const present = await fileSystem.status(namePath(options.name));
   if (present === null) return;
-  const { identity } = present;
-  if (identity === (await fileSystem.status(options.path))?.identity || (await options.isOurs(identity))) {
+  if (await options.isOurs(present.identity, options.name)) {
     await fileSystem.remove(namePath(options.name));
     return;
   }
@@ -159,7 +158,7 @@ export async function reconcileNames(
     const original = former.get(name);
     const isOld =
       original !== undefined && (await isCopy(fileSystem, { ...status, path: namePath(name) }, original));
-    if (isOld || (await isOurs(status.identity))) await fileSystem.remove(namePath(name));
+    if (isOld || (await isOurs(status.identity, name))) await fileSystem.remove(namePath(name));
     else if (!name.startsWith('.')) {
       logger.log('warn', 'left a file in files/ that is no log', { name });
     }

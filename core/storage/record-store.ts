@@ -1,59 +1,104 @@
 /**
- * Keeps the logs' records in files. They are written later than the write-ahead log. The format and the states after a
- * crash are in record-file.ts.
+ * Keeps the logs' records in files, which are written after the write-ahead log. record-file.ts has the format and the
+ * states that a crash can leave.
  *
- * Here are the logs as the applied entries have them, and what is read from them. Records that are not written yet are
- * served from memory. The worker (record-worker.ts) follows with the files.
+ * This class holds the logs as the applied entries have them, and serves reads. The worker (record-worker.ts) follows
+ * with the files.
  */
 
 import { assert, unreachable } from '../base/assert.ts';
 import { crc32c } from '../base/crc32c.ts';
+import { FILES_AT_ONCE } from '../base/limits.ts';
 import type { FileEffect, LogInfo } from '../state-machine/commands.ts';
-import { Generations } from './generations.ts';
-import type { RecordsState, Storage } from './interface.ts';
-import { KeptRecords } from './kept-records.ts';
-import { LeftoverFiles } from './leftover-files.ts';
-import { PresentLogs } from './present-logs.ts';
-import { type RecordFile, readIndex } from './record-file.ts';
-import { appendRecord, emptyLog, type Log, readLog, recoveredLog } from './record-log.ts';
-import { type RecordStoreOptions, RecordWorker } from './record-worker.ts';
-
-/** When a snapshot replaces all files of a log, the generation's number grows by this much. `#begin` says why. */
-const GENERATIONS_APART = 1_000;
+import { distrustFiles } from './distrust.ts';
+import type { RecordsState, RetentionSource, Storage } from './interface.ts';
+import type { RecordParts } from './log-files.ts';
+import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './record-file.ts';
+import { Layout } from './record-layout.ts';
+import {
+  appendRecord,
+  type Log,
+  lastSegment,
+  newLog,
+  positionAt,
+  type Range,
+  Reads,
+  readLog,
+} from './record-log.ts';
+import { cutInherited, type RecoveredRecords } from './record-recovery.ts';
+import { Scrub } from './record-scrub.ts';
+import { RecordWorker } from './record-worker.ts';
+import { sideBySide } from './side-by-side.ts';
 
 export type StagedEffect = Parameters<Storage['stage']>[0][number];
 
-function stateOf({ id, name, start, count, bytes, chain }: Log): RecordsState {
-  return { id, name, start, count, bytes, chain };
+export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads'> {
+  /** The segment size of the write-ahead log. */
+  readonly segmentBytes: number;
+  /** True if other servers have replicas: damage that the scrub finds then makes the next start fetch everything. */
+  readonly setsDamageAside: boolean;
+}
+
+function stateOf({ id, name, start, end }: Log): RecordsState {
+  return { id, name, start, count: end.ordinal, bytes: end.bytes, chain: end.chain };
 }
 
 export class RecordStore {
-  readonly #options: RecordStoreOptions;
-  readonly #logs = new Map<number, Log>();
-  readonly #kept = new KeptRecords();
-  readonly #generations: Generations;
+  readonly #parts: RecordParts;
+  readonly #recovered: RecoveredRecords;
+  readonly #setsDamageAside: boolean;
+  readonly #logs: Map<number, Log>;
   readonly #worker: RecordWorker;
+  #scrub: Scrub | null = null;
+  #holds = 0;
 
-  constructor(
-    options: RecordStoreOptions,
-    recovered: {
-      readonly logs: readonly { readonly info: LogInfo; readonly file: RecordFile }[];
-      readonly generations: ReadonlyMap<number, number>;
-      readonly leftovers: readonly string[] | null;
-    },
-  ) {
-    this.#options = options;
-    const leftovers = new LeftoverFiles(options.fileSystem, recovered.leftovers ?? []);
-    const parts = { ...options, present: new PresentLogs(), kept: this.#kept, leftovers };
-    this.#generations = new Generations(parts, recovered.generations);
-    for (const { info, file } of recovered.logs) {
-      this.#generations.add(file);
-      const log = recoveredLog(info, file);
-      this.#logs.set(log.id, log);
-      parts.present.add(log);
+  private constructor(options: RecordStoreOptions, recovered: RecoveredRecords) {
+    this.#parts = { ...options, layout: new Layout(options.segmentBytes), reads: new Reads() };
+    this.#recovered = recovered;
+    this.#setsDamageAside = options.setsDamageAside;
+    this.#logs = new Map(recovered.logs.map((log) => [log.id, log]));
+    this.#worker = new RecordWorker(this.#parts, recovered);
+  }
+
+  /** Repairs what a crash has left, unless there are so many files that this must wait until the server runs. */
+  static async open(options: RecordStoreOptions, recovered: RecoveredRecords): Promise<RecordStore> {
+    const store = new RecordStore(options, recovered);
+    // The last process may have ended before the name of a segment was durable that replaces the end of another.
+    if (recovered.logs.some((log) => lastSegment(log).first > 0)) {
+      await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
-    const isBehind = recovered.leftovers !== null;
-    this.#worker = new RecordWorker({ ...parts, generations: this.#generations, isBehind });
+    if (!recovered.isBehind) {
+      await sideBySide(recovered.logs, FILES_AT_ONCE, (log) => cutInherited(options, log));
+      await store.#worker.files.sweep();
+    }
+    return store;
+  }
+
+  /** Begins the work in the background. `onFatal` is called if the disk fails. */
+  start(onFatal: (error: unknown) => void): void {
+    const { clock, fileSystem } = this.#parts;
+    const { logs, unverified, isBehind } = this.#recovered;
+    const worker = this.#worker;
+    worker.onFatal = onFatal;
+    for (const log of logs) {
+      if (!lastSegment(log).exists || (log.start > 0 && !isBehind)) worker.files.changed.add(log);
+    }
+    worker.startSoon();
+    this.#scrub = new Scrub(this.#parts, unverified, {
+      onChecked: (log) => worker.settle(log),
+      onDamage: async () => {
+        if (this.#setsDamageAside) await distrustFiles(fileSystem, clock);
+      },
+    });
+  }
+
+  setRetentionSource(source: RetentionSource): void {
+    this.#parts.layout.source = source;
+  }
+
+  /** True if the start has left the files to be repaired while the server runs. */
+  get isBehind(): boolean {
+    return this.#recovered.isBehind;
   }
 
   /** Bytes that were applied and are not yet written into the files. */
@@ -61,9 +106,9 @@ export class RecordStore {
     return this.#worker.writer.bufferedBytes;
   }
 
-  /** Bytes of deleted and trimmed records whose files are removed after the next snapshot. */
+  /** Bytes of deleted and trimmed segments that the next snapshot frees. */
   get replacedBytes(): number {
-    return this.#generations.replacedBytes;
+    return this.#worker.files.replacedBytes;
   }
 
   /** The state of every log, including records that are not written yet. */
@@ -76,39 +121,44 @@ export class RecordStore {
     return log === undefined ? null : stateOf(log);
   }
 
-  /** Keeps what is deleted or trimmed from now on readable, until the returned function is called. */
-  hold(): () => void {
-    // Their files are removed after the next snapshot.
-    return this.#kept.hold(() => this.#generations.countReplaced());
-  }
-
-  /** Returns the log of this id as it can be read from `ordinal` on. */
-  #readable(id: number, ordinal: number): Log | undefined {
-    const log = this.#logs.get(id) ?? this.#kept.deleted(id);
-    if (log === undefined || ordinal >= log.start) return log;
-    return this.#kept.find(log, ordinal) ?? log;
-  }
-
   /**
-   * The bytes of all records before `ordinal`, and the chain value there. Rejects if the log does not have that place.
+   * Keeps what is deleted or trimmed from now on readable, until the returned function is called or the disk runs
+   * short of space.
    */
-  async before(id: number, ordinal: number): Promise<{ readonly bytes: number; readonly chain: number }> {
+  hold(): () => void {
+    this.#holds += 1;
+    return () => {
+      this.#holds -= 1;
+      if (this.#holds > 0) return;
+      this.#worker.releaseHeld();
+      this.#worker.startSoon();
+    };
+  }
+
+  /** Returns the log of this id. Throws a RangeError unless it can be read from `ordinal` on. */
+  #readable(id: number, ordinal: number): Log {
+    const log = this.#logs.get(id) ?? this.#worker.held.get(id);
+    if (log === undefined) throw new RangeError(`Cannot read log ${id}: there is none of that id`);
+    const first = Math.min(log.start, log.heldFrom);
+    if (ordinal < first)
+      throw new RangeError(`Cannot read log ${id} from ${ordinal}: its first record is ${first}`);
+    return log;
+  }
+
+  async read(id: number, range: Range): Promise<Uint8Array[]> {
+    const { handles, reads } = this.#parts;
+    return reads.track(readLog(handles, this.#readable(id, range.from), range));
+  }
+
+  /** The bytes of all records before `ordinal`, and the chain value there. Rejects if the log lacks that position. */
+  async before(id: number, ordinal: number): Promise<Omit<Position, 'ordinal'>> {
+    const { handles, reads } = this.#parts;
     const log = this.#readable(id, ordinal);
-    if (log === undefined || ordinal < log.start || ordinal > log.count) {
+    if (ordinal > log.end.ordinal) {
       throw new RangeError(`Cannot look before record ${ordinal} of log ${id}: it is not there`);
     }
-    if (ordinal === log.count) return { bytes: log.bytes, chain: log.chain };
-    if (ordinal === 0) return { bytes: 0, chain: 0 };
-    const pending = log.pending[ordinal - 1 - log.written];
-    if (pending !== undefined) return { bytes: pending.end, chain: pending.chain };
-    const { file } = log;
-    file.readers += 1;
-    try {
-      const index = await readIndex(this.#options.handles, file, { from: ordinal, to: ordinal });
-      return { bytes: index.ends[0] as number, chain: index.chains[0] as number };
-    } finally {
-      file.readers -= 1;
-    }
+    const { bytes, chain } = await reads.track(positionAt(handles, log, ordinal));
+    return { bytes, chain };
   }
 
   /**
@@ -117,113 +167,84 @@ export class RecordStore {
    */
   stage(effects: readonly StagedEffect[]): void {
     for (const effect of effects) {
-      if (effect.type === 'begin') this.#begin(effect);
-      else this.#stageRecord(effect);
+      const log = effect.type === 'begin' ? this.#begin(effect) : this.#stageRecord(effect);
+      log.staged = log.end.ordinal;
+      log.isChanged = true;
     }
     this.#worker.start();
   }
 
-  #begin(effect: Extract<StagedEffect, { type: 'begin' }>): void {
-    const { id, name, start, bytes, chain } = effect;
-    const known = this.#logs.get(id);
-    if (known !== undefined) this.#apply({ type: 'delete', id, name: known.name });
-    this.#kept.forgetTrims(id);
-    // The new number must be far above the old one. Trims that are still queued for the old files may use up the next
-    // numbers. And a log that came before its own entry was applied may be deleted again. That entry then creates the
-    // log anew, while its old files may still be read.
-    const generation = (known?.file.generation ?? 0) + GENERATIONS_APART;
-    const file = {
-      id,
-      generation,
-      base: start,
-      byteBase: bytes,
-      chainBase: chain,
-      bytes: 0,
-      unsynced: true,
-      unsyncedBytes: 0,
-      readers: 0,
-      inherited: false,
-    };
-    const log: Log = {
-      id,
-      name,
-      file,
-      start,
-      count: start,
-      bytes,
-      chain,
-      written: start,
-      writtenEnd: { end: bytes, chain },
-      pending: [],
-      deleted: false,
-      isChanged: true,
-      begun: true,
-      staged: start,
-    };
-    this.#logs.set(id, log);
-    this.#worker.add({ type: 'create', log });
+  #begin({ id, name, start, bytes, chain }: Extract<StagedEffect, { type: 'begin' }>): Log {
+    if (this.#logs.has(id)) this.#apply({ type: 'delete', id, name });
+    return this.#create({ id, name }, this.#worker.files.nextGeneration(), { ordinal: start, bytes, chain });
   }
 
-  #stageRecord(effect: Extract<StagedEffect, { type: 'record' }>): void {
-    const log = this.#log(effect.id);
-    const chain = crc32c(effect.data, log.chain);
-    this.#apply({ type: 'append', id: effect.id, offset: log.count, data: effect.data, chain });
-    log.staged = log.count;
+  #stageRecord({ id, data }: Extract<StagedEffect, { type: 'record' }>): Log {
+    const { ordinal, chain } = this.#log(id).end;
+    return this.#apply({ type: 'append', id, offset: ordinal, data, chain: crc32c(data, chain) });
+  }
+
+  #create({ id, name }: Pick<Log, 'id' | 'name'>, generation: number, base: Position): Log {
+    const log = newLog(
+      { id, name, start: base.ordinal },
+      [newSegment({ id, generation, first: 0 }, base)],
+      base,
+    );
+    this.#logs.set(id, log);
+    // An earlier log of this id cannot be read any more.
+    const earlier = this.#worker.held.get(id);
+    if (earlier !== undefined) this.#worker.releaseHeld([earlier]);
+    this.#worker.files.changed.add(log);
+    return log;
   }
 
   apply(effects: readonly FileEffect[], options: { readonly isNews: boolean }): void {
     for (const effect of effects) {
-      const before = this.#logs.get(effect.id);
-      this.#apply(effect);
-      const log = this.#logs.get(effect.id) ?? before;
-      if (options.isNews && log !== undefined) log.isChanged = true;
+      const log = this.#apply(effect);
+      log.isChanged ||= options.isNews;
     }
     this.#worker.startSoon();
   }
 
-  #apply(effect: FileEffect): void {
+  #apply(effect: FileEffect): Log {
+    if (effect.type === 'create' && !this.#logs.has(effect.id)) return this.#create(effect, 1, ORIGIN);
+    const log = this.#log(effect.id);
+    const { writer } = this.#worker;
     switch (effect.type) {
-      case 'create': {
-        const known = this.#logs.get(effect.id);
-        if (known?.begun === true) return;
-        assert(known === undefined, () => `log ${effect.id} is created twice`);
-        const log = emptyLog(effect.id, effect.name);
-        this.#logs.set(log.id, log);
-        this.#worker.add({ type: 'create', log });
-        return;
-      }
-      case 'append': {
-        const log = this.#log(effect.id);
-        // The leader's snapshot has already brought this record. A snapshot holds only committed records, so it is the
-        // same.
-        if (effect.offset < log.staged) return;
+      case 'create':
+        assert(log.staged !== null, () => `log ${log.id} is created twice`);
+        return log;
+      case 'append':
+        // A snapshot has already brought this record. It holds only committed records, so the record is the same.
+        if (effect.offset < (log.staged ?? 0)) return log;
         appendRecord(log, effect);
-        this.#worker.writer.added(log, effect.data.length);
-        return;
-      }
-      case 'delete': {
-        const log = this.#log(effect.id);
-        log.deleted = true;
+        writer.bufferedBytes += effect.data.length;
+        writer.dirty.add(log);
+        return log;
+      case 'delete':
+        this.#beforeRemoval(log);
+        log.isDeleted = true;
         this.#logs.delete(log.id);
-        this.#kept.deletes(log);
-        this.#worker.add({ type: 'delete', log });
-        return;
-      }
-      case 'trim': {
-        const log = this.#log(effect.id);
+        return log;
+      case 'trim':
         assert(
-          effect.before <= log.count || log.begun || log.staged > 0,
-          () => `trim before ${effect.before} of log ${log.id} of ${log.count}`,
+          effect.before <= log.end.ordinal || log.staged !== null,
+          () => `trim before ${effect.before} of log ${log.id} of ${log.end.ordinal}`,
         );
-        if (effect.before <= log.start) return;
-        this.#kept.trims(log);
+        if (effect.before <= log.start) return log;
+        this.#beforeRemoval(log);
         log.start = effect.before;
-        this.#worker.add({ type: 'trim', log, before: effect.before });
-        return;
-      }
+        return log;
       default:
         return unreachable(effect);
     }
+  }
+
+  #beforeRemoval(log: Log): void {
+    this.#worker.files.changed.add(log);
+    if (this.#holds === 0) return;
+    log.heldFrom = Math.min(log.heldFrom, log.start);
+    this.#worker.held.set(log.id, log);
   }
 
   #log(id: number): Log {
@@ -232,88 +253,62 @@ export class RecordStore {
     return log;
   }
 
-  async read(
-    id: number,
-    range: { readonly from: number; readonly to: number; readonly bytesMax: number },
-  ): Promise<Uint8Array[]> {
-    const log = this.#readable(id, range.from);
-    if (log === undefined) throw new RangeError(`Cannot read log ${id}: there is none of that id`);
-    return readLog(this.#options.handles, log, range);
-  }
-
   /**
    * Makes every record and name that was applied before this call durable. Returns the generation of each log's files
-   * for the manifest; these files stay until the next manifest. If there is no room, a patient caller waits, and any
+   * for the manifest; these files stay until the next manifest. If there is no space, a patient caller waits, and any
    * other gets null.
    */
   sync(
     manifest: readonly LogInfo[],
-    options: { readonly patient: boolean },
+    { patient }: { readonly patient: boolean },
   ): Promise<Map<number, number> | null> {
-    const logs = manifest.map((info) => {
-      const log = this.#log(info.id);
-      const fits = info.start === log.start && info.count === log.count && info.bytes === log.bytes;
+    const logs = new Map<Log, number>();
+    for (const { id, start, count, bytes, chain } of manifest) {
+      const log = this.#log(id);
+      const { end } = log;
       assert(
-        fits && info.chain === log.chain,
-        () => `log ${info.id} is not as the snapshot's manifest has it`,
+        start === log.start && count === end.ordinal && bytes === end.bytes && chain === end.chain,
+        () => `log ${id} is not as the snapshot's manifest has it`,
       );
-      return { log, count: log.count };
-    });
-    assert(
-      logs.length === this.#logs.size,
-      () => `the manifest has ${logs.length} of ${this.#logs.size} logs`,
-    );
-    if (this.#worker.hasFailed || (this.#worker.isWaitingForRoom && !options.patient))
-      return Promise.resolve(null);
-    return new Promise((done) => {
-      this.#worker.add({ type: 'sync', logs, patient: options.patient, done });
-      this.#worker.start();
-    });
-  }
-
-  /** The files of trimmed logs among those that the last sync has made durable. */
-  get trimmedFiles(): readonly RecordFile[] {
-    return this.#generations.trimmedFiles;
-  }
-
-  /** The manifest that was under way is given up. */
-  abandon(): void {
-    this.#generations.abandon();
-  }
-
-  /** The manifest that was under way is now durable. Files that only the previous one needed are removed. */
-  retire(): Promise<void> {
-    this.#generations.confirm();
-    // Trims that had no room before are tried again.
-    for (const log of this.#logs.values()) {
-      if (log.file.base < log.start) this.#worker.add({ type: 'trim', log, before: log.start });
+      logs.set(log, count);
     }
-    if (this.#worker.hasFailed) return Promise.resolve();
-    return new Promise((done) => {
-      this.#worker.add({ type: 'retire', done });
-      this.#worker.start();
+    assert(logs.size === this.#logs.size, () => `the manifest has ${logs.size} of ${this.#logs.size} logs`);
+    const generations = () =>
+      new Map(Array.from(logs.keys(), (log) => [log.id, lastSegment(log).generation]));
+    return new Promise((resolve) => {
+      this.#worker.sync({ logs, patient, done: (isDurable) => resolve(isDurable ? generations() : null) });
     });
   }
 
-  /** The start has left the files of this log to be put right. */
-  settle(file: RecordFile): void {
-    const log = this.#logs.get(file.id);
-    if (log?.file !== file || this.#worker.hasFailed) return;
-    this.#worker.add({ type: 'settle', log });
-    this.#worker.start();
+  /** The manifest in flight is abandoned. */
+  abandon(): void {
+    void this.#worker.endManifest(false);
   }
 
-  /** The server stops: what is under way has a limited time. */
+  /** The manifest in flight is durable now. Removes the segments that only the previous one needed. */
+  retire(): Promise<void> {
+    return this.#worker.endManifest(true);
+  }
+
+  /** The server stops: the work in flight gets a limited time. */
   closing(): void {
+    const { files, writer } = this.#worker;
+    // The files of logs that this process has not changed are as the last one left them, and the next start continues.
+    for (const log of this.isBehind ? [...files.changed, ...writer.dirty] : []) {
+      if (log.isChanged) continue;
+      files.changed.delete(log);
+      writer.drop(log);
+    }
     this.#worker.closing();
   }
 
   /**
-   * Writes the remaining records, as far as the time for a stop allows. The next start applies the write-ahead log
-   * again, which has the rest.
+   * Writes the remaining records, as far as the time for a stop allows. The next start replays the write-ahead log,
+   * which has the rest.
    */
-  close(): Promise<void> {
-    return this.#worker.close();
+  async close(): Promise<void> {
+    await this.#scrub?.close();
+    await this.#worker.close();
   }
 
   /** Resolves when no work is left, or when the store has failed. */

@@ -1,264 +1,311 @@
 /**
- * The worker of the record store. It does the jobs in the order in which they were asked for: create, delete, trim, sync
- * for a snapshot, retire. Between the jobs it writes appended records, many of one log at a time.
+ * The worker of the record store. It brings the files in line with the logs in memory, in rounds. A round frees space
+ * first, then writes records, then syncs for a snapshot, then splits an oversized segment. Since it works from the
+ * present state and not from a queue of operations, a replay of the write-ahead log skips what later entries undo.
  *
  * Invariants:
- * - A job finds its log's files as the jobs before it left them.
- * - A snapshot's sync covers every record that was applied before the snapshot was asked for.
+ * - Only the worker changes files, one step at a time.
+ * - A snapshot's sync covers every record that was applied before the snapshot was requested.
  */
 
-import { unreachable } from '../base/assert.ts';
-import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../base/limits.ts';
-import type { Clock, Logger, Timer } from '../base/ports.ts';
+import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, FILES_AT_ONCE, SPACE_CHECK_MS } from '../base/limits.ts';
+import type { Timer } from '../base/ports.ts';
 import { distrustFiles } from './distrust.ts';
-import type { FileNames } from './file-names.ts';
-import type { FileSystem } from './file-system.ts';
-import type { Generations } from './generations.ts';
-import type { HandleCache } from './handle-cache.ts';
-import type { StorageCounters } from './interface.ts';
-import type { KeptRecords } from './kept-records.ts';
-import type { LeftoverFiles } from './leftover-files.ts';
-import { LogFiles } from './log-files.ts';
-import type { PresentLogs } from './present-logs.ts';
-import type { Log } from './record-log.ts';
+import { isNoSpace } from './file-system.ts';
+import { DamageError } from './interface.ts';
+import { LogFiles, type RecordParts } from './log-files.ts';
+import { type Log, lastSegment } from './record-log.ts';
+import { cutInherited, type RecoveredRecords } from './record-recovery.ts';
+import { RecordSplitter } from './record-splitter.ts';
 import { RecordWriter } from './record-writer.ts';
-import { RoomWaiter } from './room-waiter.ts';
 import { sideBySide } from './side-by-side.ts';
-import { ClosingError, type Space } from './space.ts';
-
-/** How many logs are created before the worker looks for other jobs. */
-const CREATED_AT_ONCE = 64;
+import { ClosingError } from './space.ts';
 
 /**
  * After the files were written, new records wait this long (in milliseconds), or until GATHER_BYTES are waiting, and
- * are then written together. This is safe because the write-ahead log already has them. After a longer silence a record
+ * are then written together. This is safe because the write-ahead log already has them. After a longer pause a record
  * is written at once, so that a client that appends one and looks into the file finds it.
  */
 const GATHER_MS = 50;
 const GATHER_BYTES = FILE_CHUNK_BYTES;
 
-export type Job =
-  | { readonly type: 'create' | 'delete' | 'settle'; readonly log: Log }
-  | { readonly type: 'trim'; readonly log: Log; readonly before: number }
-  | {
-      readonly type: 'sync';
-      readonly logs: readonly { readonly log: Log; readonly count: number }[];
-      /** True: the job waits for room. False: it is refused if there is none. */
-      readonly patient: boolean;
-      /** Gets the generations by log id, or null if the job is refused. */
-      readonly done: (generations: Map<number, number> | null) => void;
-    }
-  | { readonly type: 'retire'; readonly done: () => void };
-
-export interface RecordStoreOptions {
-  readonly clock: Clock;
-  readonly fileSystem: FileSystem;
-  readonly fileName: FileNames;
-  readonly handles: HandleCache;
-  readonly space: Space;
-  readonly counters: StorageCounters;
-  readonly logger: Logger;
-  readonly onFatal: (error: unknown) => void;
-}
-
-export interface RecordWorkerOptions extends RecordStoreOptions {
-  readonly present: PresentLogs;
-  readonly kept: KeptRecords;
-  readonly leftovers: LeftoverFiles;
-  readonly generations: Generations;
-  /** True if the start has left the logs' files to be put right by this process. */
-  readonly isBehind: boolean;
+export interface SyncRequest {
+  /** The manifest's logs, each with its count. */
+  readonly logs: ReadonlyMap<Log, number>;
+  /** True: the request waits for space. False: it is refused if its records cannot be written. */
+  readonly patient: boolean;
+  readonly done: (isDurable: boolean) => void;
 }
 
 export class RecordWorker {
-  readonly #options: RecordWorkerOptions;
-  readonly #room: RoomWaiter;
-  readonly #writer: RecordWriter;
-  readonly #files: LogFiles;
-  readonly #jobs: Job[] = [];
+  readonly files: LogFiles;
+  readonly writer: RecordWriter;
+  /** The logs with deleted or trimmed records that are kept for a backup or a follower, by id. */
+  readonly held = new Map<number, Log>();
+  onFatal: (error: unknown) => void = () => {};
+  readonly #parts: RecordParts;
+  readonly #splitter: RecordSplitter;
+  /** Recovered logs whose files are still to be repaired. */
+  readonly #unsettled = new Set<Log>();
+  #sync: SyncRequest | null = null;
+  readonly #manifestEnds: { readonly isDurable: boolean; readonly done: () => void }[] = [];
+  #isWriteDue = false;
   #running: Promise<void> | null = null;
+  #waitingForRoom: Promise<void> | null = null;
   #gathering: Timer | null = null;
-  #ranAt = Number.NEGATIVE_INFINITY;
-  #failed = false;
-  #closing = false;
+  #reviewing: Timer | null = null;
   #closingTimer: Timer | null = null;
+  #wroteAt = Number.NEGATIVE_INFINITY;
+  #isStopped = false;
+  #isClosing = false;
 
-  constructor(options: RecordWorkerOptions) {
-    this.#options = options;
-    const { counters, handles, present, space } = options;
-    // While work waits for room, impatient snapshots are refused.
-    this.#room = new RoomWaiter({ space, counters, onWait: () => this.#refuseSyncs() });
-    this.#writer = new RecordWriter({ handles, present, room: this.#room });
-    const hasFailed = () => this.#failed;
-    this.#files = new LogFiles({ ...options, writer: this.#writer, room: this.#room, hasFailed });
-  }
-
-  get writer(): RecordWriter {
-    return this.#writer;
-  }
-
-  get hasFailed(): boolean {
-    return this.#failed;
-  }
-
-  /** Whether some work stands still until the disk has room. */
-  get isWaitingForRoom(): boolean {
-    return this.#room.isWaiting;
-  }
-
-  /** Puts a job at the end of the queue. `start` begins with it. */
-  add(job: Job): void {
-    this.#jobs.push(job);
+  constructor(parts: RecordParts, recovered: RecoveredRecords) {
+    this.#parts = parts;
+    this.files = new LogFiles(parts, recovered);
+    this.writer = new RecordWriter(parts, this.files);
+    this.#splitter = new RecordSplitter(parts, this.files);
   }
 
   start(): void {
     this.#gathering?.cancel();
     this.#gathering = null;
-    if (this.#failed) return;
+    if (this.#isStopped) return;
+    this.#isWriteDue = true;
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
 
-  /** Begins now if there is a job or much to write, else when some records have gathered. */
+  /** Begins now if a log has changed or there is much to write, else when some records have gathered. */
   startSoon(): void {
-    if (this.#jobs.length > 0 || this.#writer.bufferedBytes >= GATHER_BYTES) this.start();
-    else if (this.#writer.waitingLogs > 0) this.#startLater();
-  }
-
-  #startLater(): void {
-    if (this.#running !== null || this.#gathering !== null) return;
-    const { clock } = this.#options;
-    const waitMs = this.#ranAt + GATHER_MS - clock.now();
+    const { clock } = this.#parts;
+    if (this.files.changed.size > 0 || this.writer.bufferedBytes >= GATHER_BYTES) return this.start();
+    if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
+    if (this.#gathering !== null || this.#isStopped) return;
+    const waitMs = this.#wroteAt + GATHER_MS - clock.now();
     if (waitMs <= 0) this.start();
     else this.#gathering = clock.after(waitMs, () => this.start());
   }
 
+  /** Repairs the files and the name of a recovered log. */
+  settle(log: Log): void {
+    this.#unsettled.add(log);
+    this.start();
+  }
+
+  sync(request: SyncRequest): void {
+    for (const log of request.logs.keys()) log.syncFrom = log.start;
+    this.#sync = request;
+    if (this.#isStopped || this.#isClosing) this.#endSync(false);
+    else this.start();
+  }
+
+  #endSync(isDurable: boolean): void {
+    const request = this.#sync;
+    this.#sync = null;
+    for (const log of request?.logs.keys() ?? []) {
+      if (log.isDeleted || log.syncFrom < log.start) this.files.changed.add(log);
+      log.syncFrom = Number.POSITIVE_INFINITY;
+    }
+    request?.done(isDurable);
+  }
+
+  /** The manifest in flight is durable, or abandoned. Resolves when the segments that this frees are removed. */
+  endManifest(isDurable: boolean): Promise<void> {
+    if (this.#isStopped) return Promise.resolve();
+    this.start();
+    return new Promise((done) => this.#manifestEnds.push({ isDurable, done }));
+  }
+
+  /** Gives up the records that are kept for backups and followers. */
+  releaseHeld(logs: Iterable<Log> = this.held.values()): void {
+    for (const log of logs) {
+      log.heldFrom = Number.POSITIVE_INFINITY;
+      this.held.delete(log.id);
+      this.files.changed.add(log);
+    }
+  }
+
   async #run(): Promise<void> {
     try {
-      // Records that arrive during this run wait for the next one, unless GATHER_BYTES are waiting.
-      let turns = this.#writer.waitingLogs;
-      while (this.#jobs.length > 0 || turns > 0 || this.#writer.bufferedBytes >= GATHER_BYTES) {
-        if (this.#failed) return;
-        const created = this.#takeCreated();
-        const job = created.length > 0 ? undefined : this.#jobs.shift();
-        if (created.length > 0) await sideBySide(created, FILES_AT_ONCE, (log) => this.#files.create(log));
-        else if (job !== undefined) await this.#do(job);
-        else turns -= await this.#writer.writeSome();
-      }
+      do await this.#round();
+      while (!this.#isStopped && this.#hasWork());
     } catch (error) {
-      this.#fail();
-      if (error instanceof ClosingError) return;
-      await distrustFiles(this.#options.fileSystem, this.#options.clock);
-      this.#options.onFatal(error);
+      this.#stop();
+      await distrustFiles(this.#parts.fileSystem, this.#parts.clock);
+      this.onFatal(error);
     } finally {
-      // This happens in the same turn as the last look at the jobs, so that no job can be missed.
+      // This happens in the same turn as the last look for work, so that none can be missed.
       this.#running = null;
-      this.#ranAt = this.#options.clock.now();
-      if (this.#writer.waitingLogs > 0 && !this.#failed) this.#startLater();
+      if (this.#isStopped) this.#endRequests();
+      else this.#schedule();
     }
   }
 
-  /**
-   * Takes the next jobs from the queue as long as they create logs with different names. Such jobs do not depend on one
-   * another.
-   */
-  #takeCreated(): readonly Log[] {
-    const names = new Set<string>();
-    const logs: Log[] = [];
-    for (const job of this.#jobs) {
-      if (job.type !== 'create' || names.has(job.log.name) || logs.length === CREATED_AT_ONCE) break;
-      names.add(job.log.name);
-      logs.push(job.log);
-    }
-    this.#jobs.splice(0, logs.length);
-    return logs;
+  #hasWork(): boolean {
+    const isSplitDue = this.#splitter.due.size > 0 && !this.#isClosing;
+    return this.#isWriteDue || this.files.changed.size > 0 || isSplitDue;
   }
 
-  async #do(job: Job): Promise<void> {
-    switch (job.type) {
-      case 'create':
-        return this.#files.create(job.log);
-      case 'delete':
-        return this.#files.delete(job.log);
-      case 'settle':
-        return this.#closing ? undefined : this.#files.settle(job.log);
-      case 'trim':
-        return this.#files.trim(job.log, job.before);
-      case 'sync':
-        return this.#sync(job).catch((error) => {
-          job.done(null);
-          throw error;
-        });
-      case 'retire':
-        return this.#files.removeUnneeded().finally(job.done);
-      default:
-        return unreachable(job);
+  async #round(): Promise<void> {
+    const { writer } = this;
+    // Requests that arrive later wait for the next round, which sees the changes that came before them.
+    const [sync, isWriteDue] = [this.#sync, this.#isWriteDue];
+    this.#isWriteDue = false;
+    const mayHaveRoom = await this.#free();
+    if (mayHaveRoom) writer.blockedBytes = null;
+    if ((isWriteDue || mayHaveRoom) && writer.dirty.size > 0) {
+      this.#wroteAt = this.#parts.clock.now();
+      if (await writer.writeRound(() => this.#isStopped)) this.#isWriteDue ||= writer.blockedBytes === null;
+    }
+    if (sync !== null && !this.#isStopped) await this.#continueSync(sync);
+    if (writer.blockedBytes !== null) this.#waitingForRoom ??= this.#waitForRoom();
+    if (!this.#isClosing && !this.#isStopped) await this.#splitter.step();
+  }
+
+  /** Removes what is no longer needed. Returns true if a write that found the disk full is worth another attempt. */
+  async #free(): Promise<boolean> {
+    const { files, writer } = this;
+    const ends = this.#manifestEnds.slice();
+    for (const { isDurable } of ends) files.endManifest(isDurable);
+    const isShort = () => writer.blockedBytes !== null || this.#parts.space.state !== 'ok';
+    if (this.held.size > 0 && isShort()) this.releaseHeld();
+    await this.#settleAll();
+    const hasChanges = await this.#admit();
+    const isRemoved = await files.removeRetired();
+    for (const { done } of this.#manifestEnds.splice(0, ends.length)) done();
+    const isSwept = files.hasLeftovers && isShort() && (await this.#sweep());
+    return hasChanges || isRemoved || isSwept;
+  }
+
+  async #settleAll(): Promise<void> {
+    const logs = this.#isClosing ? [] : [...this.#unsettled].filter((log) => !log.isDeleted);
+    this.#unsettled.clear();
+    await sideBySide(logs, FILES_AT_ONCE, async (log) => {
+      await cutInherited(this.#parts, log).catch((error) => {
+        // The scrub has reported it.
+        if (!(error instanceof DamageError)) throw error;
+      });
+      this.files.changed.add(log);
+    });
+  }
+
+  /** Takes note of new, trimmed and deleted logs. Returns true if there were any. */
+  async #admit(): Promise<boolean> {
+    const { files, writer } = this;
+    const hasChanges = files.changed.size > 0;
+    for (const log of files.changed) {
+      if (this.#isStopped) break;
+      files.changed.delete(log);
+      if (!log.isDeleted || log.syncFrom !== Number.POSITIVE_INFINITY) {
+        files.add(log);
+        writer.dirty.add(log);
+      } else {
+        writer.drop(log);
+        const heir = await files.delete(log);
+        if (heir !== null) writer.dirty.add(heir);
+      }
+      files.retire(log);
+      if (log.start > 0) this.#splitter.due.add(log);
+    }
+    return hasChanges;
+  }
+
+  /** Returns false if the disk has no space for a name. */
+  async #sweep(): Promise<boolean> {
+    try {
+      await this.files.sweep();
+      return true;
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      if (await this.#parts.space.makeRoom(0)) return this.#sweep();
+      this.writer.blockedBytes ??= 0;
+      return false;
     }
   }
 
-  async #sync(job: Extract<Job, { type: 'sync' }>): Promise<void> {
-    // The job goes back into the queue during the writes. If a write must wait for room, it refuses every impatient job
-    // that it finds there.
-    this.#jobs.unshift(job);
-    for (const { log, count } of job.logs) {
-      while (log.written < count && this.#jobs[0] === job) await this.#writer.write(log);
-    }
-    if (this.#jobs[0] !== job) return;
-    this.#jobs.shift();
-    const isDurable = await this.#files.sync(() => this.#closing);
-    job.done(isDurable ? this.#options.generations.name(job.logs.map(({ log }) => log)) : null);
+  async #continueSync(request: SyncRequest): Promise<void> {
+    const { files, writer } = this;
+    const isClosing = () => this.#isClosing;
+    if (isClosing()) return this.#endSync(false);
+    const isWritten = [...request.logs].every(
+      ([log, count]) => log.written.ordinal >= count && lastSegment(log).exists,
+    );
+    if (isWritten && (!files.hasLeftovers || (await this.#sweep()))) {
+      this.#endSync(await files.sync(request.logs.keys(), isClosing));
+    } else if (writer.blockedBytes === null) this.#isWriteDue = true;
+    else if (!request.patient) this.#endSync(false);
   }
 
-  /**
-   * The server stops. Gives up every snapshot that is not written yet: with many logs its syncs take longer than a stop
-   * may. What else is under way has a limited time.
-   */
-  closing(): void {
-    const { clock, isBehind, logger } = this.#options;
-    this.#closing = true;
-    this.#refuseSyncs();
-    if (isBehind) this.#leaveUnchanged();
-    this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
-      logger.log('info', 'the files of the logs are left behind the log; the next start puts that right');
-      this.#fail();
+  async #waitForRoom(): Promise<void> {
+    const { space } = this.#parts;
+    try {
+      // The blocked write may be dropped meanwhile, so the need is looked up again after each pause.
+      do await space.waitForRoom(0);
+      while (space.freeBytes < (this.writer.blockedBytes ?? 0));
+      this.writer.blockedBytes = null;
+      this.start();
+    } catch (error) {
+      this.#stop();
+      if (!(error instanceof ClosingError)) this.onFatal(error);
+    } finally {
+      this.#waitingForRoom = null;
+    }
+  }
+
+  /** Sets the timers for the work that is left. */
+  #schedule(): void {
+    const { clock, space } = this.#parts;
+    if (this.writer.blockedBytes === null) this.startSoon();
+    if (this.#reviewing !== null || this.#isClosing) return;
+    if (this.held.size === 0 && this.#splitter.waiting.size === 0) return;
+    this.#reviewing = clock.after(SPACE_CHECK_MS, () => {
+      this.#reviewing = null;
+      this.#splitter.review();
+      if (this.#splitter.due.size > 0 || space.state !== 'ok') this.start();
+      else this.#schedule();
     });
   }
 
   /**
-   * Drops the work for logs that this process has not changed. Their files are as the process before has left them, and
-   * the next start goes on with them.
+   * The server stops. A snapshot that is not synced yet is abandoned, since with many logs its syncs take longer than a
+   * stop may. Other work gets a limited time.
    */
-  #leaveUnchanged(): void {
-    const changed = this.#jobs.filter((job) => !('log' in job) || job.log.isChanged);
-    this.#jobs.splice(0, this.#jobs.length, ...changed);
-    this.#writer.dropUnchanged();
+  closing(): void {
+    const { clock, logger } = this.#parts;
+    this.#isClosing = true;
+    this.#reviewing?.cancel();
+    this.start();
+    this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
+      logger.log('info', 'the files of the logs are left behind the log; the next start puts that right');
+      this.#stop();
+    });
   }
 
   /** Ends the worker after its present step. */
-  #fail(): void {
-    this.#failed = true;
-    this.#refuseSyncs();
-    for (const job of this.#jobs) if (job.type === 'retire') job.done();
+  #stop(): void {
+    this.#isStopped = true;
+    this.#gathering?.cancel();
+    this.#gathering = null;
+    this.#reviewing?.cancel();
+    if (this.#running === null) this.#endRequests();
   }
 
-  #refuseSyncs(): void {
-    for (let at = this.#jobs.length - 1; at >= 0; at--) {
-      const job = this.#jobs[at] as Job;
-      if (job.type !== 'sync' || (job.patient && !this.#failed && !this.#closing)) continue;
-      this.#jobs.splice(at, 1);
-      job.done(null);
-    }
+  #endRequests(): void {
+    this.#endSync(false);
+    for (const { done } of this.#manifestEnds.splice(0)) done();
   }
 
   async close(): Promise<void> {
     await this.idle();
+    this.#stop();
     this.#closingTimer?.cancel();
   }
 
-  /** Resolves when no work is left, or when the worker has failed. */
+  /** Resolves when no work is left, or when the worker has stopped. */
   async idle(): Promise<void> {
-    while (this.#running !== null || this.#gathering !== null) {
-      this.start();
-      await this.#running;
+    const isBlocked = () => this.writer.blockedBytes !== null && this.#waitingForRoom !== null;
+    while (this.#running !== null || this.#gathering !== null || isBlocked()) {
+      if (this.#gathering !== null) this.start();
+      await (this.#running ?? this.#waitingForRoom);
     }
   }
 }

@@ -26,9 +26,15 @@ import { FILE_CHUNK_BYTES, LOGS_MAX, SNAPSHOT_SYNC_BYTES } from '../base/limits.
 import type { LogInfo } from '../state-machine/commands.ts';
 import { type FileSystem, readWhole, TEMPORARY_SUFFIX, writeAtomically } from './file-system.ts';
 import { DamageError, type Snapshot } from './interface.ts';
-import { removeTrimmed } from './trimmed-files.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
+/**
+ * A directory that is created with a log's first additional segment. Programs before cluster version 5 would take such
+ * a log for damaged, and set the whole directory aside. They take this for the newest snapshot, and refuse to start.
+ * The inner directory gives it a size on every file system, so that reading it fails.
+ */
+const GUARD_NAME = '9999999999999999.snapshot';
+export const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${GUARD_NAME}/needs-cluster-version-5`;
 const MAGIC = utf8('brmblsnp');
 const VERSION = 1;
 const PREFIX_BYTES = MAGIC.length + 4 + 8 + 4 + 4;
@@ -179,18 +185,17 @@ export async function readSnapshot(
   storageId: string,
 ): Promise<{ readonly stored: StoredSnapshot | null; readonly leftovers: readonly string[] }> {
   const names: string[] = [];
-  const trimmed: string[] = [];
   const leftovers: string[] = [];
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
+    if (name === GUARD_NAME) continue;
     if (/^[0-9]{16}\.snapshot$/.test(name)) names.push(name);
-    else if (/^[0-9]{16}\.trimmed$/.test(name)) trimmed.push(name);
-    else if (name.endsWith(TEMPORARY_SUFFIX)) leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
+    // Programs of cluster version 4 cached where trimmed logs begin.
+    else if (name.endsWith(TEMPORARY_SUFFIX) || /^[0-9]{16}\.trimmed$/.test(name)) {
+      leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
+    }
   }
   const newest = names.pop();
   for (const name of names) leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
-  for (const name of trimmed) {
-    if (name.slice(0, 16) !== newest?.slice(0, 16)) leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
-  }
   if (newest === undefined) return { stored: null, leftovers };
   const path = `${SNAPSHOT_DIRECTORY}/${newest}`;
   return { stored: decodeSnapshot(path, await readWhole(fileSystem, path), storageId), leftovers };
@@ -199,5 +204,4 @@ export async function readSnapshot(
 /** Removes the snapshot at `index` after a newer one has become durable. */
 export async function removeSnapshot(fileSystem: FileSystem, index: number): Promise<void> {
   await fileSystem.remove(snapshotPath(index));
-  await removeTrimmed(fileSystem, { directory: SNAPSHOT_DIRECTORY, index });
 }

@@ -158,14 +158,6 @@ export class Space {
     });
   }
 
-  /** Whether the disk would still have room for commands that grow the data if `bytes` were written. */
-  spares(bytes: number): Promise<boolean> {
-    return this.#inTurn(async () => {
-      await this.#check();
-      return this.#freeBytes - bytes >= this.#ballastWanted;
-    });
-  }
-
   /** Waits until there seems to be room for `bytes`. Throws a ClosingError if the storage is closed meanwhile. */
   async waitForRoom(bytes: number): Promise<void> {
     this.#waiting += 1;

@@ -2,12 +2,13 @@
 
 import test, { type ExecutionContext } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
-import type { LogEntry } from '#core/raft/types.ts';
-import type { FileEffect } from '#core/state-machine/commands.ts';
+import type { Keep } from '#core/state-machine/commands.ts';
 import type { Snapshot, Storage } from '#core/storage/interface.ts';
 import { EVERY_REMAINS, FaultyFileSystem, type Remains } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { assertRecords, openAt, TINY } from './record-kit.ts';
+import { bookAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
 
 const DIRECTORY = '/data';
 const clock = abandonedClock;
@@ -17,74 +18,18 @@ const clock = abandonedClock;
  */
 const CHECKED = { few: 100, none: 0 } as const;
 
-/** A tiny state machine: each entry is a step by name, and the book is what the steps so far have made. */
-type Step =
-  | { readonly type: 'create'; readonly id: number; readonly name: string }
-  | { readonly type: 'append'; readonly id: number; readonly text: string }
-  | { readonly type: 'trim'; readonly id: number; readonly before: number }
-  | { readonly type: 'delete'; readonly id: number };
-
-function toEntry(index: number, step: Step): LogEntry {
-  return entry(index, JSON.stringify(step));
+/** How the storage is opened. */
+interface Setting {
+  readonly logsCheckedMax: number;
+  /** The cluster version, and the retention of every log. */
+  readonly cluster?: { readonly version: number; readonly keep?: Keep };
+  /** True if the disk always counts as low on space. */
+  readonly isShort?: boolean;
 }
 
-function toEffect(book: LogBook, step: Step): FileEffect {
-  if (step.type === 'create') return book.create(step.id, step.name);
-  if (step.type === 'append') return book.append(step.id, step.text);
-  if (step.type === 'trim') return book.trim(step.id, step.before);
-  return book.delete(step.id);
-}
-
-/** The book after the first `count` steps. */
-function bookAfter(steps: readonly Step[], count: number): LogBook {
-  const book = new LogBook();
-  for (const step of steps.slice(0, count)) toEffect(book, step);
-  return book;
-}
-
-interface Progress {
-  /** Steps that were reported durable. */
-  durable: number;
-}
-
-/** Writes and applies the steps in turn, with snapshots after the given counts. After a restart it resumes. */
-async function run(
-  storage: Storage,
-  plan: { readonly steps: readonly Step[]; readonly snapshotsAfter: readonly number[] },
-  progress: Progress,
-): Promise<void> {
-  const { steps, snapshotsAfter } = plan;
-  const watch = new DurableWatch(storage);
-  const { book, count } = recover(storage);
-  for (let at = count; at < steps.length; at++) {
-    const step = steps[at] as Step;
-    await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
-    progress.durable = at + 1;
-    storage.applyFiles([toEffect(book, step)]);
-    if (!snapshotsAfter.includes(at + 1)) continue;
-    const saved = storage.saveSnapshot({ ...book.snapshot(at + 1), machine: utf8(String(at + 1)) });
-    // The next steps go on while the snapshot is under way.
-    const next = steps[at + 1];
-    if (next !== undefined) {
-      await watch.reach(storage.write({ entries: [toEntry(at + 2, next)] }));
-      progress.durable = at + 2;
-      storage.applyFiles([toEffect(book, next)]);
-      at += 1;
-    }
-    await saved;
-  }
-  await storage.close();
-}
-
-/** Does what a server does at the start: loads the snapshot's logs, then applies every later entry. */
-function recover(storage: Storage): { book: LogBook; count: number } {
-  const { snapshot, entries } = storage.recovered;
-  const book = new LogBook();
-  for (const info of snapshot?.logs ?? []) {
-    book.logs.set(info.id, { info, records: [] });
-  }
-  for (const { data } of entries) storage.applyFiles([toEffect(book, JSON.parse(utf8Text(data) ?? ''))]);
-  return { book, count: (snapshot?.index ?? 0) + entries.length };
+function openIn(disk: FaultyFileSystem, { logsCheckedMax, cluster, isShort }: Setting): Promise<Storage> {
+  if (isShort === true) disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
+  return openAt(disk, cluster ?? { version: 4 }, { logsCheckedMax, ...TINY });
 }
 
 async function check(
@@ -92,13 +37,13 @@ async function check(
   disk: FaultyFileSystem,
   plan: {
     readonly steps: readonly Step[];
-    readonly logsCheckedMax: number;
+    readonly setting: Setting;
     readonly progress: Progress;
     readonly about: string;
   },
 ): Promise<void> {
-  const { steps, logsCheckedMax, progress, about } = plan;
-  const storage = await openTest(DIRECTORY, { clock, fileSystem: disk, logsCheckedMax });
+  const { steps, setting, progress, about } = plan;
+  const storage = await openIn(disk, setting);
   const { count } = recover(storage);
   if (count < progress.durable)
     t.fail(`${about}: ${progress.durable} steps were durable, ${count} are there`);
@@ -108,15 +53,27 @@ async function check(
     const found = await storage.readRecords(id, range);
     t.deepEqual(found.map(utf8Text), records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
   }
+  // With a snapshot, the leftovers are removed and the next start depends on the segments alone.
+  if (setting.cluster !== undefined && count > 0) {
+    await storage.saveSnapshot(expected.snapshot(count));
+    const next = await openIn(disk.powerCut({ names: 'synced', data: 'synced' }), {
+      ...setting,
+      logsCheckedMax: 100,
+    });
+    await assertRecords(next, expected);
+    await next.close();
+  }
   await storage.close();
   const names = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
   const wanted = [...expected.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
   t.deepEqual(names, wanted, `${about}: names`);
   const snapshots = [...disk.contents().keys()].filter((path) => path.endsWith('.snapshot'));
   t.true(snapshots.length <= 1, `${about}: ${snapshots}`);
-  for (const [id, { info }] of expected.logs) {
+  for (const { info, records } of expected.logs.values()) {
     const plain = disk.get(`${DIRECTORY}/files/${info.name}`);
-    t.deepEqual(plain, expected.plain(id), `${about}: plain file of log ${id}`);
+    const all = Buffer.concat(records);
+    const isWhole = setting.cluster === undefined && info.start === 0;
+    t.deepEqual(plain, all.subarray(isWhole ? 0 : all.length - plain.length), `${about}: file ${info.name}`);
   }
 }
 
@@ -126,25 +83,23 @@ async function enumerate(
   plan: {
     readonly steps: readonly Step[];
     readonly snapshotsAfter: readonly number[];
-    readonly logsCheckedMax: number;
+    readonly setting: Setting;
   },
 ): Promise<void> {
-  const { steps, logsCheckedMax } = plan;
+  const { steps, setting } = plan;
   const whole = new FaultyFileSystem();
-  await run(await openTest(DIRECTORY, { clock, fileSystem: whole, logsCheckedMax }), plan, { durable: 0 });
+  await run(await openIn(whole, setting), plan, { durable: 0 });
   const progress = { durable: steps.length };
-  await check(t, whole.reboot(), { steps, logsCheckedMax, progress, about: 'no crash' });
+  await check(t, whole.reboot(), { steps, setting, progress, about: 'no crash' });
   const stride = Math.max(1, Math.round(10 / scale(10)) > 1 ? 3 : 1);
   for (let crashAt = 1; crashAt <= whole.calls; crashAt += stride) {
     const disk = new FaultyFileSystem();
     disk.crashAt = crashAt;
     const progress: Progress = { durable: 0 };
-    const work = openTest(DIRECTORY, { clock, fileSystem: disk, logsCheckedMax }).then((storage) =>
-      run(storage, plan, progress),
-    );
+    const work = openIn(disk, setting).then((storage) => run(storage, plan, progress));
     await Promise.race([disk.crashed, work]);
     const remains = EVERY_REMAINS.filter((_, at) => stride === 1 || (crashAt + at) % 2 === 0);
-    for (const left of remains) await checkTwice(t, disk, { steps, logsCheckedMax, progress, crashAt, left });
+    for (const left of remains) await checkTwice(t, disk, { steps, setting, progress, crashAt, left });
   }
 }
 
@@ -153,22 +108,22 @@ async function checkTwice(
   disk: FaultyFileSystem,
   plan: {
     readonly steps: readonly Step[];
-    readonly logsCheckedMax: number;
+    readonly setting: Setting;
     readonly progress: Progress;
     readonly crashAt: number;
     readonly left: Remains;
   },
 ): Promise<void> {
-  const { steps, logsCheckedMax, progress, crashAt, left } = plan;
+  const { steps, setting, progress, crashAt, left } = plan;
   const about = `crash at call ${crashAt}, names ${left.names}, data ${left.data}`;
   try {
-    await check(t, disk.powerCut(left), { steps, logsCheckedMax, progress, about });
+    await check(t, disk.powerCut(left), { steps, setting, progress, about });
     // Cuts the power a second time, in the middle of the recovery.
     const second = disk.powerCut(left);
     second.crashAt = 1 + (crashAt % 7);
-    const again = openTest(DIRECTORY, { clock, fileSystem: second, logsCheckedMax });
+    const again = openIn(second, setting);
     await Promise.race([second.crashed, again.then(recover)]);
-    await check(t, second.powerCut(left), { steps, logsCheckedMax, progress, about: `${about}, and again` });
+    await check(t, second.powerCut(left), { steps, setting, progress, about: `${about}, and again` });
   } catch (error) {
     throw new Error(`${about}: ${(error as Error).message}`, { cause: error });
   }
@@ -184,11 +139,17 @@ const LIFE: readonly Step[] = [
   { type: 'append', id: 2, text: 'y' },
 ];
 
+const TRIMMED: Readonly<Record<string, Omit<Setting, 'logsCheckedMax'>>> = {
+  'segments are created and deleted': { cluster: { version: 5, keep: { bytes: 100 } } },
+  'a plain file is split': { cluster: { version: 5 } },
+  'a remainder is copied below cluster version 5': { cluster: { version: 4 }, isShort: true },
+};
+
 for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
   const when = `a start that checks ${checked} of the logs`;
 
   test(`saveSnapshot: a power cut at every call leaves everything that was durable; ${when}`, async (t) => {
-    await enumerate(t, { steps: LIFE, snapshotsAfter: [2, 5], logsCheckedMax });
+    await enumerate(t, { steps: LIFE, snapshotsAfter: [2, 5], setting: { logsCheckedMax } });
   });
 
   test(`applyFiles: a power cut at every call of a trim leaves the kept records; ${when}`, async (t) => {
@@ -201,8 +162,14 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
       { type: 'trim', id: 2, before: 2 },
       { type: 'append', id: 2, text: 'z' },
     ];
-    await enumerate(t, { steps, snapshotsAfter: [7, 9, 12], logsCheckedMax });
+    await enumerate(t, { steps, snapshotsAfter: [7, 9, 12], setting: { logsCheckedMax } });
   });
+
+  for (const [what, setting] of Object.entries(TRIMMED)) {
+    test(`applyFiles: survives a power cut at every call while ${what}; ${when}`, async (t) => {
+      await enumerate(t, { steps: TRIMS, snapshotsAfter: [7, 13], setting: { ...setting, logsCheckedMax } });
+    });
+  }
 
   test(`applyFiles: survives a power cut at every call that deletes a log and creates one of that name; ${when}`, async (t) => {
     const steps: Step[] = [
@@ -216,7 +183,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
       { type: 'create', id: 4, name: 'a' },
       { type: 'append', id: 4, text: 'newest' },
     ];
-    await enumerate(t, { steps, snapshotsAfter: [4, 8, 12], logsCheckedMax });
+    await enumerate(t, { steps, snapshotsAfter: [4, 8, 12], setting: { logsCheckedMax } });
   });
 }
 

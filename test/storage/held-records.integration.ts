@@ -9,7 +9,8 @@ import type { LogInfo } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
-import { abandonedClock, entry, LogBook, openTest } from '../support/storage-kit.ts';
+import { entry, LogBook } from '../support/storage-kit.ts';
+import { openAt, TINY } from './record-kit.ts';
 
 const STEPS = 150;
 
@@ -72,7 +73,7 @@ async function live(storage: Storage, prng: Prng): Promise<void> {
 
 test('readRecords: returns current records and those present when the read began, whatever happens to the logs meanwhile', async (t) => {
   for (let seed = 1; seed <= scale(1_000); seed++) {
-    const storage = await openTest('/data', { fileSystem: new FaultyFileSystem(), clock: abandonedClock });
+    const storage = await openAt(new FaultyFileSystem(), { version: seed % 4 === 0 ? 4 : 5 }, TINY);
     try {
       await live(storage, new Prng(seed));
     } catch (error) {

@@ -6,11 +6,12 @@ import { utf8Text } from '#core/base/bytes.ts';
 import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
 import type { Clock } from '#core/base/ports.ts';
 import { DamageError } from '#core/storage/interface.ts';
+import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { abandonedClock, LogBook, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
-import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
+import { DIRECTORY, dataFiles, makeLog, open, openAt, save, TINY } from './record-kit.ts';
 
 test('openStorage: a bit flipped in any file below the manifest is damage, named by file and offset', async (t) => {
-  const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta'], 1);
+  const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta']);
   for (const [path, bytes] of disk.contents()) {
     if (!/\/(store|snapshots)\/|\/identity$/.test(path)) continue;
     for (let at = 0; at < bytes.length; at++) {
@@ -167,21 +168,42 @@ test('openStorage: restores the hard links in a directory that was copied withou
   await storage.close();
 });
 
-test('applyFiles: a log that is trimmed in front of a damaged record keeps its files, and the server goes on', async (t) => {
-  const { disk, book } = await makeLog(['one', 'two', 'three']);
+test('applyFiles: a file is not split at a damaged record, and the server continues', async (t) => {
+  const { disk, book } = await makeLog(['one'.repeat(20), 'two', 'three']);
   const logger = new TestLogger();
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, logger });
+  const storage = await openAt(disk, {}, { ...TINY, logger });
   const failures: Error[] = [];
   storage.onFatal((error) => failures.push(error));
-  disk.get(`${DIRECTORY}/files/a`).fill(0, 4, 5);
+  disk.get(`${DIRECTORY}/files/a`).fill(0, 60, 61);
   storage.applyFiles([book.trim(1, 1)]);
   await storage.filesWritten();
-  t.true(logger.has('kept the trimmed part'));
-  t.is([...disk.contents().keys()].filter((path) => path.endsWith('.data')).length, 1, 'nothing of the copy');
+  t.true(logger.has('trimmed records stay on the disk'));
+  t.deepEqual(dataFiles(disk), { '1-1.data': 68 });
   await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), { instanceOf: DamageError });
   await save(storage, book, 2);
   await storage.close();
   t.deepEqual(failures, []);
+});
+
+test('openStorage: a segment that is missing, cut off or changed is damage', async (t) => {
+  const disk = new FaultyFileSystem();
+  const storage = await openAt(disk, { keep: { ageMs: 1_000 } }, TINY);
+  const book = new LogBook();
+  storage.applyFiles([book.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => book.append(1, text))]);
+  storage.applyFiles([book.trim(1, 3)]);
+  await save(storage, book, 1);
+  await storage.close();
+  const files = [...disk.contents()].filter(([path]) => path.includes('/store/'));
+  t.is(files.length, 6);
+  for (const [path, bytes] of files) {
+    const changed = Buffer.concat([Buffer.from('?'), bytes.subarray(1)]);
+    for (const content of [null, bytes.subarray(0, -1), changed]) {
+      const damaged = disk.reboot();
+      if (content === null) damaged.drop(path);
+      else damaged.put(path, content);
+      await t.throwsAsync(open(damaged), { instanceOf: DamageError }, path);
+    }
+  }
 });
 
 test("readRecords: detects that another program wrote into a log's file", async (t) => {
@@ -233,8 +255,7 @@ test('openStorage: if a log is trimmed to its end before its damaged index is ch
   const { disk, book } = await makeLog(['alpha', 'beta']);
   const path = `${DIRECTORY}/store/1-1.index`;
   disk.put(path, Buffer.concat([disk.get(path).subarray(0, -1), Buffer.from([0])]));
-  const late = { logsCheckedMax: 0, clock: abandonedClock };
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
+  const storage = await openAt(disk, {}, { ...TINY, logsCheckedMax: 0 });
   storage.applyFiles([book.trim(1, 2), book.append(1, 'gamma')]);
   await save(storage, book, 2);
   t.deepEqual((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 99 })).map(utf8Text), ['gamma']);

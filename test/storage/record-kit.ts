@@ -1,5 +1,7 @@
 // Helpers for the tests of the logs' record files.
 
+import type { Keep } from '#core/state-machine/commands.ts';
+import type { StorageOptions } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
@@ -26,6 +28,36 @@ export async function makeLog(
   await save(storage, book, 1);
   await storage.close();
   return { disk: fileSystem.reboot(), book };
+}
+
+/** With this segment size of the write-ahead log, a log's segment is full at 32 bytes, index entries included. */
+export const TINY = { segmentBytes: 32 * 256 } as const;
+
+/** Opens a storage at cluster version 5, unless `cluster` says otherwise. All its logs have the retention `keep`. */
+export async function openAt(
+  disk: FaultyFileSystem,
+  cluster: { readonly version?: number; readonly keep?: Keep },
+  options: Partial<StorageOptions> = {},
+): Promise<Storage> {
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock, ...options });
+  storage.setRetentionSource({ version: () => cluster.version ?? 5, keep: () => cluster.keep ?? {} });
+  return storage;
+}
+
+/** The sizes of the data files in the store, by name. */
+export function dataFiles(disk: FaultyFileSystem): Record<string, number> {
+  const files = [...disk.contents()].filter(([path]) => path.endsWith('.data'));
+  return Object.fromEntries(files.map(([path, { length }]) => [path.replace(/.*\//, ''), length]));
+}
+
+/** Throws unless the storage returns exactly the records that the book's logs keep. */
+export async function assertRecords(storage: Storage, book: LogBook): Promise<void> {
+  for (const [id, { info, records }] of book.logs) {
+    const range = { from: info.start, to: info.count, bytesMax: Number.MAX_SAFE_INTEGER };
+    const found = await storage.readRecords(id, range);
+    const isSame = found.length === info.count - info.start && Buffer.concat(found).equals(book.plain(id));
+    if (!isSame) throw new Error(`log ${id} has ${found.length} records, or others than ${records.length}`);
+  }
 }
 
 export function open(disk: FaultyFileSystem): Promise<Storage> {

@@ -13,7 +13,7 @@ import {
   openTest,
   TestLogger,
 } from '../support/storage-kit.ts';
-import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
+import { assertRecords, DIRECTORY, makeLog, open, save } from './record-kit.ts';
 
 /** Counts what a storage does to the logs' files. */
 function counting(fileSystem: FaultyFileSystem): { opened: number; written: number } {
@@ -106,7 +106,7 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   ]);
   await third.close();
   for (const id of [1, 7, logs])
-    t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`), book.plain(id), `log ${id}`);
+    t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`).toString(), `gone${book.plain(id)}`, `log ${id}`);
 });
 
 test('openStorage: with many logs, the start finds a missing file, and the running server finds other damage', async (t) => {
@@ -127,17 +127,15 @@ test('openStorage: with many logs, the start finds a missing file, and the runni
   t.is(disk.get(path).toString(), 'alphaBetagamma');
 });
 
-test('openStorage: a trimmed log keeps its index although a crash had left one under the same name', async (t) => {
+test('openStorage: a segment that a crash has left does not become part of a later snapshot', async (t) => {
   const { disk, book } = await makeLog(['alpha', 'beta']);
-  const late = { logsCheckedMax: 0, clock: abandonedClock };
-  disk.put(`${DIRECTORY}/store/1-2.index`, Buffer.from('rest'));
-  const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
-  storage.applyFiles([book.trim(1, 1)]);
+  disk.put(`${DIRECTORY}/store/1-1-3.index`, Buffer.from('torn'));
+  const storage = await openTest(DIRECTORY, { fileSystem: disk, logsCheckedMax: 0, clock: abandonedClock });
+  storage.applyFiles([book.append(1, 'gamma'), book.append(1, 'delta')]);
   await save(storage, book, 2);
-  await storage.close();
-  const again = await openTest(DIRECTORY, { fileSystem: disk.reboot(), ...late });
-  t.deepEqual((await again.readRecords(1, { from: 1, to: 2, bytesMax: 99 })).map(utf8Text), ['beta']);
-  await again.close();
+  const again = await open(disk.powerCut({ names: 'synced', data: 'synced' }));
+  await t.notThrowsAsync(assertRecords(again, book));
+  await Promise.all([storage.close(), again.close()]);
 });
 
 test('openStorage: a log takes over files that a power cut has torn at any byte, and the next start accepts them', async (t) => {

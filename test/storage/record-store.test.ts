@@ -9,7 +9,6 @@ import { FaultyFileSystem, fileError } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { scale } from '../support/scale.ts';
 import {
-  abandonedClock,
   DurableWatch,
   entry,
   LogBook,
@@ -17,7 +16,7 @@ import {
   TestLogger,
   temporaryDirectory,
 } from '../support/storage-kit.ts';
-import { DIRECTORY, makeLog, open, save } from './record-kit.ts';
+import { assertRecords, DIRECTORY, makeLog, open, openAt, save, TINY } from './record-kit.ts';
 
 test('readRecords: reads any range of 10,000 small records', async (t) => {
   const directory = await temporaryDirectory(t);
@@ -69,7 +68,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   t.true((await readFile(`${directory}/files/large`)).equals(concatBytes(records)));
 });
 
-test('readRecords: a trimmed log keeps its record numbers and loses the bytes before its new start', async (t) => {
+test('readRecords: a trimmed log keeps its record numbers, and below cluster version 5 its file', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
   const book = new LogBook();
@@ -83,7 +82,6 @@ test('readRecords: a trimmed log keeps its record numbers and loses the bytes be
   await save(storage, book, 1);
   t.deepEqual(await read(60), [...texts.slice(60), '<100>']);
   t.deepEqual(await read(61), [...texts.slice(61), '<100>']);
-  t.deepEqual(await readFile(`${directory}/files/a`), book.plain(1));
   // Trims the log until it is empty, then appends again.
   storage.applyFiles([book.trim(1, 101), book.append(1, 'next')]);
   t.deepEqual(await read(101), ['next']);
@@ -94,9 +92,14 @@ test('readRecords: a trimmed log keeps its record numbers and loses the bytes be
   t.deepEqual((await again.readRecords(1, { from: 101, to: 200, bytesMax: 10 })).map(utf8Text), ['next']);
   again.applyFiles([book.append(1, 'last')]);
   await again.close();
-  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'nextlast');
+  const before = `${texts.join('')}<100>`;
+  t.is(await readFile(`${directory}/files/a`, 'utf8'), `${before}nextlast`);
   await (await openTest(directory)).close();
-  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'next', 'what no snapshot covers is applied again');
+  t.is(
+    await readFile(`${directory}/files/a`, 'utf8'),
+    `${before}next`,
+    'what no snapshot covers is applied again',
+  );
 });
 
 test('readRecords: a read that is under way survives the trim, the deletion and the snapshot that follow', async (t) => {
@@ -206,9 +209,9 @@ test('applyFiles: records do not pile up for the snapshot to sync at once', asyn
   await storage.close();
 });
 
-test('applyFiles: keeps the records of logs that are created and written during a snapshot or a long trim', async (t) => {
+test('applyFiles: keeps the records of logs that are created and written during a snapshot or a split', async (t) => {
   const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
+  const storage = await openAt(fileSystem, {});
   storage.onFatal((error) => t.fail(error.message));
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
@@ -218,38 +221,14 @@ test('applyFiles: keeps the records of logs that are created and written during 
   const saved = storage.saveSnapshot(book.snapshot(1));
   storage.applyFiles([book.create(2, 'b'), book.append(2, 'during the snapshot')]);
   t.true(await saved);
-  storage.applyFiles([book.trim(1, 1)]);
+  storage.applyFiles([book.trim(1, 5)]);
   storage.applyFiles([book.create(3, 'c'), book.append(3, 'during the trim'), book.append(1, 'too')]);
   storage.applyFiles([book.delete(2), book.create(4, 'b'), book.append(4, 'again')]);
-  await storage.close();
-  for (const [id, { info }] of book.logs) {
-    t.true(fileSystem.get(`${DIRECTORY}/files/${info.name}`).equals(book.plain(id)), info.name);
-  }
-});
-
-test('applyFiles: a trim comes to an end although its log grows as fast as the disk writes', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await openTest(DIRECTORY, { fileSystem });
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1)] }));
-  const book = new LogBook();
-  const record = 'x'.repeat(600_000);
-  storage.applyFiles([book.create(1, 'busy')]);
-  for (let count = 0; count < 8; count++) storage.applyFiles([book.append(1, record)]);
   await storage.filesWritten();
-  let writes = 0;
-  let isBusy = true;
-  fileSystem.intercept = ({ operation, path }) => {
-    if (!isBusy || operation !== 'write' || !path.endsWith('.data')) return;
-    writes += 1;
-    isBusy = writes < 200;
-    storage.applyFiles([book.append(1, record)]);
-  };
-  storage.applyFiles([book.trim(1, 2)]);
-  t.true(await storage.saveSnapshot(book.snapshot(1)));
-  t.true(isBusy, 'the snapshot did not wait for the log to rest');
-  isBusy = false;
+  await assertRecords(storage, book);
   await storage.close();
+  t.is(fileSystem.get(`${DIRECTORY}/files/b`).toString(), 'again');
+  t.is(fileSystem.get(`${DIRECTORY}/files/c`).toString(), 'during the trim');
 });
 
 test('Storage.stage: a log that is staged, deleted and created again keeps its new files when the old ones are removed', async (t) => {
@@ -282,11 +261,14 @@ test('applyFiles: the records also match the model if each start repairs the fil
 async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 100): Promise<void> {
   const random = new Prng(seed);
   let disk = new FaultyFileSystem();
-  let storage = await openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock, logsCheckedMax });
+  const cluster = { version: 4, keep: random.pick([{}, { bytes: 2_000 }]) };
+  let storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
   let book = new LogBook();
   let nextId = 1;
   let index = 0;
   for (let round = 0; round < 12; round++) {
+    if (random.chance(0.3)) cluster.version = 5;
+    if (random.chance(0.3)) await storage.filesWritten();
     for (let count = random.between(0, 12); count > 0; count--) {
       const ids = [...book.logs.keys()];
       const kind = random.between(0, 10);
@@ -314,7 +296,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
     book = copy;
     if (random.chance(0.3)) await storage.close();
     disk = disk.powerCut({ names: 'synced', data: 'synced' });
-    storage = await openTest(DIRECTORY, { fileSystem: disk, clock: abandonedClock, logsCheckedMax });
+    storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
     t.is(storage.recovered.snapshot?.index, index);
   }
 }

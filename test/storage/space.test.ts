@@ -188,43 +188,6 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), book.plain(1));
 });
 
-test('applyFiles: a trim writes nothing while there is no room to copy the kept records, and finishes once there is', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const logger = new TestLogger();
-  const storage = await open(fileSystem, logger);
-  const watch = new DurableWatch(storage);
-  await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
-  const book = new LogBook();
-  const records = [1, 2, 3, 4].map((byte) => new Uint8Array(1_000_000).fill(byte));
-  storage.applyFiles([book.create(1, 'a'), ...records.map((data) => book.append(1, data))]);
-  await storage.filesWritten();
-  await leaveFree(fileSystem, 2_000_000);
-  const { bytesWritten } = storage.counters;
-  storage.applyFiles([book.trim(1, 1)]);
-  await storage.filesWritten();
-  t.is(storage.counters.bytesWritten, bytesWritten);
-  t.true(logger.has('kept the trimmed part'));
-  await leaveFree(fileSystem, 10_000_000);
-  t.true(await storage.saveSnapshot(book.snapshot(1)));
-  await storage.filesWritten();
-  t.true(book.plain(1).equals(fileSystem.get(`${DIRECTORY}/files/a`)));
-  await storage.close();
-});
-
-test('applyFiles: if the copy of a short tail meets a full disk, the trim frees ballast and copies again', async (t) => {
-  const fileSystem = new FaultyFileSystem();
-  const storage = await open(fileSystem);
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.append(1, 'y'.repeat(RESERVE / 2))]);
-  await storage.filesWritten();
-  await leaveFree(fileSystem, RESERVE / 4);
-  storage.applyFiles([book.trim(1, 1)]);
-  await storage.filesWritten();
-  t.true(fileSystem.get(`${DIRECTORY}/reserve`).length < RESERVE);
-  t.true(book.plain(1).equals(fileSystem.get(`${DIRECTORY}/files/a`)));
-  await storage.close();
-});
-
 test('saveSnapshot: a snapshot that is refused because its records wait for room does not delay later work', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);

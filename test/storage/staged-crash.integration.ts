@@ -100,17 +100,20 @@ async function compare(
 ): Promise<void> {
   const { storage, disk } = found;
   await storage.filesWritten();
+  // Log 1 is trimmed here, which leaves its file as it is.
+  const fileOf = (id: number) =>
+    id === 1 ? Buffer.concat(book.logs.get(id)?.records ?? []) : book.plain(id);
   const isRight = () =>
     [...book.logs].every(([id, { info }]) => {
       const plain = disk.contents().get(`${DIRECTORY}/files/${info.name}`);
-      return plain?.equals(book.plain(id)) === true;
+      return plain?.equals(fileOf(id)) === true;
     });
   for (let turn = 0; turn < 1_000 && !isRight(); turn++) await new Promise((done) => setImmediate(done));
   for (const [id, { info, records }] of book.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
     const texts = (await storage.readRecords(id, range)).map(utf8Text);
     t.deepEqual(texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
-    t.deepEqual(disk.get(`${DIRECTORY}/files/${info.name}`), book.plain(id), `${about}: ${info.name}`);
+    t.deepEqual(disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
   }
   const names = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
   const wanted = [...book.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();

@@ -23,7 +23,7 @@ import { IDENTITY_NAME, readIdentity } from '../../storage/identity.ts';
 import { DamageError } from '../../storage/interface.ts';
 import { readOnlyFileSystem } from '../../storage/read-only.ts';
 import { realFileSystem } from '../../storage/real-file-system.ts';
-import { readRecordRange } from '../../storage/record-file.ts';
+import { readLog } from '../../storage/record-log.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import type { SnapshotPayload } from '../../wire/peer-codec.ts';
 import { encodeMachine } from '../../wire/snapshot-codec.ts';
@@ -147,14 +147,14 @@ class Tails {
 }
 
 async function* recordsOf(machine: Machine, contents: Contents, tails: Tails): AsyncGenerator<Uint8Array> {
-  const stored = new Map(contents.records.logs.map(({ info, file }) => [info.id, { info, file }]));
+  const stored = new Map(contents.records.logs.map((log) => [log.id, log]));
   for (const { id, start, count } of machine.logsAfter('', LOGS_MAX).logs) {
     const tail = tails.of(id);
     const before = count - tail.length;
-    const file = stored.get(id)?.file;
-    for (let from = start; file !== undefined && from < before; ) {
+    const log = stored.get(id);
+    for (let from = start; log !== undefined && from < before; ) {
       const range = { from, to: before, bytesMax: FILE_CHUNK_BYTES };
-      const records = await readRecordRange(contents.handles, file, range);
+      const records = await readLog(contents.handles, log, range);
       yield* records;
       from += records.length;
     }

@@ -81,7 +81,7 @@ export const DISKS: readonly Mistake[] = [
   {
     title: 'a snapshot before the records that it stands on',
     file: 'core/storage/log-files.ts',
-    from: 'if (!isClosing()) await syncRecordFile(handles, file);',
+    from: 'if (!isClosing()) await syncSegment(this.#parts.handles, segment);',
     to: '',
     within: 100,
   },

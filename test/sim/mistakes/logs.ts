@@ -14,8 +14,8 @@ export const LOGS: readonly Mistake[] = [
   {
     title: 'a trim that takes one record too many',
     file: 'core/storage/record-store.ts',
-    from: "this.#worker.add({ type: 'trim', log, before: effect.before });",
-    to: "this.#worker.add({ type: 'trim', log, before: Math.min(log.count, effect.before + 1) });",
+    from: 'log.start = effect.before;',
+    to: 'log.start = Math.min(log.end.ordinal, effect.before + 1);',
     within: 100,
   },
   {

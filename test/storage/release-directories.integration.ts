@@ -1,0 +1,94 @@
+// The storage of release f2b6ee89, from git history, and the current one open each other's directories.
+
+import { readdir } from 'node:fs/promises';
+import { pathToFileURL } from 'node:url';
+import test from 'ava';
+import { Prng } from '#core/base/prng.ts';
+import type { StorageOptions } from '#core/storage/disk-storage.ts';
+import type { Storage } from '#core/storage/interface.ts';
+import { realFileSystem } from '#core/storage/real-file-system.ts';
+import { EVERY_REMAINS, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { release } from '../support/releases.ts';
+import {
+  abandonedClock,
+  openTest,
+  TEST_RESERVE_BYTES,
+  TestLogger,
+  temporaryDirectory,
+} from '../support/storage-kit.ts';
+import { assertRecords, DIRECTORY, openAt, TINY } from './record-kit.ts';
+import { bookAfter, recover, run, TRIMS } from './steps.ts';
+
+const source = new URL('../core/storage/disk-storage.ts', pathToFileURL((await release('f2b6ee89')).entry));
+const old = (await import(source.href)) as { openStorage(options: StorageOptions): Promise<Storage> };
+const PLAN = { steps: TRIMS, snapshotsAfter: [7, 10] };
+
+type Open = (disk: FaultyFileSystem, logsCheckedMax: number) => Promise<Storage>;
+
+function openOld(options: Partial<StorageOptions>): Promise<Storage> {
+  const ports = {
+    fileSystem: realFileSystem,
+    clock: abandonedClock,
+    entropy: new Prng(1),
+    logger: new TestLogger(),
+  };
+  return old.openStorage({ directory: DIRECTORY, reserveBytes: TEST_RESERVE_BYTES, ...ports, ...options });
+}
+
+const released: Open = (fileSystem, logsCheckedMax) => openOld({ fileSystem, logsCheckedMax });
+const unraised: Open = (disk, logsCheckedMax) =>
+  openAt(disk, { version: 4, keep: { bytes: 100 } }, { ...TINY, logsCheckedMax });
+const raised: Open = (disk, logsCheckedMax) => openAt(disk, {}, { ...TINY, logsCheckedMax });
+const unraisedAndShort: Open = (disk, logsCheckedMax) => {
+  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
+  return unraised(disk, logsCheckedMax);
+};
+
+/** Replays the write-ahead log, checks the records, and takes a snapshot so that the next start needs the files. */
+async function resume(storage: Storage, durable: number): Promise<void> {
+  const { count } = recover(storage);
+  if (count < durable) throw new Error(`${durable} steps were durable, ${count} are there`);
+  const book = bookAfter(TRIMS, count);
+  await storage.filesWritten();
+  await assertRecords(storage, book);
+  if (count > 0 && !(await storage.saveSnapshot(book.snapshot(count)))) throw new Error('no snapshot');
+  await storage.close();
+}
+
+for (const [title, first, second, third] of [
+  ['f2b6ee89, then the current storage, then f2b6ee89', released, unraised, released],
+  ['f2b6ee89, then the current storage at cluster version 5', released, raised, raised],
+  ['the current storage, then f2b6ee89', unraised, released, unraised],
+  ['the current storage on a full disk, then f2b6ee89', unraisedAndShort, released, unraised],
+] as const) {
+  test(`a directory survives a power cut at every call of its trims: ${title}`, async (t) => {
+    const whole = new FaultyFileSystem();
+    await run(await first(whole, 100), PLAN, { durable: 0 });
+    for (let crashAt = 1; crashAt <= whole.calls + 1; crashAt++) {
+      const disk = new FaultyFileSystem();
+      disk.crashAt = crashAt;
+      const progress = { durable: 0 };
+      await Promise.race([disk.crashed, first(disk, 100).then((storage) => run(storage, PLAN, progress))]);
+      for (const [at, left] of EVERY_REMAINS.entries()) {
+        const after = disk.powerCut(left);
+        const logsCheckedMax = (crashAt + at) % 2 === 0 ? 100 : 0;
+        const both = async (): Promise<void> => {
+          await resume(await second(after, logsCheckedMax), progress.durable);
+          await resume(await third(after.reboot(), 100), progress.durable);
+        };
+        await t.notThrowsAsync(both, `crash at call ${crashAt}, names ${left.names}, data ${left.data}`);
+      }
+    }
+  });
+}
+
+test('f2b6ee89 refuses a directory with segments, and does not set it aside as damaged', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const storage = await openTest(directory, TINY);
+  storage.setRetentionSource({ version: () => 5, keep: () => ({ bytes: 100 }) });
+  await run(storage, PLAN, { durable: 0 });
+  const before = await readdir(directory, { recursive: true });
+  await t.throwsAsync(openOld({ directory, setsDamageAside: true }));
+  t.deepEqual(await readdir(directory, { recursive: true }), before);
+  await resume(await openTest(directory), TRIMS.length);
+});
