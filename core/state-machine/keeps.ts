@@ -19,6 +19,10 @@ export interface Mark {
   readonly timeMs: number;
 }
 
+function isMarkDue(marks: readonly Mark[], timeMs: number, ageMs: number): boolean {
+  return timeMs - (marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY) >= ageMs / LOG_MARKS_PER_AGE;
+}
+
 export class Keeps {
   readonly #keeps = new Map<string, KeepImage>();
 
@@ -27,7 +31,6 @@ export class Keeps {
     return this.#keeps.has(log);
   }
 
-  /** The object stays the same until a client sets it anew. */
   get(log: string): Keep {
     return this.#keeps.get(log)?.keep ?? {};
   }
@@ -44,6 +47,24 @@ export class Keeps {
     this.#keeps.set(log, { log, keep, newest: { before: count, timeMs }, marks: [] });
   }
 
+  /**
+   * Like `set`, but records keep their ages if the log had an age limit before. After that limit is lowered, the records
+   * that are there may outlive it by a quarter of the old one.
+   */
+  change(log: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
+    const known = this.#keeps.get(log.name);
+    const { ageMs } = keep;
+    if (known?.keep.ageMs === undefined || ageMs === undefined) return this.set(log, keep, timeMs);
+    // A higher limit needs fewer marks in the same time. Without this, repeated raises would exceed LOG_MARKS_MAX.
+    const isRaised = ageMs > known.keep.ageMs;
+    const marks: Mark[] = [];
+    for (const [at, mark] of known.marks.entries()) {
+      const next = known.marks[at + 1] ?? known.newest;
+      if (!isRaised || isMarkDue(marks, next.timeMs, ageMs)) marks.push(mark);
+    }
+    this.#keeps.set(log.name, { ...known, keep, marks });
+  }
+
   delete(log: string): void {
     this.#keeps.delete(log);
   }
@@ -54,10 +75,8 @@ export class Keeps {
     if (known?.keep.ageMs === undefined) return;
     const { newest, marks } = known;
     const { ageMs } = known.keep;
-    const last = marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY;
-    const isDue = timeMs - last >= ageMs / LOG_MARKS_PER_AGE;
     // The newest mark that is older than the log keeps says all that the older ones say.
-    const kept = (isDue ? [...marks, newest] : marks).filter(
+    const kept = (isMarkDue(marks, timeMs, ageMs) ? [...marks, newest] : marks).filter(
       (_, at, all) => (all[at + 1]?.timeMs ?? Number.POSITIVE_INFINITY) > timeMs - ageMs,
     );
     this.#keeps.set(log, { ...known, newest: { before: count, timeMs }, marks: kept });

@@ -72,10 +72,12 @@ export class Logs {
     return done();
   }
 
-  keep(name: string, keep: Keep): Answer {
+  /** Below cluster version 5 `keepsAges` is false, and all records count as new afterwards. */
+  keep(name: string, keep: Keep, keepsAges = false): Answer {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');
-    this.keeps.set(log, keep, this.timeMs);
+    if (keepsAges) this.keeps.change(log, keep, this.timeMs);
+    else this.keeps.set(log, keep, this.timeMs);
     return done();
   }
 

@@ -32,7 +32,7 @@ export class Writes {
       case 'create-log':
         return this.#logs.create(operation.log, operation.guard, draft, operation.keep);
       case 'keep-log':
-        return this.#logs.keep(operation.log, operation.keep);
+        return this.#logs.keep(operation.log, operation.keep, operation.keepsAges);
       case 'delete-log':
         return this.#logs.delete(operation.log, draft);
       case 'trim-log':

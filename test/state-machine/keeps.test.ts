@@ -57,3 +57,26 @@ test('keep-log, trim: a trim names the log by its id, so that a log of the same 
     refusal(4, 'bad-keep'),
   );
 });
+
+test('Keeps.change: under any changes of the age limit, no record goes early and the marks stay bounded', (t) => {
+  const prng = new Prng(2);
+  const keeps = new Keeps();
+  let ageMs = 100;
+  keeps.set({ name: 'l', count: 0 }, { ageMs }, 0);
+  const born: number[] = [];
+  let [marksMax, early, gone] = [0, 0, 0];
+  for (let now = 0; now < 400_000; now += prng.between(0, 20)) {
+    born.push(now);
+    keeps.appended('l', born.length, now);
+    if (prng.chance(20 / ageMs)) {
+      ageMs = ageMs > 20_000 ? 100 : Math.ceil(ageMs * prng.pick([0.8, 1, 1.1, 2]));
+      keeps.change({ name: 'l', count: born.length }, { ageMs }, now);
+    }
+    gone = keeps.agedBefore('l', now);
+    if (gone > 0 && (born[gone - 1] as number) > now - ageMs) early += 1;
+    marksMax = Math.max(marksMax, keeps.image()[0]?.marks.length ?? 0);
+  }
+  t.is(early, 0);
+  t.true(marksMax <= LOG_MARKS_MAX, `${marksMax} marks`);
+  t.true(gone > born.length / 2);
+});

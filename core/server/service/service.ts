@@ -13,6 +13,7 @@ import { requestHead } from '../../wire/message-head.ts';
 import type { Counters } from '../counters.ts';
 import type { Patience } from '../patience.ts';
 import type { Replicated } from '../replica/offer.ts';
+import type { Proposed } from '../replica/proposals.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -78,7 +79,7 @@ export class Service {
       isFollowed: () => replica.policy.isFollowed() && isVoter(raft.configuration, raft.self),
     });
     this.early = early;
-    this.#offer = { ...replica.offer, propose: (command, growing) => early.propose(command, growing) };
+    this.#offer = { ...replica.offer, propose: (command, growing) => this.#propose(command, growing) };
     this.keeper = this.#makeKeeper();
     const { machine } = replica.offer;
     this.#incidents = new Incidents({ machine, names: this.#names, clock: patience });
@@ -131,6 +132,12 @@ export class Service {
       send,
       counters,
     });
+  }
+
+  #propose(command: Command, growing: boolean): Proposed {
+    const proposed = this.early.propose(command, growing);
+    if ('index' in proposed) this.#trimmer.proposed(command, proposed.index);
+    return proposed;
   }
 
   #makeKeeper(): LeaseKeeper {

@@ -1,8 +1,9 @@
 /**
- * Trims logs that keep only so much. The leader looks once a second. What is to go, it proposes as an entry, so that all
- * servers trim the same. While nothing is to go, it writes nothing.
+ * Enforces retention. The leader checks once a second and proposes each trim as an entry, so that all servers trim the
+ * same records. A log that exceeds its size limit loses its older half, so that trims are rare.
  *
- * A trim copies what is left of the log. So a log that is too large loses its older half, and not a little at each look.
+ * A trim is decided from the applied state. So none is proposed while a change of the log's limits is in flight: it
+ * would be applied after that change, and delete records that the new limits keep.
  *
  * A new leader knows the time only as entries have told it. So while a log has records that will be too old, the leader
  * writes the time now and then. Otherwise the last records of a quiet log would stay for ever where leaders change often.
@@ -29,6 +30,10 @@ export interface TrimmerOptions extends Pick<Replicated, 'machine' | 'appliedInd
   readonly time: TimeWithLeaders;
 }
 
+function isSame(a: Keep, b: Keep): boolean {
+  return a.bytes === b.bytes && a.ageMs === b.ageMs;
+}
+
 export class Trimmer {
   readonly #options: TrimmerOptions;
   #timer: Timer | null = null;
@@ -38,6 +43,9 @@ export class Trimmer {
   #proposedIndex = 0;
   /** What the last look has read, by the log's id. */
   #trimmed = new Map<number, Trimmed>();
+
+  /** The index of the last proposed change of a log's limits, by the log's name, until it is applied. */
+  readonly #changes = new Map<string, number>();
 
   constructor(options: TrimmerOptions) {
     this.#options = options;
@@ -53,6 +61,19 @@ export class Trimmer {
     this.#reign += 1;
     this.#timer?.cancel();
     this.#timer = null;
+    this.#changes.clear();
+  }
+
+  /** The leader has appended a command to its log. */
+  proposed(command: Command, index: number): void {
+    if (command.type !== 'request') return;
+    const operation = command.operation.type === 'once' ? command.operation.operation : command.operation;
+    if (operation.type !== 'keep-log') return;
+    const { machine, appliedIndex } = this.#options;
+    const { log, keep } = operation;
+    // A client that keeps repeating the present limits must not keep the log from being trimmed.
+    const isChanging = (this.#changes.get(log) ?? 0) > appliedIndex();
+    if (isChanging || !isSame(keep, machine().keeps.get(log))) this.#changes.set(log, index);
   }
 
   #lookSoon(): void {
@@ -66,6 +87,7 @@ export class Trimmer {
 
   async #look(reign: number): Promise<void> {
     const { machine, appliedIndex, time } = this.#options;
+    for (const [name, index] of this.#changes) if (index <= appliedIndex()) this.#changes.delete(name);
     if (appliedIndex() < this.#proposedIndex) return;
     const trimmed = this.#trimmed;
     this.#trimmed = new Map();
@@ -77,8 +99,8 @@ export class Trimmer {
       const keep = machine().keeps.get(name);
       const tooLarge = await this.#tooLargeBefore(log, keep, trimmed.get(log.id));
       if (reign !== this.#reign) return;
-      // While the files were read, a client may have set what the log keeps.
-      if (machine().keeps.get(name) !== keep) continue;
+      // While the files were read, a client may have changed the limits.
+      if (this.#changes.has(name) || !isSame(keep, machine().keeps.get(name))) continue;
       const before = Math.max(machine().keeps.agedBefore(name, time.now()), tooLarge);
       if (before > log.start) this.#propose({ type: 'trim', log: log.id, before });
       const { ageMs } = keep;
