@@ -13,7 +13,7 @@ export const LOG_LIST: Command = {
   family: 'client',
   summary: 'List the logs and the lock that guards each',
   details: [
-    'BYTES counts all records that were ever appended. Trimming shrinks the file DIR/files/NAME, but does not lower this number.',
+    'BYTES counts all records that were ever appended. Trimming does not lower this number. DIR/files/NAME is the whole log until it has retention or is trimmed, and its newest segment from then on.',
     'With --json a line is {"log","guard","start","count","bytes","keep"}; count is the next offset. A log that keeps everything has no "keep".',
   ],
   positionals: [],
@@ -168,7 +168,8 @@ export const LOG_TRIM: Command = {
   summary: 'Drop the oldest records of a log',
   details: [
     'The other records keep their offsets. A read of a dropped record is refused with code 8.',
-    'To free the space, each server copies what is left of the log. If the disk has no room for the copy, the server reports it and tries again later. So on a full disk, trim until little is left.',
+    'Each server frees the space by deleting segments, at the latest with its next snapshot. A log without retention is one file at first. A server splits it once half of it is trimmed or the disk runs short, which works on a full disk too.',
+    'Below cluster version 5, space is freed only when the disk runs short, and only if the rest of the log is at most 64 MiB and fits beside it.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [

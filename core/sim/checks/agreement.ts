@@ -38,17 +38,21 @@ export function difference(servers: readonly ServerProcess[]): string | null {
     const files = other.disk.list(`${DATA}/files`);
     if (files.join() !== names.join())
       return `${other.node} has the files ${files.join(', ')}, and the logs are ${names.join(', ')}`;
-    for (const { name, start } of logs) {
+    for (const { id, name, start } of logs) {
       const path = `${DATA}/files/${name}`;
       const [here, there] = [first.disk.read(path), other.disk.read(path)];
-      // A server may still have trimmed records, if its disk had no room for a copy of the rest. Only the ends are
-      // compared then.
-      const size = start === 0 ? undefined : Math.min(here?.length ?? 0, there?.length ?? 0);
+      // Each server decides where its segments begin, and files/ has the last one. Only the ends are compared then.
+      const isWhole = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
+      const size = isWhole ? undefined : Math.min(here?.length ?? 0, there?.length ?? 0);
       if (here === null || there === null || !equalBytes(last(here, size), last(there, size)))
         return `file ${name} differs between ${first.node} and ${other.node}`;
     }
   }
   return null;
+}
+
+function hasSegments({ disk }: ServerProcess, id: number): boolean {
+  return disk.list(`${DATA}/store`).some((name) => name.startsWith(`${id}-`) && name.split('-').length > 2);
 }
 
 function last(bytes: Uint8Array, size = bytes.length): Uint8Array {
