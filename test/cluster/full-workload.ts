@@ -34,6 +34,7 @@ export class Worker {
   #rounds = 0;
   #sum = 0;
   #token = 0;
+  #clientId: string | null = null;
   #failure: Error | null = null;
   #isStopping = false;
 
@@ -66,6 +67,7 @@ export class Worker {
         await this.#useKeyedWrites();
         await this.#useLeases();
       }
+      if (this.#version() >= 5) await this.#useClientId();
       await this.#client.kv.put(`${this.#name}/rounds`, `${this.#rounds + 1}`);
       this.#rounds++;
       await sleep(PAUSE_MS, undefined, { ref: false });
@@ -158,6 +160,16 @@ export class Worker {
     state.count++;
     this.#sum += 3;
     assert.equal((await client.kv.add(sum, 2)).value, this.#sum);
+  }
+
+  /** One id serves all rounds, so it has to survive restarts and snapshots. */
+  async #useClientId(): Promise<void> {
+    const { log, state } = await this.#log('numbered');
+    this.#clientId ??= await this.#client.newClientId();
+    const numbered = { clientId: this.#clientId, sequence: state.count + 1 };
+    await this.#append(log, numbered);
+    const retried = await this.#client.append(log, recordOf(log, state.count - 1), numbered);
+    assert.equal(retried.offset, state.count - 1);
   }
 
   async #useLeases(): Promise<void> {

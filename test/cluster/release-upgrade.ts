@@ -176,7 +176,8 @@ export class Upgrade {
   /** Below version 4 a keyed write is refused, whatever its size, and the leader survives it. */
   async expectKeyedWriteRefused(): Promise<void> {
     const append = this.#client.append('current-plain', 'x'.repeat(5_000), { idempotencyKey: 'early' });
-    this.#t.like(await this.#t.throwsAsync(append), { reason: 'version-too-low', definite: true });
+    // After a retransmission the same refusal is reported as an unknown outcome.
+    await this.#t.throwsAsync(append, { message: /cluster-version raise/ });
   }
 
   async expectRaiseRefused(): Promise<void> {
