@@ -101,8 +101,9 @@ export async function writeBackup(
 export class BackupReader {
   readonly #path: string;
   readonly #file: FileHandle;
-  #buffer: Uint8Array = new Uint8Array();
-  #at = 0;
+  readonly #chunk = new Uint8Array(CHUNK_BYTES);
+  /** The part of the chunk that was not returned yet. */
+  #unread: Uint8Array = new Uint8Array();
 
   private constructor(path: string, file: FileHandle) {
     this.#path = path;
@@ -123,20 +124,30 @@ export class BackupReader {
     return new CommandError(`Cannot restore from ${this.#path}: ${problem}`, EXIT.refused);
   }
 
+  /** A large block is read straight into its own buffer, since the state may fill much of the memory. */
   async #take(size: number): Promise<Uint8Array> {
-    while (this.#buffer.length - this.#at < size) {
-      const rest = this.#buffer.subarray(this.#at);
-      const next = new Uint8Array(rest.length + Math.max(CHUNK_BYTES, size));
-      next.set(rest);
-      const { bytesRead } = await this.#file.read(next, rest.length).catch((error: Error) => {
-        throw wrongUsage(`Cannot read ${this.#path}: ${error.message}`);
-      });
-      if (bytesRead === 0) throw this.#damaged('it ends too early');
-      this.#buffer = next.subarray(0, rest.length + bytesRead);
-      this.#at = 0;
+    const bytes = new Uint8Array(size);
+    for (let filled = 0; filled < size; ) {
+      if (this.#unread.length === 0 && size - filled >= CHUNK_BYTES) {
+        filled += await this.#read(bytes.subarray(filled));
+        continue;
+      }
+      if (this.#unread.length === 0) this.#unread = this.#chunk.subarray(0, await this.#read(this.#chunk));
+      const part = this.#unread.subarray(0, size - filled);
+      bytes.set(part, filled);
+      filled += part.length;
+      this.#unread = this.#unread.subarray(part.length);
     }
-    this.#at += size;
-    return this.#buffer.slice(this.#at - size, this.#at);
+    return bytes;
+  }
+
+  /** Returns how many bytes were read: at least one. */
+  async #read(into: Uint8Array): Promise<number> {
+    const { bytesRead } = await this.#file.read(into).catch((error: Error) => {
+      throw wrongUsage(`Cannot read ${this.#path}: ${error.message}`);
+    });
+    if (bytesRead === 0) throw this.#damaged('it ends too early');
+    return bytesRead;
   }
 
   /** Returns the next block; an empty one is the end. */
