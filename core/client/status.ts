@@ -6,10 +6,10 @@ import type { Timer } from '../base/ports.ts';
 import type { Address } from '../transport/interface.ts';
 import type { MemberStatus, RequestBody, ResponseBody, ServerStatus } from '../wire/client-messages.ts';
 import { TRANSIENT } from './answers.ts';
-import { checkOptions } from './arguments.ts';
 import { adaptivePace } from './backoff.ts';
 import type { Channel } from './channel.ts';
 import type { Exchange, Outcome } from './exchange.ts';
+import { CHECK_OPTIONS } from './option-names.ts';
 import { type About, hintOf, inWords, readFailure } from './outcome.ts';
 
 /** One server's answer to a ping. */
@@ -173,7 +173,7 @@ export async function statusOfAll(
   timeoutMs: number,
   options: StatusOptions,
 ): Promise<ClusterStatus> {
-  checkOptions(options, '{ everyMember: true }', 'Cannot get the status');
+  CHECK_OPTIONS.status(options, 'Cannot get the status');
   const { everyMember = false } = options;
   const servers = channel.tracker.given;
   const question = { about: { action: 'Cannot get the status' }, body: { type: 'status' } } as const;

@@ -11,7 +11,7 @@ const RECORD_BYTES = [20, 1_160, 1_500, 70_000];
 const KEPT_BYTES = 100_000;
 /** No lock expires during a failover on a busy machine. */
 const TTL_MS = 60_000;
-const PAUSE_MS = 200;
+const PAUSE_MS = 400;
 
 /** What the cluster has acknowledged to one worker. */
 export interface Acknowledged {
@@ -170,6 +170,7 @@ export class Worker {
     await this.#append(log, numbered);
     const retried = await this.#client.append(log, recordOf(log, state.count - 1), numbered);
     assert.equal(retried.offset, state.count - 1);
+    await this.#client.kv.put(`${this.#name}/expiring/${this.#rounds}`, 'x', { ttlMs: 1_000 });
   }
 
   async #useLeases(): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hex } from '../../base/bytes.ts';
+import { discard, hex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { DamageError } from '../../base/errors.ts';
 import { SPACE_CHECK_MS, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
@@ -61,6 +61,8 @@ export async function restore(context: Context): Promise<number> {
     checkNames(payload);
     const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
     const old = decodeConfiguration(payload.configuration);
+    // The largest state is in memory twice at most: decoded, and either as read or as written.
+    discard(payload.machine);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
       clusterName: cluster,

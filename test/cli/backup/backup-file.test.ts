@@ -32,6 +32,20 @@ test('writeBackup: when two backups write to one path at once, the later one is 
   t.deepEqual(texts, ['later', 'later, too', '']);
 });
 
+test('BackupReader: returns blocks of every size, also across the edges of its chunks', async (t) => {
+  const path = join(temporaryFolder(t), 'copy');
+  const blocks = [1, 1_048_540, 9, 3_000_000, 1_048_576, 2].map((size, at) =>
+    Buffer.alloc(size, `block ${at}`),
+  );
+  await writeBackup(path, async (block) => {
+    for (const bytes of blocks) await block(bytes);
+  });
+  const reader = await BackupReader.open(path);
+  t.teardown(() => reader.close());
+  for (const bytes of blocks) t.true(bytes.equals(await reader.block()));
+  t.is((await reader.block()).length, 0);
+});
+
 test('writeBackup: explains an error of the file system in words, and leaves no file behind', async (t) => {
   const folder = temporaryFolder(t);
   const written = writeBackup(join(folder, 'copy'), async () => {
