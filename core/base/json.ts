@@ -4,6 +4,8 @@
 const MARKS = /["{}]/g;
 const COLON = /\s*:/y;
 
+export class DuplicateFieldError extends SyntaxError {}
+
 /** @throws SyntaxError if `text` is not JSON, or if an object in it has a field twice */
 export function parseJson(text: string): unknown {
   const value: unknown = JSON.parse(text);
@@ -19,7 +21,7 @@ export function parseJson(text: string): unknown {
       if (!COLON.test(text)) continue;
       const name = JSON.parse(text.slice(mark.index, end)) as string;
       const names = objects.at(-1) as Set<string>;
-      if (names.has(name)) throw new SyntaxError(`the field ${JSON.stringify(name)} is given twice`);
+      if (names.has(name)) throw new DuplicateFieldError(`the field ${JSON.stringify(name)} is given twice`);
       names.add(name);
     }
   }

@@ -19,6 +19,7 @@
  *   a line, it would judge another history.
  */
 
+import { DuplicateFieldError, parseJson } from '../base/json.ts';
 import { HISTORY_BYTES_MAX, HISTORY_OPERATIONS_MAX } from '../base/limits.ts';
 
 /** The value of a register; null: the register is absent. */
@@ -108,6 +109,19 @@ type Json = Readonly<Record<string, unknown>>;
 
 const OPERATIONS = ['acquire', 'release', 'append', 'read', 'put', 'get', 'cas', 'delete'] as const;
 
+/** The fields of a line and of its `arg`. Many are optional, so a misspelt one would change what is checked. */
+const COMMON_FIELDS = ['client', 'op', 'key', 'arg'];
+const OPERATION_FIELDS = [...COMMON_FIELDS, 'invokeNs', 'completeNs', 'result', 'code', 'definite'];
+const LOST_FIELDS = [...COMMON_FIELDS, 'heldUntilNs'];
+const ARG_FIELDS: Readonly<Record<string, readonly string[]>> = {
+  acquire: ['shared', 'owner', 'depth'],
+  release: ['token'],
+  append: ['data', 'encoding', 'lock', 'token'],
+  read: ['from', 'limit'],
+  cas: ['expect', 'value'],
+  lost: ['token'],
+};
+
 const IS_ARRAY =
   'begins a JSON array, and a history has one JSON object a line; jq -c ".[]" makes lines of an array';
 
@@ -139,8 +153,9 @@ export class HistoryReader {
     }
     let json: unknown;
     try {
-      json = JSON.parse(text);
-    } catch {
+      json = parseJson(text);
+    } catch (error) {
+      if (error instanceof DuplicateFieldError) throw this.#wrong(error.message);
       if (text.trimStart().startsWith('[')) throw this.#wrong(IS_ARRAY);
       throw this.#wrong(`is not JSON: ${shortened(text)}`);
     }
@@ -150,6 +165,8 @@ export class HistoryReader {
     const { underWaySinceNs = null, ...source } = json;
     if (json.op === 'lost') this.#lost.push(this.#lostHold(source));
     else this.#operations.push(this.#operation(source, this.#line));
+    this.#refuseUnknown(source, json.op === 'lost' ? LOST_FIELDS : OPERATION_FIELDS);
+    if (isObject(json.arg)) this.#refuseUnknown(json.arg, ARG_FIELDS[json.op as string] ?? [], 'arg.');
     this.#underWaySince = underWaySinceNs === null ? null : this.#time(json, 'underWaySinceNs');
     this.#tellsUnderWay ||= underWaySinceNs !== null;
     return true;
@@ -167,6 +184,14 @@ export class HistoryReader {
       truncated: this.#truncated,
       unsettled: this.#operations.length - settled.length,
     };
+  }
+
+  #refuseUnknown(json: Json, known: readonly string[], place = ''): void {
+    const unknown = Object.keys(json).find((name) => !known.includes(name));
+    if (unknown === undefined) return;
+    throw this.#wrong(
+      `has the unknown field ${shown(place + unknown)}; known are: ${known.join(', ') || 'none'}`,
+    );
   }
 
   #unanswered({ source, line }: Operation): Operation {
@@ -291,7 +316,9 @@ export class HistoryReader {
   /** Bytes that are no text come in base64. The prefix tells them from plain text with the same letters. */
   #data(json: Json, place: string): string {
     const data = this.#text(json, 'data', place);
-    return json.encoding === 'base64' ? `base64:${data}` : data;
+    if ((json.encoding ?? null) === null) return data;
+    if (json.encoding === 'base64') return `base64:${data}`;
+    throw this.#wrong(`"${place}encoding" must be "base64" or absent, not ${shown(json.encoding)}`);
   }
 
   #time(json: Json, name: string): number {

@@ -64,7 +64,10 @@ async function readFile(context: Context, name: string): Promise<History> {
     await readLines(stream, reader);
   } catch (error) {
     if (error instanceof HistoryError) throw wrongUsage(`Cannot check ${name}: ${error.message}`);
-    if ((error as NodeJS.ErrnoException).code === undefined) throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA')
+      throw wrongUsage(`Cannot check ${name}: it is not valid UTF-8`);
     throw wrongUsage(`Cannot read ${path}: ${(error as Error).message}`);
   }
   const history = reader.finish();
@@ -77,7 +80,7 @@ async function readFile(context: Context, name: string): Promise<History> {
 /** Gives each line to `reader`, until it has enough. A line that is too long is refused, so that memory is bounded. */
 async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): Promise<void> {
   // TextDecoder drops the byte order mark that editors on Windows put in front.
-  const decoder = new TextDecoder();
+  const decoder = new TextDecoder('utf-8', { fatal: true });
   let rest = '';
   let lines = 0;
   for await (const part of stream) {

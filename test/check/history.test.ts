@@ -118,6 +118,10 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a read of nothing', { ...read, result: null }, /"result" of a read must be a list/],
   ['a read of bare texts', { ...read, result: ['x'] }, /"result\[0\]" must be a record, not "x"/],
   ['a read without offset', { ...read, result: [{ data: 'x' }] }, /"result\[0\].offset" must be/],
+  ['an unknown field', { ...get, reslut: 'x' }, /unknown field "reslut"/],
+  ['a misspelt argument', { ...acquire, arg: { Shared: true } }, /unknown field "arg.Shared"/],
+  ['an unknown encoding', { ...append, arg: { data: '78', encoding: 'hex' } }, /"arg.encoding" must be/],
+  ['a field given twice', '{"client":3,"client":4}', /the field "client" is given twice/],
   ['a loss without token', { ...lost, arg: {} }, /"arg.token" must be/],
   ['a loss without time', { ...lost, heldUntilNs: null }, /"heldUntilNs" must be/],
 ];

@@ -64,6 +64,14 @@ test.serial('append of stdin keeps every byte, and the plain file holds them', a
 
 // Other systems do not tell a program the bytes of its arguments.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
+onLinux('kv refuses a key that is not UTF-8', async (t) => {
+  const script = `"$0" "$1" kv put $'a\\xff' x`;
+  const { environment } = server();
+  const ended = await startProgram(t, 'bash', ['-c', script, process.execPath, ENTRY], { environment }).ended;
+  t.is(ended.code, 2);
+  t.regex(ended.stderr, /The key .* is not UTF-8/);
+});
+
 onLinux('append keeps an argument that is not UTF-8, and kv put and lock refuse it', async (t) => {
   await ok(t, ['log', 'create', 'latin']);
   const script = `"$0" "$1" append latin $'a\\xffb'; "$0" "$1" kv put latin $'\\xff'; echo $?; "$0" "$1" lock latin -- echo $'\\xff'; echo $?`;
@@ -399,5 +407,22 @@ test.serial(
     const removed = await ok(t, ['members', 'remove', 'n7', '--json']);
     t.deepEqual(jsonLines(removed), [{ member: 'n7', removed: false }]);
     t.regex((await server().run(['transfer-leader', 'n1'])).stderr, /^n1 leads now\.$/m);
+  },
+);
+
+test.serial(
+  'kv: --ttl and ttlMs make keys expire, and the TTL of locks in the environment does not',
+  async (t) => {
+    await ok(t, ['kv', 'put', 'ttl/kept', 'x'], { environment: { BRAMBLE_TTL: '1ms' } });
+    await ok(t, ['kv', 'put', 'ttl/week', 'x', '--ttl', '7d']);
+    await Promise.all([
+      ok(t, ['kv', 'put', 'ttl/put', 'x', '--ttl', '1ms']),
+      ok(t, ['kv', 'cas', '--absent', 'ttl/cas', 'x', '--ttl', '1ms']),
+      ok(t, ['kv', 'add', 'ttl/add', '--ttl', '1ms']),
+      ok(t, ['write'], { input: '{"put":"ttl/write","value":"x","ttlMs":1}' }),
+    ]);
+    const isRest = async () => `${await ok(t, ['kv', 'list', 'ttl/'])}` === 'ttl/kept\tx\nttl/week\tx\n';
+    await eventually(isRest, 'the keys have expired');
+    t.is((await server().run(['kv', 'put', 'ttl/bare', 'x', '--ttl', '5'])).code, 2);
   },
 );

@@ -19,6 +19,12 @@ const EXITS = [EXIT.no, ...CONNECTION_EXITS];
 const KEY_FORM =
   'A key has 1 to 128 characters, without [, ] and control characters. A value has up to 64 KiB of UTF-8.';
 
+/** The key or prefix that a command begins with; '' if it is optional and absent. */
+export function readKey({ positionals: [key = ''] }: Context): string {
+  if (isGivenAsText(key)) return key;
+  throw wrongUsage(`The key ${JSON.stringify(key)} is not UTF-8`);
+}
+
 async function print(
   context: Context,
   entry: { readonly key: string; readonly value: string | null; readonly revision: number },
@@ -44,7 +50,7 @@ export const KV_GET: Command = {
   exits: EXITS,
   examples: ['bramble kv get colour'],
   async run(context) {
-    const key = context.positionals[0] as string;
+    const key = readKey(context);
     return withClient(context, async (client) => {
       const entry = await client.kv.get(key, { stale: context.settings.switch('stale') });
       if (entry === null) throw new CommandError(`There is no key "${key}"`, EXIT.no);
@@ -107,7 +113,7 @@ export const KV_PUT: Command = {
     'bramble lock web --shared -- sh -c "bramble kv put web/$(hostname) up --bound; exec ./server"',
   ],
   async run(context) {
-    const key = context.positionals[0] as string;
+    const key = readKey(context);
     const fence = readFence(context);
     const ttl = keyTtl(context);
     const value = context.positionals[1] ?? (await readValue(context));
@@ -160,7 +166,7 @@ export const KV_DELETE: Command = {
   exits: [...EXITS, EXIT.lockLost],
   examples: ['bramble kv delete colour'],
   async run(context) {
-    const key = context.positionals[0] as string;
+    const key = readKey(context);
     const fence = readFence(context);
     return withClient(context, async (client) => {
       const deleted = await asAnswer(
@@ -194,7 +200,8 @@ export const KV_CAS: Command = {
   exits: [...EXITS, EXIT.lockLost],
   examples: ['bramble kv cas colour green blue', 'bramble kv cas --absent colour green'],
   async run(context) {
-    const [key, second, third] = context.positionals as [string, string, string | undefined];
+    const key = readKey(context);
+    const [, second, third] = context.positionals as [string, string, string | undefined];
     const absent = context.settings.switch('absent');
     if (absent === (third !== undefined)) {
       throw wrongUsage(
@@ -244,7 +251,7 @@ export const KV_LIST: Command = {
   exits: CONNECTION_EXITS,
   examples: ['bramble kv list app/'],
   async run(context) {
-    const prefix = context.positionals[0] ?? '';
+    const prefix = readKey(context);
     return withClient(context, async (client) => {
       let isEmpty = true;
       for await (const entry of client.kv.list(prefix)) {
@@ -300,7 +307,7 @@ export const KV_WATCH: Command = {
       context,
       async (client) => {
         const onOutage = (error: Error) => context.output.message(stillTrying(error));
-        const changes = client.kv.watch(context.positionals[0] ?? '', { initial, since, onOutage });
+        const changes = client.kv.watch(readKey(context), { initial, since, onOutage });
         for await (const change of changes) {
           if (child !== null) await runForChange(context, child, change);
           else

@@ -7,7 +7,7 @@ import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../lo
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
-import { KEY_TTL, keyTtl } from './kv.ts';
+import { KEY_TTL, keyTtl, readKey } from './kv.ts';
 
 const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
 
@@ -21,7 +21,8 @@ export const KV_ADD: Command = {
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
   examples: ['bramble kv add visits', 'bramble kv add stock/screws -20'],
   async run(context) {
-    const [key, text = '1'] = context.positionals as [string, string | undefined];
+    const key = readKey(context);
+    const text = context.positionals[1] ?? '1';
     if (!/^[+-]?\d+$/.test(text)) throw wrongUsage(`bramble kv add: N is ${text}, no whole number`);
     const fence = readFence(context);
     const ttl = keyTtl(context);

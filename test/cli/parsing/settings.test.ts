@@ -38,7 +38,7 @@ test('readSettings: a flag beats the environment, which beats the file, which be
 test('readSettings: a flag has the same type in all commands of a family, so they can share one configuration', (t) => {
   const types = new Map<string, string>();
   for (const { family, flags } of COMMANDS) {
-    for (const { name, type } of flags) {
+    for (const { name, type } of flags.filter(({ isFlagOnly }) => isFlagOnly !== true)) {
       t.is(types.get(`${family} ${name}`) ?? type, type, `--${name}`);
       types.set(`${family} ${name}`, type);
     }
@@ -104,6 +104,7 @@ const badFiles: readonly (readonly [string, string, RegExp])[] = [
   ['a duration without unit', '{"waitTime":"2"}', /"waitTime" must be a number with its unit/],
   ['a number for a text', '{"name":1}', /"name" must be a string/],
   ['numbers in a list', '{"servers":[1]}', /"servers" must be a list of strings/],
+  ['a key given twice', '{"count":1,"count":2}', /the field "count" is given twice/],
   ['itself', '{"config":"c.json"}', /unknown key "config"/],
 ];
 for (const [what, text, message] of badFiles) {
