@@ -111,3 +111,14 @@ test('releaseUnlessRenewed keeps a lease that was renewed within the time, or jo
   });
   t.deepEqual(results, [false, true, 0, false, true]);
 });
+
+test('an acquire without a wait gets a free lock although slow disks delay its entry', async (t) => {
+  const tokens = await inCluster(async ({ cluster, a }) => {
+    await a.kv.put('a', 'b');
+    for (const { disk } of cluster.servers) disk.syncMs = [200, 300];
+    const tokens = [];
+    for (const lock of ['a', 'b', 'c']) tokens.push((await a.leases.acquire(lock, { waitMs: 0 })).token);
+    return tokens;
+  });
+  t.deepEqual(tokens, [1, 2, 3]);
+});

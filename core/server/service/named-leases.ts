@@ -59,6 +59,9 @@ export class NamedLeases {
     const { machine, memory, keeper, clock, respond, refuse } = this.#options;
     const session = machine().openedBy(lease);
     const claim = session === null ? null : claimOf(machine(), session);
+    // The lease's acquire is in the log. The client's next attempt learns its result.
+    if (session !== null && claim === null && memory.allPending(session).length > 0)
+      return respond(caller, { type: 'ack' });
     if (session === null || claim === null) return refuse(caller, CODES.notHolder, 'lease-ended');
     if (action === 'end' && !memory.isLeaseUsedElsewhere(session, caller.remote, since)) {
       keeper.endSession(session);
