@@ -10,6 +10,8 @@ import { type Running, startProgram, type Teardown, temporaryFolder } from './pr
 
 const run = promisify(execFile);
 
+export const PYTHON_PACKAGE = join(import.meta.dirname, '..', '..', 'clients', 'python');
+
 const ENVIRONMENTS = join(import.meta.dirname, '..', '..', '.artifacts', 'python');
 
 /** The marker file comes last, so an interrupted installation starts again. */
@@ -52,5 +54,5 @@ export function startPython(
   { urls, timeoutS = 60 }: PythonOptions,
 ): Running {
   const head = `import bramble, json, os, signal, sys, threading, time\nclient = bramble.Client(${JSON.stringify(urls)}, timeout=${timeoutS})\n`;
-  return startProgram(t, 'python3', ['-u', '-c', head + lines], { folder });
+  return startProgram(t, 'python3', ['-B', '-u', '-c', head + lines], { folder });
 }

@@ -1,14 +1,23 @@
-// The Python client that gateways serve: its features, and what it does when a gateway dies.
+// The single file that gateways serve, and programs that were written against the file of f2b6ee89.
 
+import { join } from 'node:path';
 import test from 'ava';
-import { startGateway } from '../../support/gateways.ts';
-import { startServer } from '../../support/processes.ts';
-import { pythonFolder, startPython } from '../../support/python.ts';
+import { startGateway } from '../support/gateways.ts';
+import { startProgram, startServer } from '../support/processes.ts';
+import { PYTHON_PACKAGE, pythonFolder, startPython } from '../support/python.ts';
+import { release } from '../support/releases.ts';
 
-test('bramble.py: keys, logs and locks, and errors that say what happened', async (t) => {
+test('agent/gateway/bramble.py is what the package generates', async (t) => {
+  const { code, stderr } = await startProgram(t, 'python3', [join(PYTHON_PACKAGE, 'bundle.py'), '--check'])
+    .ended;
+  t.deepEqual([code, stderr], [0, '']);
+});
+
+const earlierProgram = test.macro(async (t, file: 'served' | 'f2b6ee89') => {
   const server = await startServer(t);
   const gateway = await startGateway(t, [server.address]);
-  const folder = await pythonFolder(t, gateway);
+  const folder =
+    file === 'served' ? await pythonFolder(t, gateway) : join((await release(file)).entry, '..', 'gateway');
   const program = `
 assert client.get("none") is None
 revision = client.put("a/b c?", "grün")
@@ -47,13 +56,26 @@ try:
     raise AssertionError("appended without the lock")
 except bramble.Error as error:
     assert error.reason == "token-required" and not error.may_have_happened
+    assert (error.status, error.problem["code"]) == (428, 2)
+
+positional = bramble.Client(${JSON.stringify(gateway.url)}, None, 5, None, "positional")
+with positional.lock("pool", 1, False, 2, 5) as first, client.lock("pool", slots=2, wait=0):
+    revision = positional.put("p", b"bytes", first, 0, True)
+    positional.delete("p", first, revision)
+    assert not first.lost and first.name == "pool"
+assert client.read("jobs", 0, 1) == [bramble.Record("jobs", 0, b"one", "0")]
+assert issubclass(bramble.LockLost, bramble.Error) and issubclass(bramble.OutcomeUnknown, bramble.Error)
+changes.close()
 print("fine")
 `;
   const { code, stdout, stderr } = await startPython(t, folder, program, { urls: [gateway.url] }).ended;
   t.deepEqual([code, stdout.toString(), stderr], [0, 'fine\n', '']);
 });
 
-test('bramble.py: when a gateway dies, a holder goes on at the next one, and each of its writes happens once', async (t) => {
+test('a program for the client of f2b6ee89 runs with the served file', earlierProgram, 'served');
+test('a program for the client of f2b6ee89 runs with that client', earlierProgram, 'f2b6ee89');
+
+test('when a gateway dies, a holder goes on at the next one, and each of its writes happens once', async (t) => {
   const server = await startServer(t);
   const gateways = [
     await startGateway(t, [server.address]),
