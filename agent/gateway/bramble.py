@@ -626,8 +626,8 @@ class Connection:
 
 logger = logging.getLogger("bramble")
 
-# A gateway that sends nothing for this long is skipped. The time doubles whenever all gateways have timed out, so that
-# a slow cluster still gets to respond.
+# A gateway that sends nothing for this long is skipped. The time doubles with each timeout of a request, so that a
+# slow cluster still gets to respond.
 ATTEMPT_TIMEOUT_S = 2.0
 _PAUSE_FIRST_S = 0.05
 _PAUSE_MAX_S = 0.5
@@ -719,7 +719,7 @@ class Gateways:
         timeouts = 0
         for attempt in itertools.count(1):
             gateway = self.current
-            timeout = first_timeout * 2 ** min(timeouts // count, 4) + request.long_poll
+            timeout = first_timeout * 2 ** min(timeouts, 4) + request.long_poll
             try:
                 return await self._attempt(gateway, request, parse, timeout, deadline)
             except _AttemptFailed as failure:

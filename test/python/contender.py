@@ -2,7 +2,7 @@
 
 python3 contender.py threads|asyncio|fork NUMBER FOLDER LOCKS TTL URL...
 
-It runs until FOLDER/stop exists. With fork, it is the processes NUMBER to NUMBER + 2, which share one client object.
+It runs until FOLDER/stop exists or its parent ends. With fork, it is the processes NUMBER to NUMBER + 2.
 """
 
 from __future__ import annotations
@@ -39,7 +39,8 @@ class Actor:
         self._believes_until = 0
 
     def rounds(self) -> Iterator[str]:
-        while not (FOLDER / "stop").exists():
+        parent = os.getppid()
+        while not (FOLDER / "stop").exists() and os.getppid() == parent:
             yield f"lock-{self.random.randrange(LOCKS)}"
 
     def believes(self, lock: bramble.Lock | bramble.AsyncLock) -> bool:

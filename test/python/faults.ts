@@ -157,7 +157,7 @@ async function judge(
   for (const log of logs) {
     const invokeNs = String(process.hrtime.bigint());
     const result: { offset: number; data: string }[] = [];
-    for await (const { offset, text } of admin.tail(log)) result.push({ offset, data: text });
+    for await (const { offset, text } of admin.tail(log)) result.push({ offset, data: text as string });
     const times = { invokeNs, completeNs: String(process.hrtime.bigint()) };
     const arg = { from: 0, limit: result.length + 1 };
     history += `${JSON.stringify({ client: 1_000, op: 'read', key: log, arg, ...times, result, code: 0, definite: true })}\n`;
