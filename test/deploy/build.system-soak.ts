@@ -29,7 +29,13 @@ async function roundTrip(t: ExecutionContext, program: string, runner: readonly 
   const server = start(['server', '--listen', '127.0.0.1:0', '--data', 'data'], {});
   const { address } = JSON.parse(await server.line(/"listening"/));
   const client = { BRAMBLE_SERVERS: address, BRAMBLE_TIMEOUT: '60s' };
-  const appended = await start(['append', 'file_7', 'hello', '--lock', 'files'], client).ended;
+  // Under emulation on a busy machine a client cannot renew a lock within the default TTL.
+  const holder = start(['lock', 'files', '--ttl', '60s'], client);
+  const token = await holder.line(/^\d+$/);
+  const appended = await start(['append', 'file_7', 'hello', '--lock', 'files', '--token', token], client)
+    .ended;
+  holder.kill('SIGINT');
+  t.is((await holder.ended).code, 0);
   t.like(appended, { code: 0, stderr: '' });
   t.is(appended.stdout.toString(), '0\n');
   // Each start takes QEMU several seconds.

@@ -16,8 +16,26 @@ export interface Job extends Schedulable {
 /** Tests often wait for a process, a lease or a timer, so it takes two of them to keep a core busy. */
 export const CAPACITY_PER_CORE = 2;
 
-/** The longest jobs start first, so that none runs alone at the end. */
-const LONGEST = ['test/deploy/ansible.system-soak.ts'];
+/** The longest files and areas start first, so that none runs alone at the end. */
+const LONGEST = [
+  'test/deploy/ansible.system-soak.ts',
+  'test/agent/faults/netem.system.ts',
+  'test/deploy/ansible-owner.system.ts',
+  'test/deploy/playbooks.system-soak.ts',
+  'test/cluster/chaos.soak.ts',
+  'test/server/flood.soak.ts',
+  'test/deploy/package.system.ts',
+  'test/cli/data.integration.ts',
+  'test/cli/lock/lock.integration.ts',
+  'test/agent/experiments/lab.integration.ts',
+  'test/agent/agent.integration.ts',
+  'test/cluster/end-to-end.test.ts',
+  'sim',
+  'client',
+  'state-machine',
+  'transport',
+  'storage',
+];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 

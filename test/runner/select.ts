@@ -37,15 +37,18 @@ function areaOf(path: string): string {
   return path.split('/')[1] as string;
 }
 
-/** Hooks would apply to the tests of every file in the process. Helpers such as `sharedServer(test)` declare hooks. */
-const HOOKS = /\btest\.(?:serial\.)?(?:before|after)|\w\(test[,)]/;
+/**
+ * What would affect the tests of every file in the process: hooks, helpers that declare hooks such as
+ * `sharedServer(test)`, and listeners on the process.
+ */
+const PROCESS_WIDE = /\btest\.(?:serial\.)?(?:before|after)|\w\(test[,)]|^process\.on\(/m;
 
 /** An area with fewer quick files is not worth a process of its own. */
-const AREA_FILES_MIN = 10;
+const AREA_FILES_MIN = 7;
 
 /** The quick tests of an area share a process, and so do those of all small areas. Every other file has its own. */
 export function groupFiles(files: readonly string[], read: (path: string) => string): Group[] {
-  const sharing = files.filter((file) => kindOf(file) === 'test' && !HOOKS.test(read(file)));
+  const sharing = files.filter((file) => kindOf(file) === 'test' && !PROCESS_WIDE.test(read(file)));
   const areas = Map.groupBy(sharing, areaOf);
   const keyOf = (file: string): string => {
     if (!sharing.includes(file)) return file;
