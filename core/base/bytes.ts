@@ -63,9 +63,13 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
+const NOT_ASCII = /[\u0080-\uffff]/;
+
 /** How many bytes a well-formed text takes in UTF-8. */
 export function utf8Bytes(text: string): number {
   let bytes = text.length;
+  // For a long text, a regular expression is several times faster than the loop.
+  if (bytes > 64 && !NOT_ASCII.test(text)) return bytes;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) continue;

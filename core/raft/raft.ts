@@ -506,7 +506,8 @@ export class Raft {
   }
 
   /**
-   * True while a snapshot from the leader takes the state machine's place. Committed entries wait until that is done.
+   * True while the state machine must not change: a snapshot from the leader takes its place, or it is being captured.
+   * Committed entries wait until that is done.
    */
   set installing(isInstalling: boolean) {
     this.#local.installing = isInstalling;
@@ -530,8 +531,21 @@ export class Raft {
   compact(index: number, now: number): void {
     this.#local.saved(index);
     this.#snapshotIndex = index;
+    if (index <= this.log.snapshotIndex) return;
     const neededFrom = this.#leadership.neededFrom(index, now);
     this.#local.compact(Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX)));
+  }
+
+  /**
+   * Drops entries up to `index` from memory without a snapshot; the write-ahead log still has them. They are applied,
+   * so a member that lacks them gets a snapshot of the applied state. The newest `keptBytes` stay, and as in `compact`
+   * those that a member will soon get.
+   */
+  forget(index: number, keptBytes: number, now: number): void {
+    const last = Math.min(index, this.durableIndex);
+    if (last <= this.log.snapshotIndex) return;
+    const unneeded = Math.min(this.#leadership.neededFrom(last, now), this.log.fittingFrom(last, keptBytes));
+    this.#local.compact(Math.max(unneeded, this.log.fittingFrom(last, KEPT_BYTES_MAX)));
   }
 
   // --- work for the server, and its news -----------------------------------------------------------------------------

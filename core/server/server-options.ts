@@ -5,6 +5,7 @@ import type { LogEntry } from '../raft/types.ts';
 import type { Storage } from '../storage/interface.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { Crypto } from '../wire/seal.ts';
+import type { Replayed } from './replica/initial-state.ts';
 import type { FaultHands } from './service/faults.ts';
 import type { NamedNumber } from './telemetry.ts';
 
@@ -27,12 +28,14 @@ export interface ServerOptions {
   readonly files: number;
   readonly insecure: boolean;
   readonly storage: Storage;
+  /** The result of `replayBacklog`, if the storage has a backlog. */
+  readonly replayed?: Replayed | null;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly crypto: Pick<Crypto, 'digest'>;
   readonly logger: Logger;
-  /** The server takes a snapshot after this many log entries; SNAPSHOT_AFTER_ENTRIES by default. */
+  /** The server takes a snapshot of a small state after this many log entries; SNAPSHOT_AFTER_ENTRIES by default. */
   readonly snapshotAfterEntries?: number;
   /** Numbers that only the program's edge can measure: of its process, its memory and its socket. */
   readonly processNumbers?: () => readonly NamedNumber[];

@@ -100,7 +100,8 @@ export class Server {
     // No other turn is scheduled meanwhile, since the rest of this one does the work.
     this.#scheduled = true;
     this.#inbox.hearPeers((remote, message) => this.#replica.receive(remote, message));
-    this.#inbox.hearClients((remote, message) => this.#service.receive(remote, message));
+    if (!this.#replica.snapshots.isStateless)
+      this.#inbox.hearClients((remote, message) => this.#service.receive(remote, message));
     this.#scheduled = false;
     this.#replica.pump();
     if (!this.#inbox.isEmpty) this.#schedule();

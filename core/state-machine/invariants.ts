@@ -27,7 +27,7 @@ import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { Grant, KvChange, LogInfo, Waiter } from './commands.ts';
 import { sizeOf } from './first-answers.ts';
 import { type LockImage, type MachineImage, type SessionImage, WEIGHTS } from './image.ts';
-import { allowedByAll, fitsWith } from './lock-records.ts';
+import { allowedByAll, fitsWith, type HolderKey, holderKey } from './lock-records.ts';
 
 /** Checks the image, and that the machine's own indexes agree with it. */
 export function checkMachine(machine: {
@@ -177,11 +177,7 @@ function checkLock(lock: LockImage): void {
   if (head !== undefined) {
     assert(!fitsWith(lock.grants, head), () => `lock ${lock.lock} keeps a waiter that would fit`);
   }
-  const holders = new Set<string>();
-  for (const { session, owner } of [...lock.grants, ...lock.waiters]) {
-    assert(!holders.has(`${session}/${owner}`), () => `owner ${session}/${owner} is twice at ${lock.lock}`);
-    holders.add(`${session}/${owner}`);
-  }
+  if (lock.grants.length + lock.waiters.length > 1) checkHoldersDiffer(lock);
   let before = 0;
   for (const { token, depth } of lock.grants) {
     assert(token > before, () => `token ${token} of ${lock.lock} is out of order`);
@@ -192,6 +188,14 @@ function checkLock(lock: LockImage): void {
   for (const { place } of lock.waiters) {
     assert(place > before, () => `queue of ${lock.lock} is out of order at ${place}`);
     before = place;
+  }
+}
+
+function checkHoldersDiffer({ lock, grants, waiters }: LockImage): void {
+  const keys = new Set<HolderKey>();
+  for (const holder of [...grants, ...waiters]) {
+    assert(!keys.has(holderKey(holder)), () => `owner ${holder.session}/${holder.owner} is twice at ${lock}`);
+    keys.add(holderKey(holder));
   }
 }
 

@@ -1,7 +1,8 @@
 /** The data of one lock, its grants and its queue, and functions that need nothing else. */
 
 import { ChurnMap } from '../base/churn.ts';
-import type { Grant, Holder, Sharing, Waiter } from './commands.ts';
+import type { Grant, Holder, Sharing, SilentWaiter, Waiter } from './commands.ts';
+import type { LockImage } from './image.ts';
 
 export type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -14,10 +15,44 @@ export interface WaiterRecord extends Waiter {
   next: WaiterRecord | null;
 }
 
+/**
+ * The grants of one lock by holder, in the order of their tokens. Most locks have a single one, and a Map for it would
+ * take more memory than the rest of the lock.
+ */
+export class Grants {
+  #only: Mutable<Grant> | null = null;
+  #several: ChurnMap<HolderKey, Mutable<Grant>> | null = null;
+
+  get size(): number {
+    return this.#several?.size ?? (this.#only === null ? 0 : 1);
+  }
+
+  get(key: HolderKey): Mutable<Grant> | undefined {
+    return this.#only !== null && holderKey(this.#only) === key ? this.#only : this.#several?.get(key);
+  }
+
+  add(grant: Mutable<Grant>): void {
+    if (this.#only !== null)
+      this.#several = new ChurnMap<HolderKey, Mutable<Grant>>().set(holderKey(this.#only), this.#only);
+    this.#only = this.#several === null ? grant : null;
+    this.#several?.set(holderKey(grant), grant);
+  }
+
+  delete(key: HolderKey): boolean {
+    if (this.#several !== null) return this.#several.delete(key);
+    if (this.get(key) === undefined) return false;
+    this.#only = null;
+    return true;
+  }
+
+  values(): Iterable<Mutable<Grant>> {
+    return this.#several?.values() ?? (this.#only === null ? [] : [this.#only]);
+  }
+}
+
 export interface LockRecord {
   readonly name: string;
-  /** By holder, in the order of their tokens. */
-  readonly grants: ChurnMap<HolderKey, Mutable<Grant>>;
+  readonly grants: Grants;
   /** The shared empty queue, until the first waiter comes. */
   waiters: ChurnMap<HolderKey, WaiterRecord>;
   head: WaiterRecord | null;
@@ -79,4 +114,34 @@ export function* queue(lock: LockRecord): Generator<WaiterRecord> {
 export function waiterOf(record: Waiter): Waiter {
   const { session, owner, lock, sequence, ttlMs, resendMs } = record;
   return { session, owner, lock, sequence, ttlMs, resendMs, ...sharingOf(record) };
+}
+
+/** Waiters that have fallen silent, by lock. They leave the queue when the lock passes on. */
+export type SilentByLock = ReadonlyMap<string, readonly Holder[]>;
+
+const NOBODY_SILENT: SilentByLock = new Map();
+
+export function bySilentLock(silent: readonly SilentWaiter[]): SilentByLock {
+  if (silent.length === 0) return NOBODY_SILENT;
+  const byLock = new Map<string, Holder[]>();
+  for (const waiter of silent) {
+    const known = byLock.get(waiter.lock);
+    if (known === undefined) byLock.set(waiter.lock, [waiter]);
+    else known.push(waiter);
+  }
+  return byLock;
+}
+
+export function waiterImageOf({
+  session,
+  owner,
+  sequence,
+  ttlMs,
+  resendMs,
+  place,
+  mode,
+  slots,
+}: WaiterRecord): LockImage['waiters'][number] {
+  const waiter = { session, owner, sequence, ttlMs, resendMs, place, mode };
+  return slots === undefined ? waiter : { ...waiter, slots };
 }

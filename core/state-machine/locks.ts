@@ -27,13 +27,16 @@ import {
   allowedByAll,
   exclusiveToken,
   fits,
+  Grants,
   holderKey,
   type LockRecord,
   type Mutable,
   NOBODY,
   queue,
+  type SilentByLock,
   sharingOf,
   type WaiterRecord,
+  waiterImageOf,
   waiterOf,
 } from './lock-records.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -49,17 +52,16 @@ export interface LockState {
   readonly waiters: readonly Waiter[];
 }
 
-/** Waiters that have fallen silent, by lock. They leave the queue when the lock passes on. */
-export type SilentByLock = ReadonlyMap<string, readonly Holder[]>;
-
 type Acquire = Extract<Operation, { type: 'acquire' }>;
 
 export class Locks {
   #nextToken = 1;
   readonly #locks = new ChurnMap<string, LockRecord>();
-  #names = new SortedNames();
+  readonly #names = new SortedNames();
   readonly #byToken = new ChurnMap<number, Mutable<Grant>>();
   readonly #bySession = new ChurnMap<number, SessionRecord>();
+  /** The locks that have waiters. */
+  readonly #contended = new ChurnSet<LockRecord>();
   #waiters = 0;
 
   get nextToken(): number {
@@ -232,6 +234,10 @@ export class Locks {
     return this.#bySession.get(session)?.grants ?? [];
   }
 
+  *queueLengths(): Generator<readonly [string, number]> {
+    for (const { name, waiters } of this.#contended) yield [name, waiters.size];
+  }
+
   one(name: string): LockState | null {
     const lock = this.#locks.get(name);
     if (lock === undefined) return null;
@@ -265,8 +271,12 @@ export class Locks {
   *#images(): Generator<LockImage> {
     for (const name of this.#names.from('')) {
       const lock = this.#locks.get(name) as LockRecord;
-      const grants = Array.from(lock.grants.values(), ({ lock: _, ...grant }) => grant);
-      const waiters = Array.from(queue(lock), ({ lock: _, previous, next, ...waiter }) => waiter);
+      const grants: LockImage['grants'][number][] = [];
+      for (const { session, owner, token, depth, ttlMs, mode, slots } of lock.grants.values()) {
+        const grant = { session, owner, token, depth, ttlMs, mode };
+        grants.push(slots === undefined ? grant : { ...grant, slots });
+      }
+      const waiters = lock.head === null ? [] : Array.from(queue(lock), waiterImageOf);
       yield { lock: name, grants, waiters };
     }
   }
@@ -293,18 +303,10 @@ export class Locks {
     yield* each(this.#bySession.values(), sort, ({ grants, waiters }) => grants.size + waiters.size);
   }
 
-  clear(): void {
-    this.#locks.clear();
-    this.#names = new SortedNames();
-    this.#byToken.clear();
-    this.#bySession.clear();
-    this.#waiters = 0;
-  }
-
   #make(name: string): LockRecord {
     const lock: LockRecord = {
       name,
-      grants: new ChurnMap(),
+      grants: new Grants(),
       waiters: NOBODY,
       head: null,
       tail: null,
@@ -327,7 +329,7 @@ export class Locks {
   }
 
   #insert(lock: LockRecord, grant: Mutable<Grant>): void {
-    lock.grants.set(holderKey(grant), grant);
+    lock.grants.add(grant);
     lock.holdersMax = Math.min(lock.holdersMax, allowedByAll([grant]));
     this.#byToken.set(grant.token, grant);
     this.#sessionOf(grant.session).grants.add(grant);
@@ -354,6 +356,7 @@ export class Locks {
     if (lock.waiters === NOBODY) lock.waiters = new ChurnMap();
     lock.waiters.set(holderKey(waiter), record);
     this.#sessionOf(waiter.session).waiters.add(record);
+    this.#contended.add(lock);
     this.#waiters++;
   }
 
@@ -368,6 +371,7 @@ export class Locks {
     waiter.next = null;
     this.#sessionOf(waiter.session).waiters.delete(waiter);
     this.#forgetIdle(waiter.session);
+    if (lock.head === null) this.#contended.delete(lock);
     this.#waiters--;
     draft.unqueued.push(waiterOf(waiter));
   }

@@ -25,7 +25,6 @@ import type {
   RequestState,
   SessionProfile,
   Sharing,
-  SilentWaiter,
   Waiter,
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
@@ -35,7 +34,8 @@ import { checkImageInSteps } from './invariants.ts';
 import type { Keeps } from './keeps.ts';
 import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
-import { type LockState, Locks, type SilentByLock } from './locks.ts';
+import { bySilentLock, type SilentByLock } from './lock-records.ts';
+import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
 import { Sessions } from './sessions.ts';
 import { type TableUsage, usageOf } from './usage.ts';
@@ -119,11 +119,6 @@ export class Machine {
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
     };
-  }
-
-  /** Frees the memory of the largest table. The machine is about to be replaced, and must not be used any more. */
-  dropLocks(): void {
-    this.#locks.clear();
   }
 
   /** Executes one committed command. `term` is the term of its entry. */
@@ -261,9 +256,14 @@ export class Machine {
     return { locks: items, more };
   }
 
-  /** All locks that are held, by name. A new leader uses them to start its leases and to listen for waiters. */
+  /** All locks that are held, by name. */
   locks(): Iterable<LockState> {
     return this.#locks.after('');
+  }
+
+  /** The number of waiters of each lock that has any. */
+  queueLengths(): Iterable<readonly [string, number]> {
+    return this.#locks.queueLengths();
   }
 
   /** The current grant with this token, or null. */
@@ -469,19 +469,6 @@ export class Machine {
     this.#locks.cancel(lock, { session, owner }, silent, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }
-}
-
-const NOBODY_SILENT: SilentByLock = new Map();
-
-function bySilentLock(silent: readonly SilentWaiter[]): SilentByLock {
-  if (silent.length === 0) return NOBODY_SILENT;
-  const byLock = new Map<string, Holder[]>();
-  for (const waiter of silent) {
-    const known = byLock.get(waiter.lock);
-    if (known === undefined) byLock.set(waiter.lock, [waiter]);
-    else known.push(waiter);
-  }
-  return byLock;
 }
 
 /** Returns the first `limit` items, but at least one if there is one, and whether there are more. */

@@ -3,13 +3,15 @@
 import type { Logger } from '../base/ports.ts';
 import { asError, type FileSystem } from './file-system.ts';
 import { HandleCache } from './handle-cache.ts';
-import type { Snapshot } from './interface.ts';
+import type { Backlog, Snapshot } from './interface.ts';
 import { type RecoveredRecords, recoverRecords } from './record-recovery.ts';
 import { readSnapshot } from './snapshot-file.ts';
 import { type RecoveredLog, recoverLog } from './wal-recovery.ts';
 
 export interface Contents {
   readonly snapshot: Snapshot | null;
+  /** Null unless `streams` was given. */
+  readonly backlog: Backlog | null;
   /** The entries after the snapshot, and the segments that hold them. */
   readonly log: RecoveredLog;
   /** The logs' records up to the snapshot. */
@@ -26,16 +28,30 @@ export async function readContents(
   options: {
     readonly storageId: string;
     readonly logger: Logger;
+    /** Keeps neither the snapshot's state nor the older part of a long log in memory. */
+    readonly streams?: boolean;
     readonly verifyBytesMax?: number;
     /** If there are more logs than this, their files are compared later. Without it, all are compared. */
     readonly logsMax?: number;
   },
 ): Promise<Contents> {
-  const { storageId, logger, ...limits } = options;
-  const { stored, leftovers } = await readSnapshot(fileSystem, storageId);
+  const { storageId, logger, streams = false, ...limits } = options;
+  const { stored, leftovers } = await readSnapshot(fileSystem, storageId, streams);
   const snapshot = stored?.snapshot ?? null;
   const position = stored === null ? null : { ...stored.snapshot, segment: stored.segment };
-  const log = await recoverLog(fileSystem, { storageId, snapshot: position });
+  const source = { storageId, snapshot: position };
+  const log = await recoverLog(fileSystem, streams ? { ...source, onSkipped: async () => {} } : source);
+  const { skipped } = log;
+  const backlog: Backlog | null = !streams
+    ? null
+    : {
+        stateBytes: stored?.stateBytes ?? 0,
+        readState: stored?.readState ?? (async () => {}),
+        configuration: skipped?.configuration ?? null,
+        readEntries: async (onSkipped) => {
+          if (skipped !== null) await recoverLog(fileSystem, { ...source, onSkipped });
+        },
+      };
   const generations = stored?.generations ?? new Map<number, number>();
   const handles = new HandleCache(fileSystem, {
     onError: (error) => logger.log('warn', 'a file could not be closed', { problem: asError(error).message }),
@@ -43,7 +59,7 @@ export async function readContents(
   try {
     const manifest = { logs: snapshot?.logs ?? [], generations };
     const records = await recoverRecords({ fileSystem, handles }, manifest, limits);
-    return { snapshot, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
+    return { snapshot, backlog, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
   } catch (error) {
     await handles.close();
     throw error;

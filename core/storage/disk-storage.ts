@@ -20,18 +20,21 @@ import type { Clock, Entropy, Logger } from '../base/ports.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
 import { readContents } from './contents.ts';
+import { freshCounters } from './counters.ts';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { fileNames } from './file-names.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './file-system.ts';
 import type { HandleCache } from './handle-cache.ts';
 import { openIdentity } from './identity.ts';
 import type {
+  DiskRoom,
   Durable,
   NewSnapshot,
   RecordsState,
   Recovered,
   RetentionSource,
   SpaceState,
+  StateSource,
   Storage,
   StorageCounters,
   WriteNumber,
@@ -41,12 +44,12 @@ import { refuseOtherThings } from './own-directory.ts';
 import { FILES_DIRECTORY, STORE_DIRECTORY } from './record-file.ts';
 import { RecordStore } from './record-store.ts';
 import { setAside } from './set-aside.ts';
-import { removeSnapshot, SNAPSHOT_DIRECTORY, writeSnapshot } from './snapshot-file.ts';
+import { removeSnapshot, SNAPSHOT_DIRECTORY, type StoredSnapshot, writeSnapshot } from './snapshot-file.ts';
 import { ClosingError, Space } from './space.ts';
+import { SpoolFile } from './spool.ts';
 import { Wal } from './wal.ts';
 import { segmentName, WAL_DIRECTORY } from './wal-format.ts';
 import type { RecoveredLog } from './wal-recovery.ts';
-import { SYNC_BUCKETS_MS } from './wal-segments.ts';
 import { settleLog } from './wal-settle.ts';
 
 export interface StorageOptions {
@@ -65,25 +68,14 @@ export interface StorageOptions {
   readonly logsCheckedMax?: number;
   /** True if other servers have copies. Damaged files are then moved aside, and the directory begins anew. */
   readonly setsDamageAside?: boolean;
-}
-
-function freshCounters(): StorageCounters {
-  return {
-    bytesWritten: 0,
-    writes: 0,
-    syncs: 0,
-    snapshots: 0,
-    noSpace: 0,
-    syncBuckets: SYNC_BUCKETS_MS.map(() => 0),
-    syncMsMax: 0,
-    syncMsSum: 0,
-    snapshotBytes: 0,
-  };
+  /** True if the caller reads `recovered.backlog`. A large state and a long log then stay on the disk until it does. */
+  readonly streams?: boolean;
 }
 
 class DiskStorage implements Storage {
   recovered: Recovered;
   readonly isBehind: boolean;
+  readonly spool: SpoolFile;
   readonly counters: StorageCounters;
   readonly #fileSystem: FileSystem;
   readonly #space: Space;
@@ -117,12 +109,13 @@ class DiskStorage implements Storage {
     this.counters = counters;
     this.#fileSystem = fileSystem;
     this.#space = space;
+    this.spool = new SpoolFile(fileSystem);
     this.#handles = handles;
     this.#lock = parts.lock;
     const { index, term, machine } = recovered.snapshot ?? { index: 0, term: 0, machine: [] };
     this.#snapshotIndex = index;
     this.#recoveredIndex = recovered.entries.at(-1)?.index ?? index;
-    counters.snapshotBytes = machine.length;
+    counters.snapshotBytes = recovered.backlog?.stateBytes ?? machine.length;
     const onFatal = (error: unknown) => this.#fail(error);
     space.onError(onFatal);
     this.#wal = new Wal({
@@ -187,6 +180,14 @@ class DiskStorage implements Storage {
     return this.#space.freeBytes;
   }
 
+  get room(): DiskRoom {
+    return this.#space.room(this.#records.bufferedBytes, this.#wal.fileBytes);
+  }
+
+  expectSnapshot(bytes: number): void {
+    this.#space.expectSnapshot(bytes);
+  }
+
   get logBytes(): number {
     return this.#wal.logBytes;
   }
@@ -243,8 +244,9 @@ class DiskStorage implements Storage {
       snapshot.index >= this.#snapshotIndex,
       () => `a snapshot at ${snapshot.index} behind the present one`,
     );
-    if (snapshot.index === this.#snapshotIndex) return true;
-    const work = this.#save(snapshot).catch((error) => {
+    if (snapshot.index === this.#snapshotIndex && this.replacedBytes === 0) return true;
+    const saving = this.#save(snapshot).finally(() => this.#space.unclaim());
+    const work = saving.catch((error) => {
       // The storage was closed while the snapshot waited for room. The previous snapshot stays valid.
       if (error instanceof ClosingError) return false;
       this.#fail(error);
@@ -288,7 +290,7 @@ class DiskStorage implements Storage {
     const before = this.#snapshotIndex;
     this.#snapshotIndex = snapshot.index;
     await this.#wal.removeCovered(snapshot.index);
-    if (before > 0) await removeSnapshot(this.#fileSystem, before);
+    if (before > 0 && before !== snapshot.index) await removeSnapshot(this.#fileSystem, before);
     await this.#records.retire();
     this.counters.snapshots += 1;
     this.counters.snapshotBytes = (await snapshot.machine).length;
@@ -312,20 +314,33 @@ class DiskStorage implements Storage {
     }
     const machine = await snapshot.machine;
     for (;;) {
-      try {
-        const stored = { snapshot: { ...snapshot, machine }, segment: this.#wal.segment, generations };
-        const { storageId } = this.recovered;
-        await writeSnapshot(this.#fileSystem, stored, { storageId, onStep: () => this.#assertOpen() });
+      const fits = await this.#space.claim(machine.length);
+      if (
+        fits &&
+        (await this.#tryWriting({
+          snapshot: { ...snapshot, machine },
+          segment: this.#wal.segment,
+          generations,
+        }))
+      )
         return true;
-      } catch (error) {
-        if (!isNoSpace(error)) throw error;
-        this.counters.noSpace += 1;
-        // The ballast is for writes that must succeed. A state that would not fit even with all of it gets none.
-        const fits = await this.#space.couldHold(machine.length);
-        if (fits && (await this.#space.makeRoom(machine.length))) continue;
-        if (!options.waits) return false;
-        await this.#space.waitForRoom(machine.length);
-      }
+      this.counters.noSpace += 1;
+      // The ballast is for writes that must succeed. A state that would not fit even with all of it gets none.
+      if (fits && (await this.#space.makeRoom(machine.length))) continue;
+      if (!options.waits) return false;
+      await this.#space.waitForRoom(machine.length);
+    }
+  }
+
+  /** Returns false if the disk was full. */
+  async #tryWriting(stored: StoredSnapshot<StateSource>): Promise<boolean> {
+    try {
+      const { storageId } = this.recovered;
+      await writeSnapshot(this.#fileSystem, stored, { storageId, onStep: () => this.#assertOpen() });
+      return true;
+    } catch (error) {
+      if (isNoSpace(error)) return false;
+      throw error;
     }
   }
 
@@ -342,7 +357,8 @@ class DiskStorage implements Storage {
     // Operations that wait for room now fail. Their data was never reported durable.
     await this.#space.close();
     this.#records.closing();
-    await this.#saving?.catch(() => {});
+    await Promise.allSettled([this.#saving]);
+    await this.spool.clear().catch(() => {});
     await this.#records.close();
     try {
       await this.#wal.close({ seal: this.#fatal === null });
@@ -404,17 +420,19 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
   const { storageId, fresh } = await openIdentity(fileSystem, entropy);
   const verify = options.verifyBytesMax === undefined ? {} : { verifyBytesMax: options.verifyBytesMax };
   const logsMax = options.logsCheckedMax ?? LOGS_CHECKED_AT_OPEN_MAX;
-  const contents = await readContents(fileSystem, { storageId, logger, logsMax, ...verify });
+  const { streams = false } = options;
+  const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verify });
   const { snapshot, log, handles, leftovers } = contents;
   // Everything is sound. From here on the directory is changed.
   await settleLog(fileSystem, log);
   for (const path of leftovers) await fileSystem.remove(path);
   const fileName = await fileNames(fileSystem);
-  const space = new Space({ fileSystem, clock, entropy, logger });
+  const writtenBytes = (): number => opening.counters.bytesWritten;
+  const space = new Space({ fileSystem, clock, entropy, logger, writtenBytes });
   const { segmentBytes = SEGMENT_BYTES, setsDamageAside = false } = options;
   const parts = { ...opening, clock, logger, fileName, handles, space };
   const records = await RecordStore.open({ ...parts, segmentBytes, setsDamageAside }, contents.records);
-  await space.open({ reserveBytes: options.reserveBytes ?? null, fresh });
+  await space.open({ reserveBytes: options.reserveBytes ?? null });
   if (log.cutBytes > 0) {
     logger.log('warn', 'cut a torn batch off the log', {
       segment: segmentName(log.header.number),
@@ -427,6 +445,7 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
     hardState: log.hardState,
     snapshot,
     entries: log.entries,
+    ...(contents.backlog && { backlog: contents.backlog }),
     sealed: log.sealed,
     cutBytes: log.cutBytes,
   };

@@ -10,6 +10,7 @@
  * - A write or sync that fails is fatal and never retried. The only exception is "no space".
  */
 
+import type { ByteSource } from '../base/byte-streams.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect, Keep, LogInfo } from '../state-machine/commands.ts';
 
@@ -30,8 +31,33 @@ export interface Snapshot {
 
 /** A snapshot to be saved. The machine's bytes may come later, since a large state is encoded in steps. */
 export type NewSnapshot = Omit<Snapshot, 'machine'> & {
-  readonly machine: Uint8Array | Promise<Uint8Array>;
+  readonly machine: StateSource | Promise<StateSource>;
 };
+
+export type StateSource = ByteSource | Spool;
+
+/** A temporary file for the leader's state. Operations take effect in the order of their calls. */
+export interface Spool {
+  readonly length: number;
+  /** Resolves to false if the disk is full. */
+  append(bytes: Uint8Array): Promise<boolean>;
+  subarray(start: number, end: number): Promise<Uint8Array>;
+  /** Removes the file. */
+  clear(): Promise<void>;
+}
+
+/**
+ * What a start has checked but not kept in memory: the snapshot's state, and the older part of a long log. Read it
+ * before the first write.
+ */
+export interface Backlog {
+  readonly stateBytes: number;
+  readState(take: (chunk: Uint8Array) => void): Promise<void>;
+  /** Reads the entries between the snapshot and `Recovered.entries`, in order. All of them are committed. */
+  readEntries(take: (entries: readonly LogEntry[]) => Promise<void>): Promise<void>;
+  /** The newest configuration among those entries. */
+  readonly configuration: LogEntry | null;
+}
 
 /** What the server found on the disk at start, after torn tails were cut. */
 export interface Recovered {
@@ -41,8 +67,10 @@ export interface Recovered {
   readonly fresh: boolean;
   readonly hardState: HardState;
   readonly snapshot: Snapshot | null;
-  /** All entries after the snapshot, in order, without gaps. */
+  /** All entries after the snapshot and the backlog, in order, without gaps. */
   readonly entries: readonly LogEntry[];
+  /** Only if the storage was opened with `streams`. The snapshot's `machine` is then empty. */
+  readonly backlog?: Backlog;
   /** True if the last stop was a clean one. */
   readonly sealed: boolean;
   /** How many bytes of a torn tail were cut; usually 0. */
@@ -51,8 +79,8 @@ export interface Recovered {
 
 /** Drops the state and the entries, which may take hundreds of megabytes. */
 export function withoutContent(recovered: Recovered): Recovered {
-  const { snapshot } = recovered;
-  return { ...recovered, snapshot: snapshot && { ...snapshot, machine: new Uint8Array() }, entries: [] };
+  const { snapshot, backlog: _, ...rest } = recovered;
+  return { ...rest, snapshot: snapshot && { ...snapshot, machine: new Uint8Array() }, entries: [] };
 }
 
 /** The state of a log's records in the files. `bytes` includes trimmed records. */
@@ -75,6 +103,20 @@ export interface Durable {
  * - 'full': even the reserve is used up. Writes wait and are retried when there is room.
  */
 export type SpaceState = 'ok' | 'low' | 'full';
+
+export interface DiskRoom {
+  /**
+   * How much the data may still grow without using the reserve. Counts the records that are not written yet, but not
+   * queued log entries. Negative while the reserve is in use.
+   */
+  readonly bytes: number;
+  /** The size of the reserve, without the part that is set aside for a snapshot. */
+  readonly reserveBytes: number;
+  /** Less than a tenth of the file system is free. */
+  readonly isScarce: boolean;
+  /** The size of the write-ahead log's files. Beside `logBytes` they hold headers, and entries that a snapshot covers. */
+  readonly walBytes: number;
+}
 
 export interface StorageCounters {
   bytesWritten: number;
@@ -123,12 +165,16 @@ export interface Storage {
   readonly syncP99Ms: number;
   readonly space: SpaceState;
   readonly freeBytes: number;
+  readonly room: DiskRoom;
+  readonly spool: Spool;
+  /** The next snapshot will have about this size. The reserve grows so that it fits on a full disk too. */
+  expectSnapshot(bytes: number): void;
   /** Bytes of log entries since the last snapshot. The server decides by this when the next snapshot is due. */
   readonly logBytes: number;
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
   readonly replacedBytes: number;
 
-  /** Called once, before any entry is applied. Without a source, storage writes the files of cluster version 4. */
+  /** Called before any entry is applied. Without a source, storage writes the files of cluster version 4. */
   setRetentionSource(source: RetentionSource): void;
   /**
    * Queues changes to the record files. They are written later, in the order given. Never waits. `index` is the entry
@@ -191,7 +237,7 @@ export interface Storage {
    *
    * The caller saves one snapshot at a time. `logs` must match the effects given to applyFiles so far, so the caller
    * takes the snapshot and calls this in the same turn. Resolves to false if there was no room, or if the storage was
-   * closed meanwhile. Nothing is lost then.
+   * closed meanwhile. Nothing is lost then. A second snapshot at one index is written only if it frees records.
    */
   saveSnapshot(snapshot: NewSnapshot): Promise<boolean>;
   /** Writes everything out, seals the log to mark a clean stop, and closes the files. */

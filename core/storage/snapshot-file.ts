@@ -20,12 +20,12 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { decode, equalBytes, hex, Reader, unhex, utf8, Writer } from '../base/bytes.ts';
+import { decode, discard, equalBytes, hex, Reader, unhex, utf8, Writer } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
-import { FILE_CHUNK_BYTES, LOGS_MAX, SNAPSHOT_SYNC_BYTES } from '../base/limits.ts';
+import { LOGS_MAX, SNAPSHOT_SYNC_BYTES } from '../base/limits.ts';
 import type { LogInfo } from '../state-machine/commands.ts';
-import { type FileSystem, readWhole, TEMPORARY_SUFFIX, writeAtomically } from './file-system.ts';
-import { DamageError, type Snapshot } from './interface.ts';
+import { type FileSystem, type OpenFile, TEMPORARY_SUFFIX, writeAtomically } from './file-system.ts';
+import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 /**
@@ -40,10 +40,12 @@ const VERSION = 1;
 const PREFIX_BYTES = MAGIC.length + 4 + 8 + 4 + 4;
 const NAME_BYTES_MAX = 64;
 const CONFIGURATION_BYTES_MAX = 1_048_576;
+/** A state is encoded and written in chunks of this size, so that none blocks the event loop for long. */
+const CHUNK_BYTES = 262_144;
 
 /** A snapshot, and what the disk stores with it. */
-export interface StoredSnapshot {
-  readonly snapshot: Snapshot;
+export interface StoredSnapshot<Machine = Uint8Array> {
+  readonly snapshot: Omit<Snapshot, 'machine'> & { readonly machine: Machine };
   readonly segment: number;
   /** The generation of each log's files that the manifest names, by log id. */
   readonly generations: ReadonlyMap<number, number>;
@@ -53,7 +55,7 @@ function snapshotPath(index: number): string {
   return `${SNAPSHOT_DIRECTORY}/${String(index).padStart(16, '0')}.snapshot`;
 }
 
-function encodeManifest(stored: StoredSnapshot, storageId: string): Uint8Array {
+function encodeManifest(stored: StoredSnapshot<StateSource>, storageId: string): Uint8Array {
   const { snapshot } = stored;
   const identity = unhex(storageId);
   assert(identity !== null && identity.length === 16, () => `storage id "${storageId}"`);
@@ -107,7 +109,7 @@ function readManifest(reader: Reader): Manifest {
  */
 export async function writeSnapshot(
   fileSystem: FileSystem,
-  stored: StoredSnapshot,
+  stored: StoredSnapshot<StateSource>,
   { storageId, onStep }: { readonly storageId: string; readonly onStep: () => void },
 ): Promise<void> {
   const { machine, index } = stored.snapshot;
@@ -116,13 +118,12 @@ export async function writeSnapshot(
   await writeAtomically(fileSystem, { directory: SNAPSHOT_DIRECTORY, name: path }, async (file) => {
     await file.write(manifest, PREFIX_BYTES);
     let checksum = crc32c(manifest);
-    // Writes in steps, so that a large snapshot does not block the event loop.
-    for (let at = 0; at < machine.length; at += FILE_CHUNK_BYTES) {
+    for (let at = 0; at < machine.length; at += CHUNK_BYTES) {
       onStep();
       // A single sync of a large state would hold up a stop, and other writes, for as long as a card needs for all of
       // it.
       if (at > 0 && at % SNAPSHOT_SYNC_BYTES === 0) await file.sync();
-      const chunk = machine.subarray(at, at + FILE_CHUNK_BYTES);
+      const chunk = await machine.subarray(at, at + CHUNK_BYTES);
       checksum = crc32c(chunk, checksum);
       await file.write(chunk, PREFIX_BYTES + manifest.length + at);
     }
@@ -136,32 +137,102 @@ export async function writeSnapshot(
   });
 }
 
-function decodeSnapshot(path: string, bytes: Uint8Array, storageId: string): StoredSnapshot {
+export interface FoundSnapshot extends StoredSnapshot {
+  readonly stateBytes: number;
+  /** Reads the state from the file again. */
+  readState(take: (chunk: Uint8Array) => void): Promise<void>;
+}
+
+function decodePrefix(path: string, bytes: Uint8Array, fileBytes: number) {
   if (bytes.length < PREFIX_BYTES) throw new DamageError('the header is cut off', path, bytes.length);
-  const reader = new Reader(bytes.subarray(0, PREFIX_BYTES));
+  const reader = new Reader(bytes);
   if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) throw new DamageError('not a snapshot', path, 0);
-  const manifestSize = reader.u32();
-  const machineSizeAt = reader.position;
-  const machineSizeView = new DataView(bytes.buffer, bytes.byteOffset + machineSizeAt, 8);
-  const machineSize = machineSizeView.getUint32(0, true) + machineSizeView.getUint32(4, true) * 0x1_0000_0000;
-  reader.raw(8);
+  const manifestBytes = reader.u32();
+  const stateBytes = reader.u32() + reader.u32() * 0x1_0000_0000;
   const checksum = reader.u32();
   if (crc32c(bytes, 0, 0, PREFIX_BYTES - 4) !== reader.u32()) {
     throw new DamageError('the header does not match its checksum', path, 0);
   }
-  if (bytes.length !== PREFIX_BYTES + manifestSize + machineSize) {
+  const expected = PREFIX_BYTES + manifestBytes + stateBytes;
+  if (fileBytes !== expected) {
     throw new DamageError(
-      `it is ${bytes.length} bytes long instead of ${PREFIX_BYTES + manifestSize + machineSize}`,
+      `it is ${fileBytes} bytes long instead of ${expected}`,
       path,
-      Math.min(bytes.length, PREFIX_BYTES + manifestSize + machineSize),
+      Math.min(fileBytes, expected),
     );
   }
-  if (crc32c(bytes, 0, PREFIX_BYTES) !== checksum) {
-    throw new DamageError('the contents do not match their checksum', path, PREFIX_BYTES);
+  return { manifestBytes, stateBytes, checksum };
+}
+
+async function readRange(file: OpenFile, start: number, length: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(length);
+  return bytes.subarray(0, await file.read(bytes, start));
+}
+
+async function readChunks(
+  file: OpenFile,
+  { start, end }: { readonly start: number; readonly end: number },
+  take: (chunk: Uint8Array) => void,
+): Promise<void> {
+  for (let at = start; at < end; at += CHUNK_BYTES)
+    take(await readRange(file, at, Math.min(CHUNK_BYTES, end - at)));
+}
+
+async function reading<T>(
+  fileSystem: FileSystem,
+  path: string,
+  use: (file: OpenFile) => Promise<T>,
+): Promise<T> {
+  const file = await fileSystem.open(path, 'read');
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
   }
-  const decoded = decode(bytes.subarray(PREFIX_BYTES, PREFIX_BYTES + manifestSize), readManifest);
+}
+
+async function loadSnapshot(
+  fileSystem: FileSystem,
+  {
+    path,
+    storageId,
+    streams,
+  }: { readonly path: string; readonly storageId: string; readonly streams: boolean },
+): Promise<FoundSnapshot> {
+  const end = (await fileSystem.status(path))?.size ?? 0;
+  return reading(fileSystem, path, async (file) => {
+    const { manifestBytes, stateBytes, checksum } = decodePrefix(
+      path,
+      await readRange(file, 0, PREFIX_BYTES),
+      end,
+    );
+    const manifest = await readRange(file, PREFIX_BYTES, manifestBytes);
+    const range = { start: end - stateBytes, end };
+    const machine = streams ? new Uint8Array() : await readRange(file, range.start, stateBytes);
+    let found = crc32c(machine, crc32c(manifest));
+    if (streams) {
+      await readChunks(file, range, (chunk) => {
+        found = crc32c(chunk, found);
+        discard(chunk);
+      });
+    }
+    if (found !== checksum)
+      throw new DamageError('the contents do not match their checksum', path, PREFIX_BYTES);
+    const { snapshot, segment, generations } = decodeManifest(path, manifest, storageId);
+    return {
+      snapshot: { ...snapshot, machine },
+      segment,
+      generations,
+      stateBytes,
+      readState: (take) => reading(fileSystem, path, (again) => readChunks(again, range, take)),
+    };
+  });
+}
+
+function decodeManifest(path: string, bytes: Uint8Array, storageId: string): Manifest {
+  const decoded = decode(bytes, readManifest);
   if (!decoded.ok) throw new DamageError(decoded.problem, path, PREFIX_BYTES);
-  const { snapshot, segment, generations } = decoded.value;
+  const { snapshot } = decoded.value;
   if (decoded.value.storageId !== storageId) {
     throw new DamageError(
       `it belongs to storage ${decoded.value.storageId}, the directory to ${storageId}`,
@@ -172,18 +243,18 @@ function decodeSnapshot(path: string, bytes: Uint8Array, storageId: string): Sto
   if (snapshotPath(snapshot.index) !== path) {
     throw new DamageError(`it is the snapshot at entry ${snapshot.index} under another's name`, path, 0);
   }
-  return {
-    snapshot: { ...snapshot, machine: bytes.subarray(PREFIX_BYTES + manifestSize) },
-    segment,
-    generations,
-  };
+  return decoded.value;
 }
 
-/** Reads the newest snapshot. `leftovers` are older and unfinished snapshots to remove. Changes nothing. */
+/**
+ * Reads the newest snapshot. `leftovers` are older and unfinished snapshots to remove. Changes nothing. With `streams`
+ * the state is checked but not kept.
+ */
 export async function readSnapshot(
   fileSystem: FileSystem,
   storageId: string,
-): Promise<{ readonly stored: StoredSnapshot | null; readonly leftovers: readonly string[] }> {
+  streams = false,
+): Promise<{ readonly stored: FoundSnapshot | null; readonly leftovers: readonly string[] }> {
   const names: string[] = [];
   const leftovers: string[] = [];
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
@@ -198,7 +269,7 @@ export async function readSnapshot(
   for (const name of names) leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
   if (newest === undefined) return { stored: null, leftovers };
   const path = `${SNAPSHOT_DIRECTORY}/${newest}`;
-  return { stored: decodeSnapshot(path, await readWhole(fileSystem, path), storageId), leftovers };
+  return { stored: await loadSnapshot(fileSystem, { path, storageId, streams }), leftovers };
 }
 
 /** Removes the snapshot at `index` after a newer one has become durable. */

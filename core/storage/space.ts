@@ -1,11 +1,12 @@
 /**
  * Watches the free space on the disk and manages the ballast. The ballast is the file `reserve`, filled with real data.
  * When a write meets a full disk, the ballast shrinks step by step. So releases, expiries and votes can still be
- * written while other data fills the disk.
+ * written while other data fills the disk. Only a snapshot frees space, so the ballast grows with the state: it always
+ * covers the next snapshot too.
  *
  * Invariants:
- * - The ballast never grows beyond its size, and is never refilled while a write waits.
- * - It is refilled only if twice the missing bytes are free, so that as much again stays free.
+ * - The ballast never grows beyond its size, and is never refilled while a write waits or a snapshot is written.
+ * - It is refilled in steps, each only if twice its size is free, so that as much again stays free.
  * - Without ballast a write waits until there is room. Nothing is lost meanwhile.
  */
 
@@ -20,9 +21,12 @@ import {
 } from '../base/limits.ts';
 import type { Clock, Entropy, Logger, Timer } from '../base/ports.ts';
 import { type FileSystem, isNoSpace } from './file-system.ts';
-import type { SpaceState } from './interface.ts';
+import type { DiskRoom, SpaceState } from './interface.ts';
 
 export const BALLAST_NAME = 'reserve';
+
+/** The size of the next snapshot is an estimate. */
+const SNAPSHOT_MARGIN = 9 / 8;
 
 /** The storage was closed while an operation waited for room. */
 export class ClosingError extends Error {
@@ -34,7 +38,14 @@ export class Space {
   readonly #clock: Clock;
   readonly #entropy: Entropy;
   readonly #logger: Logger;
-  #ballastWanted = 0;
+  readonly #writtenBytes: () => number;
+  /** The ballast of a small state, and what a large one adds to it. */
+  #reserveBytes = 0;
+  #extraBytes = 0;
+  /** The size of the snapshot that is being written. */
+  #claimedBytes = 0;
+  #totalBytes = 0;
+  #writtenAtCheck = 0;
   #ballast = 0;
   #freeBytes = 0;
   #checkedAt = 0;
@@ -56,24 +67,29 @@ export class Space {
     readonly clock: Clock;
     readonly entropy: Entropy;
     readonly logger: Logger;
+    /** How many bytes the storage has written so far. */
+    readonly writtenBytes: () => number;
   }) {
+    this.#writtenBytes = options.writtenBytes;
     this.#fileSystem = options.fileSystem;
     this.#clock = options.clock;
     this.#entropy = options.entropy;
     this.#logger = options.logger;
   }
 
-  /** Finds the ballast. In a new directory, creates it if there is room. */
-  async open(options: { readonly reserveBytes: number | null; readonly fresh: boolean }): Promise<void> {
+  /** Finds the ballast, and creates or refills it if there is room. */
+  async open(options: { readonly reserveBytes: number | null }): Promise<void> {
     const { freeBytes, totalBytes } = await this.#fileSystem.space('.');
     const fitting = Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_FRACTION));
-    this.#ballastWanted = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, fitting);
+    this.#totalBytes = totalBytes;
+    this.#writtenAtCheck = this.#writtenBytes();
+    this.#reserveBytes = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, fitting);
     this.#freeBytes = freeBytes;
     this.#checkedAt = this.#clock.now();
     this.#ballast = (await this.#fileSystem.status(BALLAST_NAME))?.size ?? 0;
-    if (this.#ballast > this.#ballastWanted) await this.#resize(this.#ballastWanted);
-    if (options.fresh) await this.#inTurn(() => this.#refill());
-    else this.refresh();
+    // Until the server knows the size of its state again, the ballast stays as large as it was.
+    this.#extraBytes = Math.max(0, this.#ballast - this.#reserveBytes);
+    await this.#inTurn(() => this.#refill());
     this.#report();
   }
 
@@ -92,9 +108,41 @@ export class Space {
     return this.#freeBytes;
   }
 
+  /** `pendingBytes` are certain to be written. */
+  room(pendingBytes: number, walBytes: number): DiskRoom {
+    this.refresh();
+    const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenAtCheck) - pendingBytes;
+    return {
+      bytes,
+      walBytes,
+      reserveBytes: this.#reserveBytes,
+      isScarce: this.#freeBytes < this.#totalBytes / 10,
+    };
+  }
+
+  /** A quarter of the reserve is meant for a snapshot. The ballast grows by what a larger one needs. */
+  expectSnapshot(bytes: number): void {
+    const step = this.#reserveBytes / 4;
+    if (step === 0) return;
+    const needed = Math.ceil(Math.max(0, Math.ceil((bytes * SNAPSHOT_MARGIN) / step) - 1) * step);
+    // To follow every change of the state's size would wear the disk.
+    const tolerated = this.#present() === 'ok' ? Math.max(this.#reserveBytes, this.#extraBytes / 4) : step;
+    if (needed > this.#extraBytes || needed < this.#extraBytes - tolerated) this.#extraBytes = needed;
+  }
+
+  get #ballastWanted(): number {
+    return this.#reserveBytes + this.#extraBytes;
+  }
+
+  /** What would be free with a whole ballast. A snapshot that is being written uses the part that is meant for it. */
+  get #spareBytes(): number {
+    const lent = Math.min(this.#claimedBytes, this.#extraBytes);
+    return this.#freeBytes + this.#ballast - this.#ballastWanted + lent;
+  }
+
   #present(): SpaceState {
     if (this.#waiting > 0) return 'full';
-    return this.#ballast < this.#ballastWanted || this.#freeBytes < this.#ballastWanted ? 'low' : 'ok';
+    return this.#ballast < this.#reserveBytes || this.#spareBytes < this.#reserveBytes ? 'low' : 'ok';
   }
 
   /** Asks the file system again if the last answer is old. Writes only if the ballast can be refilled. */
@@ -102,6 +150,8 @@ export class Space {
     if (this.#closed || this.#turns > 0 || this.#clock.now() - this.#checkedAt < SPACE_CHECK_MS) return;
     this.#inTurn(async () => {
       await this.#check();
+      if (this.#ballast > this.#ballastWanted)
+        await this.#resize(this.#ballastWanted).then(() => this.#check());
       if (this.#waiting === 0) await this.#refill();
       this.#report();
     }).catch((error) => this.#onError(error));
@@ -109,7 +159,9 @@ export class Space {
 
   async #check(): Promise<void> {
     this.#checkedAt = this.#clock.now();
+    const writtenBytes = this.#writtenBytes();
     this.#freeBytes = (await this.#fileSystem.space('.')).freeBytes;
+    this.#writtenAtCheck = writtenBytes;
   }
 
   /** Logs a change of the state, and keeps checking while the state is not 'ok'. */
@@ -150,11 +202,30 @@ export class Space {
     });
   }
 
-  /** Whether `bytes` would fit if the whole ballast were given up. */
-  couldHold(bytes: number): Promise<boolean> {
+  /**
+   * Frees as much ballast as a snapshot of this size needs, until `unclaim`. Returns false and frees nothing if the
+   * whole ballast is not enough.
+   */
+  claim(bytes: number): Promise<boolean> {
     return this.#inTurn(async () => {
       await this.#check();
-      return this.#freeBytes + this.#ballast >= bytes;
+      const shortBytes = bytes - this.#freeBytes;
+      if (shortBytes > this.#ballast) return false;
+      this.#claimedBytes = bytes;
+      if (shortBytes <= 0) return true;
+      await this.#resize(Math.max(0, this.#ballast - shortBytes - RESERVE_STEP_BYTES));
+      await this.#check();
+      this.#report();
+      return true;
+    });
+  }
+
+  /** The snapshot was given up, or what it replaces has been removed. */
+  unclaim(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#check().finally(() => {
+        this.#claimedBytes = 0;
+      });
     });
   }
 
@@ -201,8 +272,14 @@ export class Space {
   }
 
   async #refill(): Promise<void> {
-    const missing = this.#ballastWanted - this.#ballast;
-    if (missing <= 0 || this.#freeBytes < 2 * missing || this.#refilling) return;
+    const reserveBytes = this.#reserveBytes;
+    // Other writes may need ballast meanwhile, so one turn adds at most one reserve.
+    const target =
+      this.#ballast < reserveBytes
+        ? reserveBytes
+        : Math.min(this.#ballastWanted, this.#ballast + reserveBytes);
+    const missing = target - this.#ballast;
+    if (missing <= 0 || this.#freeBytes < 2 * missing || this.#refilling || this.#claimedBytes > 0) return;
     this.#refilling = true;
     let size = this.#ballast;
     try {
@@ -212,8 +289,8 @@ export class Space {
         // Random bytes cannot be compressed, so the ballast really takes up its size. File systems compress a part of a
         // file at a time, so the same random chunk can be repeated.
         const random = this.#entropy.bytes(Math.min(FILE_CHUNK_BYTES, missing));
-        while (size < this.#ballastWanted && !this.#closed && this.#waiting === 0) {
-          const chunk = random.subarray(0, this.#ballastWanted - size);
+        while (size < target && !this.#closed && this.#waiting === 0) {
+          const chunk = random.subarray(0, target - size);
           await file.write(chunk, size);
           size += chunk.length;
         }

@@ -11,6 +11,7 @@ import { DamageError } from './interface.ts';
 import {
   decodeRecord,
   decodeSegmentHeader,
+  entryBytes,
   findRecord,
   type SegmentHeader,
   segmentName,
@@ -31,10 +32,23 @@ export interface SegmentState {
   lastIndex: number;
 }
 
+/** The committed entries after the snapshot that were not kept in memory. */
+export interface Skipped {
+  readonly last: { readonly index: number; readonly term: number };
+  readonly bytes: number;
+  /** The newest configuration among them. */
+  readonly configuration: LogEntry | null;
+}
+
+/** The memory that the entries of a long log may take while it is read, and what one takes beside its data. */
+const KEPT_BYTES_MAX = 16 * 1_048_576;
+const ENTRY_MEMORY_BYTES = 300;
+
 export interface RecoveredLog {
   readonly hardState: HardState;
-  /** The entries after the snapshot. */
+  /** The entries after the snapshot, and after those that were skipped. */
   readonly entries: readonly LogEntry[];
+  readonly skipped: Skipped | null;
   /** The segments that stay, the oldest first. */
   readonly segments: SegmentState[];
   readonly header: SegmentHeader;
@@ -66,6 +80,7 @@ class LogView {
   entries: LogEntry[] = [];
   baseIndex: number;
   baseTerm: number;
+  skipped: Skipped | null = null;
 
   constructor(baseIndex: number, baseTerm: number) {
     this.baseIndex = baseIndex;
@@ -94,6 +109,35 @@ class LogView {
     this.entries.length = entry.index - this.baseIndex - 1;
     this.entries.push(entry);
     return true;
+  }
+
+  /**
+   * Drops committed entries until the rest fits in memory. No later record replaces them. Returns those that the
+   * snapshot does not cover.
+   */
+  skip(commitIndex: number, snapshot: { readonly index: number; readonly term: number }): LogEntry[] {
+    if (this.skipped === null && this.term(snapshot.index) !== snapshot.term) return [];
+    let count = this.entries.length;
+    for (let bytes = 0; count > 0; count--) {
+      bytes += ENTRY_MEMORY_BYTES + (this.entries[count - 1] as LogEntry).data.length;
+      if (bytes > KEPT_BYTES_MAX) break;
+    }
+    count = Math.min(count, commitIndex - this.baseIndex);
+    if (count <= 0 || this.baseIndex + count <= snapshot.index) return [];
+    const entries = this.entries.splice(0, count).filter(({ index }) => index > snapshot.index);
+    const { index, term } = entries.at(-1) as LogEntry;
+    const configuration = entries.findLast(({ type }) => type === 'configuration');
+    this.baseIndex = index;
+    this.baseTerm = term;
+    this.skipped = {
+      last: { index, term },
+      bytes: entries.reduce((sum, entry) => sum + entryBytes(entry), this.skipped?.bytes ?? 0),
+      // The copy lets go of the segment's bytes.
+      configuration: configuration
+        ? { ...configuration, data: configuration.data.slice() }
+        : (this.skipped?.configuration ?? null),
+    };
+    return entries;
   }
 }
 
@@ -232,12 +276,19 @@ function putEntries(
   }
 }
 
-/** Reads all segments. Throws a DamageError that names the segment and the offset. Changes nothing. */
+/**
+ * Reads all segments. Throws a DamageError that names the segment and the offset. Changes nothing. With `onSkipped`, the
+ * older entries of a long log go there instead of into the result.
+ */
 export async function recoverLog(
   fileSystem: FileSystem,
-  options: { readonly storageId: string; readonly snapshot: SnapshotPosition | null },
+  options: {
+    readonly storageId: string;
+    readonly snapshot: SnapshotPosition | null;
+    readonly onSkipped?: (entries: readonly LogEntry[]) => Promise<void>;
+  },
 ): Promise<RecoveredLog> {
-  const { storageId, snapshot } = options;
+  const { storageId, snapshot, onSkipped } = options;
   const { numbers, leftovers } = await listSegments(fileSystem);
   const last = numbers.at(-1) ?? 0;
   const needed = snapshot?.segment ?? 1;
@@ -267,13 +318,15 @@ export async function recoverLog(
     }
     state.lastIndex = view.lastIndex;
     segments.push(state);
-    previous = parsed;
+    previous = { ...parsed, records: parsed.records.slice(-1) };
+    await onSkipped?.(view.skip(hardState.commitIndex, snapshot ?? { index: 0, term: 0 }));
   }
   if (view === null || previous === null) throw new DamageError('the segment is missing', segmentPath(1), 0);
   const reach = afterSnapshot(view, { snapshot, first: numbers[0] ?? 1 });
   return {
     hardState,
     entries: reach.entries,
+    skipped: view.skipped,
     segments,
     header: previous.header,
     sealed: previous.records.at(-1)?.record.type === 'seal' && previous.end === previous.size,
@@ -294,6 +347,7 @@ function afterSnapshot(
   view: LogView,
   options: { readonly snapshot: SnapshotPosition | null; readonly first: number },
 ): { readonly entries: readonly LogEntry[]; readonly restart: boolean } {
+  if (view.skipped !== null) return { entries: view.entries, restart: false };
   const index = options.snapshot?.index ?? 0;
   const term = options.snapshot?.term ?? 0;
   if (view.baseIndex > index) {

@@ -124,6 +124,13 @@ export class WalSegments {
     return this.#present.size;
   }
 
+  /** The size of all segments. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { size } of this.#segments) bytes += size;
+    return bytes;
+  }
+
   /** True if the segment has no record yet. */
   get isEmpty(): boolean {
     return this.size === this.#headerBytes;

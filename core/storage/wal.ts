@@ -19,6 +19,7 @@ import { Gathering } from './gathering.ts';
 import type { Durable, StorageCounters, WriteNumber } from './interface.ts';
 import { ClosingError, type Space } from './space.ts';
 import { entryBytes, RECORD_PREFIX_BYTES } from './wal-format.ts';
+import { WalIndex } from './wal-index.ts';
 import type { RecoveredLog } from './wal-recovery.ts';
 import { type Position, WalSegments } from './wal-segments.ts';
 
@@ -57,12 +58,8 @@ export class Wal {
   /** The log's last entry: including queued writes, and the last durable one. */
   #last: Position;
   #durableLast: Position;
-  /**
-   * Terms and sizes of the entries after the snapshot, including queued ones. Position p holds entry #start + p + 1.
-   */
-  #start: Position;
-  #entries: { readonly term: number; readonly bytes: number }[] = [];
-  #logBytes = 0;
+  /** Includes queued entries. */
+  #index: WalIndex;
   /** True if the next write must begin a new segment, because the log begins anew after a snapshot. */
   #restart: boolean;
   /**
@@ -94,10 +91,11 @@ export class Wal {
     const { log, snapshot } = options;
     this.#hardState = log.hardState;
     this.#restart = log.restart;
-    this.#start = snapshot;
+    const start = log.skipped?.last ?? snapshot;
+    this.#index = new WalIndex(start, log.skipped?.bytes);
     for (const entry of log.entries) this.#remember(entry);
     const last = log.entries.at(-1);
-    this.#last = last === undefined ? snapshot : { index: last.index, term: last.term };
+    this.#last = last === undefined ? start : { index: last.index, term: last.term };
     this.#durableLast = this.#last;
   }
 
@@ -106,7 +104,11 @@ export class Wal {
   }
 
   get logBytes(): number {
-    return this.#logBytes;
+    return this.#index.bytes;
+  }
+
+  get fileBytes(): number {
+    return this.#segments.bytes;
   }
 
   /** The number of the segment that is being written. */
@@ -124,20 +126,13 @@ export class Wal {
   }
 
   #remember(entry: LogEntry): void {
-    const position = entry.index - this.#start.index - 1;
-    assert(position >= 0, () => `entry ${entry.index} stands in the snapshot at ${this.#start.index}`);
-    assert(position <= this.#entries.length, () => `entry ${entry.index} leaves a gap in the log`);
-    while (this.#entries.length > position) this.#logBytes -= this.#entries.pop()?.bytes ?? 0;
-    const bytes = entryBytes(entry);
-    this.#entries.push({ term: entry.term, bytes });
-    this.#logBytes += bytes;
+    this.#index.put(entry, entryBytes(entry));
     this.#last = { index: entry.index, term: entry.term };
   }
 
   /** The term of an entry, including queued ones. Null if the log does not have the entry. */
   termAt(index: number): number | null {
-    if (index === this.#start.index) return this.#start.term;
-    return this.#entries[index - this.#start.index - 1]?.term ?? null;
+    return this.#index.termAt(index);
   }
 
   write(change: Change): WriteNumber {
@@ -311,9 +306,7 @@ export class Wal {
    * long on a memory card, a full disk may stay full for any time, and meanwhile the other servers may need this voter.
    */
   async restartAfter(position: Position, durable: Promise<void>): Promise<void> {
-    this.#start = position;
-    this.#entries = [];
-    this.#logBytes = 0;
+    this.#index = new WalIndex(position);
     const behind: QueuedWrite[] = [];
     this.#behind = behind;
     try {
@@ -336,13 +329,11 @@ export class Wal {
 
   /** A durable snapshot covers the log up to `position`, and the log has that entry. Drops the entries up to there. */
   forget(position: Position): void {
-    const count = position.index - this.#start.index;
     assert(
       this.termAt(position.index) === position.term,
       () => `the log has another term at ${position.index}`,
     );
-    for (const entry of this.#entries.splice(0, count)) this.#logBytes -= entry.bytes;
-    this.#start = position;
+    this.#index.forget(position);
   }
 
   /** Removes segments that hold nothing above `index`, the oldest first. */

@@ -1,6 +1,7 @@
 /** The bytes of the messages in peer-messages.ts. The decoder is total, and its memory is bounded. */
 
 import { unreachable } from '../base/assert.ts';
+import type { ByteSource } from '../base/byte-streams.ts';
 import { concatBytes, type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
 import { ADDRESS_BYTES_MAX, LOGS_MAX, MESSAGE_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { ServerId } from '../raft/types.ts';
@@ -21,6 +22,7 @@ const TAGS = {
   'snapshot-result': 9,
   'no-member': 10,
   committed: 11,
+  room: 12,
   probe: 16,
   probed: 17,
 } as const satisfies Record<PeerMessage['type'], number>;
@@ -71,6 +73,9 @@ export function encodePeerMessage(message: PeerMessage): Uint8Array {
     case 'snapshot-result':
       writer.varint(message.index).bool(message.installed);
       break;
+    case 'room':
+      writer.varint(message.index).varint(message.bytes);
+      break;
     case 'committed':
       writer.varint(message.index).varint(message.entryTerm);
       break;
@@ -110,6 +115,15 @@ function readBody(reader: Reader, tag: number, from: ServerId): PeerMessage {
       return { type: 'join', from, address: reader.text(ADDRESS_BYTES_MAX) };
     case TAGS['no-member']:
       return { type: 'no-member', from, seenAt: reader.text(ADDRESS_BYTES_MAX) };
+    case TAGS.room:
+      return { type: 'room', from, index: reader.varint(), bytes: reader.varint() };
+    default:
+      return readTransfer(reader, tag, from);
+  }
+}
+
+function readTransfer(reader: Reader, tag: number, from: ServerId): PeerMessage {
+  switch (tag) {
     case TAGS['snapshot-offer']:
       return {
         type: 'snapshot-offer',
@@ -159,21 +173,30 @@ function readBody(reader: Reader, tag: number, from: ServerId): PeerMessage {
   }
 }
 
-/** The part of a snapshot that a follower fetches first: everything but the records. */
-export interface SnapshotPayload {
+export interface SnapshotHead {
   readonly index: number;
   readonly term: number;
   readonly configuration: Uint8Array;
-  readonly machine: Uint8Array;
   readonly logs: readonly LogInfo[];
+}
+
+/** The part of a snapshot that a follower fetches first: everything but the records. */
+export interface SnapshotPayload extends SnapshotHead {
+  readonly machine: Uint8Array;
 }
 
 /** The bytes of a payload, read part by part. Joining the largest state at once would block the loop for seconds. */
 export class SnapshotBytes {
   readonly #head: Uint8Array;
-  readonly #machine: Uint8Array;
+  readonly #machine: ByteSource;
 
-  constructor({ index, term, configuration, logs, machine }: SnapshotPayload) {
+  constructor({
+    index,
+    term,
+    configuration,
+    logs,
+    machine,
+  }: SnapshotHead & { readonly machine: ByteSource }) {
     const writer = new Writer().varint(index).varint(term).bytes(configuration);
     writer.list(logs, (log) => encodeLog(writer, log));
     // The machine comes last because it alone can be large.
@@ -201,12 +224,14 @@ export function encodeSnapshotPayload(payload: SnapshotPayload): Uint8Array {
   return bytes.part(0, bytes.length);
 }
 
+/** Reads a payload up to the length of its machine. */
+export function readSnapshotHead(reader: Reader): SnapshotHead {
+  const index = reader.varint();
+  const term = reader.varint();
+  const configuration = reader.bytes(MESSAGE_BYTES_MAX);
+  return { index, term, configuration, logs: reader.list(LOGS_MAX, () => decodeLog(reader)) };
+}
+
 export function decodeSnapshotPayload(bytes: Uint8Array): Decoded<SnapshotPayload> {
-  return decode(bytes, (reader) => {
-    const index = reader.varint();
-    const term = reader.varint();
-    const configuration = reader.bytes(MESSAGE_BYTES_MAX);
-    const logs = reader.list(LOGS_MAX, () => decodeLog(reader));
-    return { index, term, configuration, logs, machine: reader.bytes(bytes.length) };
-  });
+  return decode(bytes, (reader) => ({ ...readSnapshotHead(reader), machine: reader.bytes(bytes.length) }));
 }

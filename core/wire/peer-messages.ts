@@ -90,6 +90,11 @@ export type PeerMessage =
       readonly installed: boolean;
     }
   /**
+   * A follower that is short of disk space reports how many bytes it has left once its log up to `index` is written and
+   * applied. From cluster version 5 on.
+   */
+  | { readonly type: 'room'; readonly from: ServerId; readonly index: number; readonly bytes: number }
+  /**
    * A follower tells the leader that the entry at `index`, of term `entryTerm`, is committed. The follower knows
    * because it has fetched a part of a former leader's snapshot, and a snapshot covers only committed entries. Older
    * programs ignore this message.

@@ -7,12 +7,14 @@ import { Prng } from '#core/base/prng.ts';
 import type { HardState, LogEntry } from '#core/raft/types.ts';
 import type { FileEffect } from '#core/state-machine/commands.ts';
 import type {
+  DiskRoom,
   Durable,
   NewSnapshot,
   RecordsState,
   Recovered,
   Snapshot,
   SpaceState,
+  Spool,
   Storage,
   StorageCounters,
   WriteNumber,
@@ -114,6 +116,17 @@ export class MemoryStorage implements Storage {
   }
 
   setRetentionSource(): void {}
+
+  room: DiskRoom = { bytes: 2 ** 40, reserveBytes: 8 * 1_048_576, isScarce: false, walBytes: 0 };
+
+  expectSnapshot(): void {}
+
+  readonly spool: Spool = {
+    length: 0,
+    append: async () => false,
+    subarray: async () => new Uint8Array(),
+    clear: async () => {},
+  };
 
   takenOver(): void {
     this.recovered = withoutContent(this.recovered);
@@ -277,7 +290,8 @@ export class MemoryStorage implements Storage {
     this.#disk.logs = logs;
     this.counters.snapshots += 1;
     // Entries that are written while this waits already come after the snapshot.
-    this.#disk.snapshot = { ...snapshot, machine: await snapshot.machine };
+    const machine = await snapshot.machine;
+    this.#disk.snapshot = { ...snapshot, machine: await machine.subarray(0, machine.length) };
     return true;
   }
 

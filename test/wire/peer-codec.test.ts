@@ -42,6 +42,7 @@ const peerMessages: readonly PeerMessage[] = [
   },
   { type: 'snapshot-result', from, index: 9, installed: false },
   { type: 'committed', from, index: 9, entryTerm: 3 },
+  { type: 'room', from, index: 9, bytes: 70_000 },
 ];
 
 const raftBodies: readonly RaftBody[] = [

@@ -78,6 +78,7 @@ export async function openData(
       logger,
       fileSystem: disk?.fileSystem ?? realFileSystem,
       setsDamageAside: !isAlone(config),
+      streams: true,
     });
     await checkIdentity(config, storage, logger);
     return storage;

@@ -21,7 +21,13 @@ import { resolveAddress } from '../../node/resolve.ts';
 import { type Member, votersOf } from '../../raft/configuration.ts';
 import type { LogEntry } from '../../raft/types.ts';
 import { Discovery } from '../../server/replica/discovery.ts';
-import { FOUNDING_STATE, foundingEntry, storedConfiguration } from '../../server/replica/initial-state.ts';
+import {
+  FOUNDING_STATE,
+  foundingEntry,
+  type Replayed,
+  replayBacklog,
+  storedConfiguration,
+} from '../../server/replica/initial-state.ts';
 import { Server } from '../../server/server.ts';
 import { FaultyDisk } from '../../storage/faulty-disk.ts';
 import type { Storage } from '../../storage/interface.ts';
@@ -39,6 +45,7 @@ import { watchParentPipe } from '../process/parent-pipe.ts';
 import { writePidFile } from '../process/pid-file.ts';
 import { serviceManager } from '../process/service-manager.ts';
 import { damagedFolders, forgetDamaged, isAlone, openData, VERSION_MAX } from './data-directory.ts';
+import { limitHeapGrowth } from './heap-growth.ts';
 import { ownAddress } from './own-address.ts';
 import { checkServer } from './self-check.ts';
 import type { ServerConfig } from './server-config.ts';
@@ -84,7 +91,9 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const failure = new Promise<Error>((resolve) => {
     failed = resolve;
   });
-  const server = assemble({ ...surroundings, ...cluster, onFatal: (error) => failed(error) });
+  limitHeapGrowth();
+  const replayed = await replayBacklog(storage, nodeClock);
+  const server = assemble({ ...surroundings, ...cluster, replayed, onFatal: (error) => failed(error) });
   storage.takenOver();
   const serving = server.start().then(() => null);
   answers = true;
@@ -276,6 +285,7 @@ function openEndpoint(
 }
 
 interface Parts extends Surroundings, Belonging {
+  readonly replayed: Replayed | null;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -295,6 +305,7 @@ function assemble(parts: Parts): Server {
     versionMax: VERSION_MAX,
     insecure: config.insecure,
     storage,
+    replayed: parts.replayed,
     endpoint: openEndpoint(parts, shaper ?? socket, clusterId),
     processNumbers: () => processNumbers(socket),
     faultHands: shaper === null || disk === null ? null : { shaper, disk },

@@ -1,30 +1,47 @@
-/**
- * The state as of one moment. Its bytes come later: a large state is encoded in steps, and the server's loop runs on
- * between them.
- */
+/** The state as of one moment. A large state is encoded in steps, and the server's loop runs between them. */
 
+import type { ByteSource } from '../../base/byte-streams.ts';
 import type { Clock } from '../../base/ports.ts';
 import { runTurn, type Steps } from '../../base/steps.ts';
-import type { MachineImage } from '../../state-machine/image.ts';
-import type { SnapshotPayload } from '../../wire/peer-codec.ts';
+import type { MachineView } from '../../state-machine/image.ts';
+import type { SnapshotHead } from '../../wire/peer-codec.ts';
 import { captureMachine } from '../../wire/snapshot-codec.ts';
 
-export type Capture = Omit<SnapshotPayload, 'machine'> & { readonly machine: Promise<Uint8Array> };
-
-export async function encodeSlowly(image: MachineImage, clock: Clock): Promise<Uint8Array> {
-  const source = await inTurns(await inTurns(captureMachine(image), clock), clock);
-  return source.subarray(0, source.length);
+export interface Capture extends SnapshotHead {
+  readonly machine: ByteSource;
+  /**
+   * The bytes of all values that were written since. The capture shares its values with the machine, so this bounds the
+   * memory that it takes by keeping the overwritten ones.
+   */
+  readonly overwrittenBytes?: () => number;
 }
 
-export async function completed(capture: Capture): Promise<SnapshotPayload> {
-  return { ...capture, machine: await capture.machine };
-}
+export const nextTurn = (clock: Clock): Promise<void> => new Promise((resolve) => clock.soon(resolve));
 
 /** Runs all steps over as many turns of the event loop as they need. The first turn runs before this returns. */
 export async function inTurns<T>(steps: Steps<T>, clock: Clock): Promise<T> {
   for (;;) {
     const step = runTurn(steps, clock);
     if (step.done === true) return step.value;
-    await new Promise<void>((resolve) => clock.soon(resolve));
+    await nextTurn(clock);
   }
+}
+
+/**
+ * Encodes a view. If its sessions and locks take more than one turn, calls `freeze`. The machine must then not change
+ * until the function that `freeze` returns is called.
+ */
+export async function encodeView(
+  view: MachineView,
+  clock: Clock,
+  freeze: () => () => void,
+): Promise<ByteSource> {
+  const steps = captureMachine(view);
+  const first = runTurn(steps, clock);
+  if (first.done === true) return inTurns(first.value, clock);
+  const thaw = freeze();
+  await nextTurn(clock);
+  const rest = await inTurns(steps, clock).finally(thaw);
+  await nextTurn(clock);
+  return inTurns(rest, clock);
 }

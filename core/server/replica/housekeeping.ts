@@ -10,6 +10,7 @@ import type { Membership } from './membership.ts';
 import type { PeerService } from './peer-service.ts';
 import type { Peers } from './peers.ts';
 import type { Policy } from './policy.ts';
+import type { Room } from './room.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { Ticker } from './ticker.ts';
 import { timingFor } from './timing.ts';
@@ -22,6 +23,7 @@ export interface HousekeepingOptions {
   readonly ticker: Ticker;
   readonly peers: Peers;
   readonly policy: Policy;
+  readonly room: Room;
   readonly snapshots: Snapshots;
   readonly membership: Membership;
   readonly peerService: PeerService;
@@ -47,6 +49,7 @@ export class Housekeeping {
     raft.setTiming(timingFor({ roundTripMs, loopLagMs: ticker.lagMs, syncP99Ms }));
     policy.reportDisk(syncP99Ms, !snapshots.installing);
     policy.lead();
+    this.#options.room.tick();
     snapshots.tick();
     membership.tick();
     peers.probe();

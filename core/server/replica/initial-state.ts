@@ -6,20 +6,26 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import type { Entropy } from '../../base/ports.ts';
+import { StreamReader } from '../../base/byte-streams.ts';
+import type { Clock, Entropy } from '../../base/ports.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
 import { Machine } from '../../state-machine/machine.ts';
-import type { Recovered } from '../../storage/interface.ts';
-import { decodeMachine } from '../../wire/snapshot-codec.ts';
+import type { Backlog, Recovered, Storage } from '../../storage/interface.ts';
+import { decodeCommand } from '../../wire/command-codec.ts';
+import { decodeMachine, readMachine } from '../../wire/snapshot-codec.ts';
 import { timingFor } from './timing.ts';
 
 /** The newest configuration in a data directory, or null if the directory is new. */
-export function storedConfiguration({ snapshot, entries }: Recovered): Configuration | null {
-  const newest = entries.findLast((entry) => entry.type === 'configuration')?.data ?? snapshot?.configuration;
-  if (newest === undefined) return null;
-  const decoded = decodeConfiguration(newest);
+export function storedConfiguration({ snapshot, backlog, entries }: Recovered): Configuration | null {
+  const entry = entries.findLast(({ type }) => type === 'configuration') ?? backlog?.configuration;
+  const newest = entry?.data ?? snapshot?.configuration;
+  return newest === undefined ? null : readConfiguration(newest);
+}
+
+function readConfiguration(bytes: Uint8Array): Configuration {
+  const decoded = decodeConfiguration(bytes);
   assert(decoded.ok, 'a configuration that was written cannot be read');
   return decoded.value;
 }
@@ -42,10 +48,72 @@ export function snapshotMachine({ snapshot }: Recovered): Machine {
 
 /** The configuration as of the snapshot, or null without one. */
 function snapshotConfiguration({ snapshot }: Recovered): Configuration | null {
-  if (snapshot === null) return null;
-  const decoded = decodeConfiguration(snapshot.configuration);
-  assert(decoded.ok, () => `the configuration of the snapshot at ${snapshot.index} cannot be read`);
-  return decoded.value;
+  return snapshot && readConfiguration(snapshot.configuration);
+}
+
+/** The state after the snapshot and the backlog's entries. */
+export interface Replayed {
+  /** Returns the machine once. The server's options live for ever, and must not keep a state that it has replaced. */
+  takeMachine(): Machine | undefined;
+  readonly index: number;
+  readonly term: number;
+  readonly configuration: Configuration | null;
+}
+
+/** How often a replay looks whether the record files have caught up. */
+const POLL_MS = 20;
+
+function giveOnce<T>(value: T): () => T | undefined {
+  const left = [value];
+  return left.pop.bind(left);
+}
+
+async function backlogMachine(backlog: Backlog): Promise<Machine> {
+  const input = new StreamReader(backlog.stateBytes);
+  const steps = readMachine(input);
+  let step = steps.next();
+  await backlog.readState((chunk) => {
+    input.push(chunk);
+    while (step.done !== true && !input.isStarved) step = steps.next();
+  });
+  assert(step.done === true, 'the snapshot cannot be read');
+  return Machine.fromImage(step.value);
+}
+
+/**
+ * Loads the snapshot and applies the older part of a long log, both straight from the disk. Beside a large state, the
+ * log may be too long for the memory. Returns null if the storage has no backlog.
+ */
+export async function replayBacklog(storage: Storage, clock: Clock): Promise<Replayed | null> {
+  const { snapshot, backlog } = storage.recovered;
+  if (backlog === undefined) return null;
+  const machine = snapshot === null ? new Machine() : await backlogMachine(backlog);
+  let { index, term } = snapshot ?? { index: 0, term: 0 };
+  let configuration = snapshotConfiguration(storage.recovered);
+  storage.setRetentionSource({
+    version: () => configuration?.version ?? 1,
+    keep: (log) => machine.keeps.get(log),
+  });
+  // The server reports the failure when it sets its own listener.
+  let hasFailed = false;
+  storage.onFatal(() => {
+    hasFailed = true;
+  });
+  await backlog.readEntries(async (entries) => {
+    for (const entry of entries) {
+      assert(entry.index === index + 1, () => `entry ${entry.index} does not follow ${index}`);
+      ({ index, term } = entry);
+      if (entry.type === 'configuration') configuration = readConfiguration(entry.data);
+      if (entry.type !== 'command') continue;
+      const decoded = decodeCommand(entry.data);
+      assert(decoded.ok, () => `entry ${index} cannot be read`);
+      storage.applyFiles(machine.apply({ index, term, command: decoded.value }).files, index);
+    }
+    // On a full disk, the deletion that makes room may be among the next entries.
+    while (storage.unpersistedBytes > 0 && storage.space !== 'full' && !hasFailed)
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+  });
+  return { takeMachine: giveOnce(machine), index, term, configuration };
 }
 
 /**
@@ -55,6 +123,7 @@ function snapshotConfiguration({ snapshot }: Recovered): Configuration | null {
 export function recoveredRaft(options: {
   readonly node: string;
   readonly recovered: Recovered;
+  readonly replayed?: Replayed | null;
   readonly founding: LogEntry | null;
   readonly clusterId: string;
   readonly clusterName: string;
@@ -64,19 +133,21 @@ export function recoveredRaft(options: {
   readonly now: number;
 }): Raft {
   const { node, recovered, founding, clusterId, clusterName, versionMax, entropy, now } = options;
-  const { snapshot, storageId } = recovered;
+  const { storageId } = recovered;
+  const snapshot = options.replayed ?? recovered.snapshot;
   return new Raft({
     self: { node, storageId },
     versionMax,
     entropy,
     now,
-    configuration: snapshotConfiguration(recovered) ?? {
-      clusterId,
-      clusterName,
-      // The oldest version: this server must write nothing newer until its log names a newer version.
-      version: 1,
-      members: [],
-    },
+    configuration: options.replayed?.configuration ??
+      snapshotConfiguration(recovered) ?? {
+        clusterId,
+        clusterName,
+        // The oldest version: this server must write nothing newer until its log names a newer version.
+        version: 1,
+        members: [],
+      },
     snapshotIndex: snapshot?.index ?? 0,
     snapshotTerm: snapshot?.term ?? 0,
     hardState: founding === null ? recovered.hardState : FOUNDING_STATE,

@@ -21,6 +21,7 @@ import type { Patience } from '../patience.ts';
 import type { Notebook } from './notebook.ts';
 import type { Peers } from './peers.ts';
 import { type Policy, withMember } from './policy.ts';
+import type { Room } from './room.ts';
 import type { Snapshots } from './snapshots.ts';
 
 /** How often a server asks to join. */
@@ -42,6 +43,7 @@ export interface PeerServiceOptions {
   readonly raft: Raft;
   readonly peers: Peers;
   readonly policy: Policy;
+  readonly room: Room;
   readonly snapshots: Snapshots;
   readonly notebook: Notebook;
   readonly endpoint: Endpoint;
@@ -87,7 +89,8 @@ export class PeerService {
     notebook.note('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
-    raft.step(decoded.value, now);
+    const accepted = body.type === 'append' ? this.#options.room.accepted(body) : body;
+    raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
     notebook.look(now);
   }
 
@@ -114,6 +117,8 @@ export class PeerService {
       case 'join':
         policy.joinAsked({ ...value.from, address: canonicalAddress(value.address), heardAt: clock.now() });
         return this.#answerJoin(remote, value.from, message);
+      case 'room':
+        return this.#options.room.reported(value);
       case 'no-member':
         return this.#sayOutside(value);
       default:

@@ -9,6 +9,7 @@ import { encodeCommand, versionOf } from '../../wire/command-codec.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { admit } from './admission.ts';
 import type { Policy } from './policy.ts';
+import type { Room } from './room.ts';
 
 /** The command's index in the log, or the reason why the leader refused it. */
 export type Proposed = { readonly index: number } | { readonly refused: Reason };
@@ -16,6 +17,7 @@ export type Proposed = { readonly index: number } | { readonly refused: Reason }
 export interface ProposalsOptions {
   readonly raft: Raft;
   readonly policy: Policy;
+  readonly room: Room;
   readonly storage: Storage;
   readonly telemetry: Telemetry;
   readonly isStopping: () => boolean;
@@ -38,13 +40,14 @@ export class Proposals {
   }
 
   propose(command: Command, growing: boolean): Proposed {
-    const { raft, policy, storage, telemetry, isStopping } = this.#options;
+    const { raft, policy, room, storage, telemetry, isStopping } = this.#options;
     if (versionOf(command) > this.version) return { refused: 'version-too-low' };
     const space = !growing || policy.majorityHasRoom() ? 'ok' : 'low';
     const { unpersistedBytes } = storage;
-    const refused = admit(growing, { space, unpersistedBytes, stopping: isStopping() });
+    let refused = admit(growing, { space, unpersistedBytes, stopping: isStopping() });
     const data = refused === null ? encodeCommand(command) : null;
-    const index = data === null ? null : critical(() => raft.propose('command', data));
+    if (growing && data !== null && !room.admits(data.length)) refused = 'disk-full';
+    const index = data === null || refused !== null ? null : critical(() => raft.propose('command', data));
     telemetry.proposed(typeof index === 'number');
     // Another voter has room on its disk and is about to lead. So the client is told to look for the leader, not that a
     // disk is full.

@@ -39,6 +39,7 @@ import { PeerService } from './peer-service.ts';
 import { Peers } from './peers.ts';
 import { Policy } from './policy.ts';
 import { Proposals, type Proposed } from './proposals.ts';
+import { Room } from './room.ts';
 import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
 
@@ -77,6 +78,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   readonly #self: ServerId;
   readonly #peerService: PeerService;
+  readonly #room: Room;
   readonly #outbox: Outbox;
   readonly #proposals: Proposals;
   readonly #confirmations: Confirmations;
@@ -85,6 +87,7 @@ export class Replica {
   readonly #housekeeping: Housekeeping;
   #machine: Machine;
   #appliedIndex: number;
+  #valueBytesWritten = 0;
   #isStopping = false;
   #hasEnded = false;
 
@@ -95,11 +98,14 @@ export class Replica {
     const { recovered } = storage;
     const self = { node, storageId: recovered.storageId };
     this.#self = self;
-    this.#machine = snapshotMachine(recovered);
-    this.#appliedIndex = recovered.snapshot?.index ?? 0;
+    const { replayed = null } = server;
+    assert((replayed === null) === (recovered.backlog === undefined), 'a backlog must be replayed first');
+    this.#machine = replayed?.takeMachine() ?? snapshotMachine(recovered);
+    this.#appliedIndex = replayed?.index ?? recovered.snapshot?.index ?? 0;
     const raft = recoveredRaft({
       node,
       recovered,
+      replayed,
       founding: server.founding,
       clusterId: server.clusterId,
       clusterName: server.clusterName,
@@ -121,32 +127,60 @@ export class Replica {
     const { onLeaving } = options.events;
     const limit = stallLimitMs === undefined ? {} : { stallLimitMs };
     this.policy = new Policy({ self, raft, storage, clock, patience, logger, onLeaving, ...limit });
-    const { policy, peers } = this;
+    const { policy } = this;
     this.membership = new Membership({ self: node, raft, policy, clock, patience, logger });
+    const room = this.#makeRoom();
+    this.#room = room;
     this.snapshots = this.#makeSnapshots();
     this.#peerService = this.#makePeerService();
     this.#outbox = new Outbox(storage, (message) => this.#send(message));
-    this.#proposals = new Proposals({ raft, policy, storage, telemetry, isStopping: () => this.#isStopping });
+    this.#proposals = new Proposals({
+      raft,
+      policy,
+      room,
+      storage,
+      telemetry,
+      isStopping: () => this.#isStopping,
+    });
     this.#confirmations = new Confirmations(raft);
     this.#ticker = new Ticker(clock, { nextAt: () => raft.nextTickAt, tick: () => this.#tick() });
     this.#repeats = new Alarm(clock, { dueAt: () => raft.repeatAt, ring: () => this.pump() });
-    this.#housekeeping = new Housekeeping({
-      raft,
-      storage,
-      clock,
-      policy,
-      ticker: this.#ticker,
-      peers,
-      snapshots: this.snapshots,
-      membership: this.membership,
-      peerService: this.#peerService,
-      pump: () => this.pump(),
-    });
+    this.#housekeeping = this.#makeHousekeeping();
     storage.setRetentionSource({
       version: () => raft.log.configurationAt(this.#appliedIndex).version,
       keep: (log) => this.#machine.keeps.get(log),
     });
     storage.onDurable((durable) => this.#onDurable(durable));
+  }
+
+  #makeHousekeeping(): Housekeeping {
+    const { storage, clock } = this.#options.server;
+    const { raft, policy, peers, snapshots, membership } = this;
+    return new Housekeeping({
+      raft,
+      storage,
+      clock,
+      policy,
+      room: this.#room,
+      ticker: this.#ticker,
+      peers,
+      snapshots,
+      membership,
+      peerService: this.#peerService,
+      pump: () => this.pump(),
+    });
+  }
+
+  #makeRoom(): Room {
+    const { storage, clock } = this.#options.server;
+    return new Room({
+      self: this.#self,
+      raft: this.raft,
+      storage,
+      clock,
+      appliedIndex: () => this.#appliedIndex,
+      send: (to, message) => this.peers.send(to, message),
+    });
   }
 
   #makeSnapshots(): Snapshots {
@@ -155,6 +189,7 @@ export class Replica {
       self: this.#self,
       raft: this.raft,
       policy: this.policy,
+      room: this.#room,
       storage: server.storage,
       clock: server.clock,
       patience,
@@ -163,12 +198,16 @@ export class Replica {
       send: (to, message, onOver) => this.peers.send(to, message, onOver),
       machine: () => this.#machine,
       appliedIndex: () => this.#appliedIndex,
+      valueBytesWritten: () => this.#valueBytesWritten,
+      pump: () => this.pump(),
       supports: (configuration) => this.#supports(configuration),
       replace: ({ machine, ...snapshot }) => {
         this.#machine = machine;
         this.#appliedIndex = snapshot.index;
         this.raft.install(snapshot);
-        this.pump();
+      },
+      shrink: (partOf) => {
+        this.#machine = partOf(this.#machine);
       },
       hasEnded: () => this.#hasEnded,
       onFatal: server.onFatal,
@@ -186,6 +225,7 @@ export class Replica {
       raft: this.raft,
       peers: this.peers,
       policy: this.policy,
+      room: this.#room,
       snapshots: this.snapshots,
       notebook: this.notebook,
       endpoint: server.endpoint,
@@ -317,6 +357,7 @@ export class Replica {
     const effects = this.#machine.apply({ index, term, command });
     this.#appliedIndex = index;
     server.storage.applyFiles(effects.files, index);
+    for (const { value } of effects.kvChanges) this.#valueBytesWritten += value?.length ?? 0;
     events.onApplied(index, term, command, effects);
   }
 

@@ -4,6 +4,8 @@
  *
  *   offered ──parts──▶ state complete ──records──▶ all logs as the manifest has them ──saveSnapshot──▶ installed
  *
+ * A follower that has no room for the records refuses the snapshot, and later gets a newer one.
+ *
  * Records go into the files as they come, ahead of the state machine. So a fetch that is interrupted continues where it
  * was. The old snapshot and the old log stand until the new snapshot is durable. A crash before that leaves the server
  * as it was.
@@ -13,21 +15,24 @@
  * since it would take records back.
  */
 
-import { assert } from '../../base/assert.ts';
-import { SNAPSHOT_PART_BYTES, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
+import type { StreamReader } from '../../base/byte-streams.ts';
+import { UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
+import type { Steps } from '../../base/steps.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
-import { decodeSnapshotPayload, encodePeerMessage, type SnapshotPayload } from '../../wire/peer-codec.ts';
+import { encodePeerMessage, readSnapshotHead, type SnapshotHead } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
+import { bytesFrom } from './snapshot-files.ts';
+import { RETRY_MS, StateDownload, type Wait } from './state-download.ts';
 
-/** The follower waits for at most this many parts of the state at a time. */
-const PARTS_AT_ONCE = 4;
-const ASK_AGAIN_MS = 1_000;
 const REPORT_EVERY_BYTES = 16 * 1_048_576;
 
-export interface SnapshotReceiverOptions {
+/** A snapshot whose state is decoded. */
+export type Fetched<State> = SnapshotHead & { readonly state: State };
+
+export interface SnapshotReceiverOptions<State> {
   readonly self: ServerId;
   readonly storage: Storage;
   readonly clock: Clock;
@@ -38,20 +43,24 @@ export interface SnapshotReceiverOptions {
   readonly termAt: (index: number) => number | null;
   /** Whether this server is saving a snapshot of its own. It saves one at a time. */
   readonly saving: () => boolean;
+  /** Whether this server can take a snapshot with this head. Called before the state and the records are fetched. */
+  readonly accepts: (head: SnapshotHead, stateBytes: number) => boolean;
+  /** Whether the disk has room for this many bytes of records. */
+  readonly hasRoom: (bytes: number) => boolean;
+  /** Returns null if the state could not be kept. */
+  readonly readState: (input: StreamReader, wait: Wait) => Steps<State | null>;
   /** Makes the complete snapshot durable, and its state the server's. Resolves to false if that could not be done. */
-  readonly install: (payload: SnapshotPayload) => Promise<boolean>;
+  readonly install: (payload: Fetched<State>) => Promise<boolean>;
 }
 
 type Message<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
-interface Fetching {
+interface Fetching<State> {
   readonly from: string;
   readonly index: number;
-  readonly state: Uint8Array;
-  /** Offsets of the parts that have arrived. */
-  readonly parts: Set<number>;
-  readonly askedAt: Map<number, number>;
-  payload: SnapshotPayload | null;
+  readonly sizeBytes: number;
+  readonly download: StateDownload<Fetched<State> | null>;
+  payload: Fetched<State> | null;
   /** The position in the manifest of the log that is being fetched. */
   at: number;
   /** This server has other records in that log, so it fetches the log anew from the manifest's start. */
@@ -64,17 +73,21 @@ interface Fetching {
   installing: boolean;
 }
 
-export class SnapshotReceiver {
-  readonly #options: SnapshotReceiverOptions;
-  #fetching: Fetching | null = null;
+export class SnapshotReceiver<State> {
+  readonly #options: SnapshotReceiverOptions<State>;
+  #fetching: Fetching<State> | null = null;
   /**
-   * The last entry of the newest snapshot whose state has arrived. Its records may be in the files, even if it was
+   * The last entry of the newest snapshot whose head has arrived. Its records may be in the files, even if it was
    * never installed.
    */
   #newest = { index: 0, term: 0 };
 
-  constructor(options: SnapshotReceiverOptions) {
+  constructor(options: SnapshotReceiverOptions<State>) {
     this.#options = options;
+  }
+
+  get isFetching(): boolean {
+    return this.#fetching !== null;
   }
 
   /** True while the snapshot replaces the state. Nothing may be applied meanwhile. */
@@ -88,26 +101,31 @@ export class SnapshotReceiver {
     if (fetching === null || fetching.installing || message.from.node !== fetching.from) return;
     if (!('index' in message) || message.index !== fetching.index) return;
     if (this.#isPast(fetching.index)) {
-      this.#fetching = null;
-      return this.#report(fetching, true);
+      return this.#end(fetching, true);
     }
-    if (message.type === 'snapshot-part') this.#onPart(fetching, message);
+    if (message.type === 'snapshot-part') fetching.download.receive(message.offset, message.bytes);
     else if (message.type === 'records-part') this.#onRecords(fetching, message);
   }
 
   #onOffer(offer: Message<'snapshot-offer'>): void {
-    const { logger } = this.#options;
+    const { self, clock, logger } = this.#options;
     const { index, sizeBytes, from } = offer;
     const present = this.#fetching;
     if (present?.installing === true || (present?.from === from.node && present.index === index)) return;
     if (this.#isPast(index)) return this.#report({ from: from.node, index }, true);
     logger.log('info', 'fetching a snapshot', { from: from.node, index, bytes: sizeBytes });
-    this.#fetching = {
+    present?.download.cancel();
+    const fetching: Fetching<State> = {
       from: from.node,
       index,
-      state: new Uint8Array(sizeBytes),
-      parts: new Set(),
-      askedAt: new Map(),
+      sizeBytes,
+      download: new StateDownload({
+        sizeBytes,
+        clock,
+        request: (offset) => this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset }),
+        decode: (input, wait) => this.#decode(input, wait),
+        done: (payload) => this.#onState(fetching, payload),
+      }),
       payload: null,
       at: 0,
       anew: false,
@@ -117,7 +135,8 @@ export class SnapshotReceiver {
       reportedBytes: 0,
       installing: false,
     };
-    this.#askForParts(this.#fetching);
+    this.#fetching = fetching;
+    fetching.download.request();
   }
 
   #isPast(index: number): boolean {
@@ -127,7 +146,7 @@ export class SnapshotReceiver {
   /**
    * Tells the leader how the fetch ended. `installed` is also true if this server did not need the snapshot any more.
    */
-  #report({ from, index }: Pick<Fetching, 'from' | 'index'>, installed: boolean): void {
+  #report({ from, index }: Pick<Fetching<State>, 'from' | 'index'>, installed: boolean): void {
     const { self, send } = this.#options;
     send(from, encodePeerMessage({ type: 'snapshot-result', from: self, index, installed }));
   }
@@ -137,9 +156,9 @@ export class SnapshotReceiver {
     const fetching = this.#fetching;
     if (fetching === null) return;
     if (fetching.installing || fetching.waitsForDisk) return this.#stillThere(fetching);
-    if (this.#isPast(fetching.index)) this.#fetching = null;
-    else if (fetching.payload === null) this.#askForParts(fetching);
-    else if (this.#options.clock.now() - fetching.recordsAskedAt > ASK_AGAIN_MS) this.#nextLog(fetching);
+    if (this.#isPast(fetching.index)) this.#end(fetching, true);
+    else if (fetching.payload === null) fetching.download.request();
+    else if (this.#options.clock.now() - fetching.recordsAskedAt > RETRY_MS) this.#nextLog(fetching);
   }
 
   /**
@@ -147,56 +166,47 @@ export class SnapshotReceiver {
    * waits for a silent follower. The leader would then make another snapshot, and this one would be in vain. The
    * follower asks for the part behind the end of the state, where the leader has nothing to send.
    */
-  #stillThere(fetching: Fetching): void {
+  #stillThere(fetching: Fetching<State>): void {
     const { self, clock } = this.#options;
-    if (clock.now() - fetching.recordsAskedAt <= ASK_AGAIN_MS) return;
+    if (clock.now() - fetching.recordsAskedAt <= RETRY_MS) return;
     fetching.recordsAskedAt = clock.now();
-    const { index, state } = fetching;
-    this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset: state.length });
+    const { index, sizeBytes } = fetching;
+    this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset: sizeBytes });
   }
 
-  #send(fetching: Fetching, message: PeerMessage): void {
+  #send(fetching: Fetching<State>, message: PeerMessage): void {
     this.#options.send(fetching.from, encodePeerMessage(message));
   }
 
-  #askForParts(fetching: Fetching): void {
-    const { self, clock } = this.#options;
-    const now = clock.now();
-    let asked = 0;
-    for (
-      let offset = 0;
-      offset < fetching.state.length && asked < PARTS_AT_ONCE;
-      offset += SNAPSHOT_PART_BYTES
-    ) {
-      if (fetching.parts.has(offset)) continue;
-      asked += 1;
-      if (now - (fetching.askedAt.get(offset) ?? Number.NEGATIVE_INFINITY) < ASK_AGAIN_MS) continue;
-      fetching.askedAt.set(offset, now);
-      this.#send(fetching, { type: 'snapshot-fetch', from: self, index: fetching.index, offset });
-    }
+  /** Returns null if this server does not take the snapshot. */
+  *#decode(input: StreamReader, wait: Wait): Steps<Fetched<State> | null> {
+    const { accepts, readState } = this.#options;
+    const head = yield* input.read(readSnapshotHead);
+    const { index, term } = head;
+    if (index > this.#newest.index) this.#newest = { index, term };
+    const stateBytes = yield* input.read((reader) => reader.varint());
+    if (!this.#isPast(index) && !accepts(head, stateBytes)) return null;
+    const state = yield* readState(input, wait);
+    return state === null ? null : { ...head, state };
   }
 
-  #onPart(fetching: Fetching, part: Message<'snapshot-part'>): void {
-    const { state, parts } = fetching;
-    const { offset, bytes } = part;
-    const whole = Math.min(SNAPSHOT_PART_BYTES, state.length - offset);
-    if (fetching.payload !== null || offset % SNAPSHOT_PART_BYTES !== 0 || bytes.length !== whole) return;
-    state.set(bytes, offset);
-    parts.add(offset);
-    fetching.askedAt.delete(offset);
-    if (parts.size < Math.ceil(state.length / SNAPSHOT_PART_BYTES)) return this.#askForParts(fetching);
-    const decoded = decodeSnapshotPayload(state);
-    assert(decoded.ok, () => `a snapshot of ${fetching.from} cannot be read`);
-    fetching.payload = decoded.value;
-    const { index, term } = decoded.value;
-    if (index > this.#newest.index) this.#newest = { index, term };
+  #onState(fetching: Fetching<State>, payload: Fetched<State> | null): void {
+    const isPast = this.#isPast(fetching.index);
+    if (isPast || payload === null) return this.#end(fetching, isPast);
+    fetching.payload = payload;
     this.#nextLog(fetching);
   }
 
+  #end(fetching: Fetching<State>, installed: boolean): void {
+    fetching.download.cancel();
+    this.#fetching = null;
+    this.#report(fetching, installed);
+  }
+
   /** Skips the logs that are complete already, and asks for the first missing records. */
-  #nextLog(fetching: Fetching): void {
+  #nextLog(fetching: Fetching<State>): void {
     const { self, storage, clock, saving } = this.#options;
-    const { logs } = fetching.payload as SnapshotPayload;
+    const { logs } = fetching.payload as Fetched<State>;
     // The disk must keep up with the network.
     if (fetching.waitsForDisk) return;
     if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4 || saving()) {
@@ -211,9 +221,8 @@ export class SnapshotReceiver {
     for (; fetching.at < logs.length; fetching.at += 1, fetching.anew = false) {
       const wanted = logs[fetching.at] as LogInfo;
       if (this.#isAhead(wanted)) {
-        this.#fetching = null;
         this.#tellCommitted(fetching.from);
-        return this.#report(fetching, false);
+        return this.#end(fetching, false);
       }
       const ask = this.#lacks(wanted, fetching.anew);
       if (ask === null) continue;
@@ -268,9 +277,9 @@ export class SnapshotReceiver {
     return { start: present.count, chain: present.chain, any: false };
   }
 
-  #onRecords(fetching: Fetching, part: Message<'records-part'>): void {
-    const { storage, logger } = this.#options;
-    const wanted = (fetching.payload as SnapshotPayload | null)?.logs[fetching.at];
+  #onRecords(fetching: Fetching<State>, part: Message<'records-part'>): void {
+    const { storage, logger, hasRoom } = this.#options;
+    const wanted = fetching.payload?.logs[fetching.at];
     if (wanted === undefined || part.log !== wanted.id) return;
     if (!part.agrees) {
       fetching.anew = true;
@@ -278,6 +287,8 @@ export class SnapshotReceiver {
     }
     const ask = this.#lacks(wanted, fetching.anew);
     if (ask === null || ask.start !== part.start) return;
+    if (!hasRoom(bytesFrom(wanted, { count: part.start, bytes: part.bytes })))
+      return this.#end(fetching, false);
     if (ask.any) {
       const { id, name } = wanted;
       storage.stage([{ type: 'begin', id, name, start: part.start, bytes: part.bytes, chain: part.chain }]);
@@ -303,29 +314,27 @@ export class SnapshotReceiver {
    * All records have arrived. Entries that came in this turn of the loop are on their way into the log, and must be in
    * it before the follower decides.
    */
-  #install(fetching: Fetching): void {
+  #install(fetching: Fetching<State>): void {
     fetching.installing = true;
     const { clock, termAt } = this.#options;
-    const { index, term } = fetching.payload as SnapshotPayload;
+    const { index, term } = fetching.payload as Fetched<State>;
     clock.soon(() => {
       if (!this.#isPast(index) && termAt(index) !== term) return this.#replace(fetching);
       // The log has reached the snapshot's last entry by itself, so the leader goes on from there. The server keeps
       // what it has, since the disk may have no room for the snapshot.
-      this.#fetching = null;
-      this.#report(fetching, true);
+      this.#end(fetching, true);
     });
   }
 
-  #replace(fetching: Fetching): void {
+  #replace(fetching: Fetching<State>): void {
     const { install, logger } = this.#options;
     const { index, receivedBytes } = fetching;
-    void install(fetching.payload as SnapshotPayload).then((installed) => {
+    void install(fetching.payload as Fetched<State>).then((installed) => {
       logger.log('info', installed ? 'installed a snapshot' : 'could not install a snapshot', {
         index,
         receivedBytes,
       });
-      this.#fetching = null;
-      this.#report(fetching, installed);
+      this.#end(fetching, installed);
     });
   }
 }

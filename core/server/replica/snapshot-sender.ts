@@ -17,10 +17,15 @@ import type { Clock, Logger } from '../../base/ports.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { OnOver } from '../../transport/interface.ts';
-import { encodePeerMessage, SnapshotBytes, type SnapshotPayload } from '../../wire/peer-codec.ts';
+import { encodePeerMessage, SnapshotBytes } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
+import type { Capture } from './capture.ts';
 
 const OFFER_EVERY_MS = 500;
+/** A larger state is let go as soon as the follower has it. */
+const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
+/** The pause after a refusal doubles up to this time. */
+const REFUSED_PAUSE_MS_MAX = 8_000;
 
 /**
  * The records of a log from one place on, as many as fit one part. `bytes` and `chain` are those of the log before that
@@ -35,7 +40,9 @@ interface Records {
 interface Offer {
   readonly node: string;
   readonly index: number;
-  readonly bytes: SnapshotBytes;
+  readonly sizeBytes: number;
+  /** Null once the follower has the state. Fetching the records may take long, and values may be overwritten meanwhile. */
+  bytes: SnapshotBytes | null;
   heardAt: number;
   /** The places of the parts that are on their way. */
   readonly underWay: Set<string>;
@@ -53,7 +60,7 @@ export interface SnapshotSenderOptions {
   readonly send: (node: string, message: Uint8Array, onOver?: OnOver) => void;
   readonly term: () => number;
   /** Takes a snapshot of the applied state. */
-  readonly take: () => Promise<SnapshotPayload>;
+  readonly take: () => Promise<Capture>;
   /** The follower has the snapshot up to `index`, or did not get it (null). */
   readonly finished: (node: string, index: number | null) => void;
   /**
@@ -70,16 +77,24 @@ export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #offers = new Map<string, Offer>();
   /**
-   * Followers that refused a snapshot. They get the next one when the leader looks at its offers again: at once, they
-   * would refuse it for the same reason, and each snapshot costs both sides time.
+   * Followers that refused a snapshot, and when they get the next one. At once, they would refuse it for the same
+   * reason, and each snapshot costs both sides time.
    */
-  readonly #refusedBy = new Set<string>();
+  readonly #refusedBy = new Map<string, number>();
+  /** The last such pause, by follower. */
+  readonly #pausesMs = new Map<string, number>();
+  readonly #taking = new Set<string>();
   #offeredAt = Number.NEGATIVE_INFINITY;
   /** Grows when this server loses the leadership. It then offers no snapshot that it began to take before. */
   #reign = 0;
 
   constructor(options: SnapshotSenderOptions) {
     this.#options = options;
+  }
+
+  /** Whether a snapshot for this member is being taken or offered, or was just refused. */
+  isServing(node: string): boolean {
+    return this.#taking.has(node) || this.#offers.has(node) || this.#refusedBy.has(node);
   }
 
   /** Takes a snapshot for a member that needs one, and offers it. */
@@ -89,13 +104,16 @@ export class SnapshotSender {
     // Ends an earlier offer: the member may be unable to finish that snapshot, and must no longer ask for it.
     this.#drop(node);
     const release = storage.holdRecords();
+    this.#taking.add(node);
     void take().then((payload) => {
+      this.#taking.delete(node);
       if (reign !== this.#reign) return release();
       this.#drop(node);
       const bytes = new SnapshotBytes(payload);
       this.#offers.set(node, {
         node,
         index: payload.index,
+        sizeBytes: bytes.length,
         bytes,
         heardAt: clock.now(),
         underWay: new Set(),
@@ -111,9 +129,9 @@ export class SnapshotSender {
     const offer = this.#offers.get(node);
     if (offer === undefined) return;
     const { self, term, send } = this.#options;
-    const { index, bytes } = offer;
+    const { index, sizeBytes } = offer;
     const type = 'snapshot-offer';
-    send(node, encodePeerMessage({ type, from: self, term: term(), index, sizeBytes: bytes.length }));
+    send(node, encodePeerMessage({ type, from: self, term: term(), index, sizeBytes }));
   }
 
   tick(): void {
@@ -121,8 +139,11 @@ export class SnapshotSender {
     const now = clock.now();
     if (now - this.#offeredAt < OFFER_EVERY_MS) return;
     this.#offeredAt = now;
-    for (const node of this.#refusedBy) finished(node, null);
-    this.#refusedBy.clear();
+    for (const [node, dueAt] of this.#refusedBy) {
+      if (dueAt > now) continue;
+      this.#refusedBy.delete(node);
+      finished(node, null);
+    }
     for (const [node, offer] of [...this.#offers]) {
       if (now - offer.heardAt > SNAPSHOT_IDLE_MS) {
         logger.log('warn', `${node} does not fetch its snapshot`, { index: offer.index });
@@ -139,11 +160,18 @@ export class SnapshotSender {
     offer.heardAt = this.#options.clock.now();
     if (message.type === 'snapshot-fetch') this.#sendPart(offer, message);
     else if (message.type === 'records-fetch') void this.#sendRecords(offer, message);
-    else if (message.type === 'snapshot-result') {
-      this.#drop(node);
-      if (message.installed) this.#options.finished(node, message.index);
-      else this.#refusedBy.add(node);
+    else if (message.type === 'snapshot-result') this.#onResult(offer, message.installed);
+  }
+
+  #onResult({ node, index, heardAt }: Offer, installed: boolean): void {
+    this.#drop(node);
+    if (installed) {
+      this.#pausesMs.delete(node);
+      return this.#options.finished(node, index);
     }
+    const pauseMs = this.#pausesMs.get(node) ?? 0;
+    this.#refusedBy.set(node, heardAt + pauseMs);
+    this.#pausesMs.set(node, Math.min(REFUSED_PAUSE_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * pauseMs)));
   }
 
   /** Sends a part, unless it is on its way already. `place` names the part as the follower asks for it. */
@@ -155,13 +183,17 @@ export class SnapshotSender {
 
   #sendPart(offer: Offer, { index, offset }: Fetch<'snapshot-fetch'>): void {
     const { self } = this.#options;
+    const place = `state ${offset}`;
+    if (offset >= offer.sizeBytes || offer.underWay.has(place)) return;
+    // The follower has restarted.
+    if (offer.bytes === null) return this.begin(offer.node);
     const bytes = offer.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
-    if (bytes.length === 0) return;
-    this.#send(offer, `state ${offset}`, { type: 'snapshot-part', from: self, index, offset, bytes });
+    this.#send(offer, place, { type: 'snapshot-part', from: self, index, offset, bytes });
   }
 
   async #sendRecords(offer: Offer, fetch: Fetch<'records-fetch'>): Promise<void> {
     const { index, log, start, any } = fetch;
+    if (offer.sizeBytes > STATE_KEPT_BYTES_MAX) offer.bytes = null;
     const place = `log ${log} ${start} ${any}`;
     if (offer.underWay.has(place)) return;
     const { ahead } = offer;
@@ -201,6 +233,7 @@ export class SnapshotSender {
   /** This server no longer leads: ends all offers. */
   clear(): void {
     this.#reign += 1;
+    this.#pausesMs.clear();
     this.#refusedBy.clear();
     for (const node of [...this.#offers.keys()]) this.#drop(node);
   }

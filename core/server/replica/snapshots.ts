@@ -1,5 +1,5 @@
 /**
- * This server's snapshots: it takes one when one is due, and replaces its whole state when the leader sends one. The
+ * This server's snapshots: it takes one when one is due (snapshot-schedule.ts), and replaces its whole state when the leader sends one. The
  * transfer between servers is in snapshot-sender.ts and snapshot-receiver.ts, and is run from here.
  *
  * Invariants: a snapshot contains only what is applied and durable here; when a snapshot is saved, the files are
@@ -7,24 +7,30 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { LOGS_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../base/limits.ts';
+import type { ByteSource, StreamReader } from '../../base/byte-streams.ts';
+import { LOGS_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
+import type { Steps } from '../../base/steps.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import type { LogSnapshot } from '../../raft/log.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
-import type { LogInfo } from '../../state-machine/commands.ts';
 import { Machine } from '../../state-machine/machine.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { OnOver } from '../../transport/interface.ts';
-import type { SnapshotPayload } from '../../wire/peer-codec.ts';
+import type { SnapshotHead } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
-import { decodeMachine } from '../../wire/snapshot-codec.ts';
+import { readMachine } from '../../wire/snapshot-codec.ts';
 import type { Patience } from '../patience.ts';
-import { type Capture, completed, encodeSlowly } from './capture.ts';
+import { type Capture, encodeView, inTurns } from './capture.ts';
+import { fitsBeside, type IncomingState, readSpool, spoolState, withoutTables } from './incoming-state.ts';
 import type { Policy } from './policy.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
+import type { Room } from './room.ts';
+import { manifestOf, matchFiles, missingBytes, trimAhead } from './snapshot-files.ts';
+import { type Fetched, SnapshotReceiver } from './snapshot-receiver.ts';
+import { extentOf, SnapshotSchedule } from './snapshot-schedule.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
+import type { Wait } from './state-download.ts';
 
 /** The leader's snapshot, decoded. */
 export interface LeaderSnapshot extends LogSnapshot {
@@ -35,42 +41,67 @@ export interface SnapshotsOptions {
   readonly self: ServerId;
   readonly raft: Raft;
   readonly policy: Policy;
+  readonly room: Room;
   readonly storage: Storage;
   readonly clock: Clock;
   /** The transfer judges by it how long the other side has been silent. */
   readonly patience: Patience;
   readonly logger: Logger;
-  /** A snapshot is due after this many log entries. */
+  /** After this many log entries a snapshot of a small state is due. */
   readonly afterEntries: number;
   readonly send: (node: string, message: Uint8Array, onOver?: OnOver) => void;
   /** The applied state, and the last entry in it. */
   readonly machine: () => Machine;
   readonly appliedIndex: () => number;
+  /** The size of all values that applied entries have written since the start. */
+  readonly valueBytesWritten: () => number;
+  /** Does what Raft asks for. */
+  readonly pump: () => void;
   /** Whether this program can read what a cluster of this configuration writes. */
   readonly supports: (configuration: Configuration) => boolean;
   /** The leader's snapshot is durable here: its state replaces the applied one. */
   readonly replace: (snapshot: LeaderSnapshot) => void;
+  /** Replaces the applied state by a part of it, to make room for the leader's. */
+  readonly shrink: (partOf: (machine: Machine) => Machine) => void;
   /** Whether the server has ended. What becomes durable after that changes nothing any more. */
   readonly hasEnded: () => boolean;
   readonly onFatal: (error: Error) => void;
 }
 
-/**
- * After a snapshot that found no room on the disk, the server waits this long before it tries again. It also waits
- * after a snapshot that left the disk full: the other servers may have room, and append as fast as they can.
- */
-const NO_ROOM_PAUSE_MS = 10_000;
+/** The memory for applied entries of a log that is too long to keep whole. Followers that lag less need no snapshot. */
+const LOG_KEPT_BYTES = 24 * 1_048_576;
+/** A full follower that has accepted no committed entry for this long is offered a snapshot. */
+const STUCK_MS = 3_000;
+/** Within this time the storage reports the files that a trim has replaced. */
+const TRIM_MS = 1_500;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
+  readonly #schedule: SnapshotSchedule;
   readonly #sender: SnapshotSender;
-  readonly #receiver: SnapshotReceiver;
+  readonly #receiver: SnapshotReceiver<IncomingState>;
+  /** After a start, the state has its former size once this entry is applied. */
+  readonly #recoveredIndex: number;
   #saving = false;
-  #notBefore = Number.NEGATIVE_INFINITY;
+  #measuring = false;
+  #trimmedAt = Number.NEGATIVE_INFINITY;
+  #isStateless = false;
+  /** How many captures and installations need the state machine to stay as it is. */
+  #freezes = 0;
+  /** The full followers that lack committed entries: how far each has come, and since when it stands there. */
+  #stuck = new Map<string, { readonly matchIndex: number; readonly since: number }>();
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
     const { self, raft, policy, storage, patience, logger, send, appliedIndex } = options;
+    const { clock, afterEntries, machine } = options;
+    this.#recoveredIndex = raft.commitIndex;
+    this.#schedule = new SnapshotSchedule({
+      storage,
+      clock,
+      afterEntries,
+      extent: () => extentOf(machine()),
+    });
     const transfer = { self, storage, clock: patience, logger, send };
     this.#sender = new SnapshotSender({
       ...transfer,
@@ -84,6 +115,9 @@ export class Snapshots {
       appliedIndex,
       termAt: (index) => raft.log.term(index),
       saving: () => this.#saving,
+      accepts: (head, stateBytes) => this.#accepts(head, stateBytes),
+      hasRoom: (bytes) => this.#hasRoom(bytes),
+      readState: (input, wait) => this.#readState(input, wait),
       install: (payload) => this.#install(payload),
     });
   }
@@ -93,9 +127,21 @@ export class Snapshots {
     return this.#receiver.installing;
   }
 
+  /** True while a part of the old state is dropped and the leader's is not loaded yet. Nothing may be read meanwhile. */
+  get isStateless(): boolean {
+    return this.#isStateless;
+  }
+
   /** Takes a snapshot of the applied state, for a follower or for a backup. */
-  take(): Promise<SnapshotPayload> {
-    return completed(this.#capture());
+  async take(): Promise<Capture> {
+    const { valueBytesWritten } = this.#options;
+    const writtenBefore = valueBytesWritten();
+    const head = this.#head();
+    return {
+      ...head,
+      machine: await this.#encode(),
+      overwrittenBytes: () => valueBytesWritten() - writtenBefore,
+    };
   }
 
   /** Offers a snapshot to a member that lacks compacted entries. */
@@ -125,10 +171,47 @@ export class Snapshots {
     }
   }
 
-  /** Repeats offers and requests that got no answer. */
+  /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
   tick(): void {
+    const { raft, storage, clock, appliedIndex, afterEntries, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
+    this.#offerToStuck();
+    if (storage.spool.length > 0 && !this.#receiver.isFetching) storage.spool.clear().catch(onFatal);
+    this.saveIfDue();
+    if (this.installing || appliedIndex() < this.#recoveredIndex) return;
+    if (!this.#saving && !this.#measuring && this.#schedule.needsMeasuring) {
+      this.#measuring = true;
+      void this.#encode().then(() => {
+        this.#measuring = false;
+      });
+    }
+    if (this.#schedule.outgrowsMemory(appliedIndex() - raft.snapshotIndex)) {
+      // A small `afterEntries` shortens the log in memory too.
+      const keptBytes = Math.min(LOG_KEPT_BYTES, afterEntries * 1_024);
+      raft.forget(appliedIndex(), keptBytes, clock.now());
+    }
+  }
+
+  /**
+   * A full follower refuses entries that grow its data (room.ts), so a deletion behind them never reaches it. A
+   * snapshot skips both.
+   */
+  #offerToStuck(): void {
+    const { raft, clock } = this.#options;
+    const now = clock.now();
+    const before = this.#stuck;
+    this.#stuck = new Map();
+    for (const { node } of raft.configuration.members) {
+      const progress = raft.progress(node);
+      if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > STUCK_MS) continue;
+      const { matchIndex } = progress;
+      if (!this.#options.room.isShort(node) || matchIndex >= raft.commitIndex) continue;
+      const known = before.get(node);
+      const stuck = known?.matchIndex === matchIndex ? known : { matchIndex, since: now };
+      this.#stuck.set(node, stuck);
+      if (now - stuck.since >= STUCK_MS && !this.#sender.isServing(node)) this.#sender.begin(node);
+    }
   }
 
   /** This server no longer leads. The next leader sends the followers what they lack. */
@@ -136,29 +219,21 @@ export class Snapshots {
     this.#sender.clear();
   }
 
+  /** Called after every turn. Also tells the storage how much room the next snapshot needs. */
   saveIfDue(): void {
-    const { raft, clock, machine, appliedIndex, hasEnded, onFatal } = this.#options;
-    const entries = appliedIndex() - raft.snapshotIndex;
-    if (!this.#isDue(entries) || this.#saving || this.installing || hasEnded()) return;
-    if (entries <= 0 || clock.now() < this.#notBefore) return;
-    if (!this.#filesAre(machine().logsAfter('', LOGS_MAX).logs)) return;
+    const { raft, storage, appliedIndex, hasEnded, onFatal } = this.#options;
+    if (this.installing || hasEnded() || appliedIndex() < this.#recoveredIndex) return;
+    storage.expectSnapshot(this.#schedule.stateBytes);
+    if (this.#saving || !this.#schedule.isDue(appliedIndex() - raft.snapshotIndex)) return;
+    const head = this.#head();
+    const logs = manifestOf(storage, head.logs);
+    if (logs === null) return;
     this.#saving = true;
-    this.#save()
+    this.#save({ ...head, logs })
       .catch((error: unknown) => onFatal(error instanceof Error ? error : new Error(String(error))))
       .finally(() => {
         this.#saving = false;
       });
-  }
-
-  #isDue(entries: number): boolean {
-    const { storage, afterEntries } = this.#options;
-    if (storage.logBytes >= SNAPSHOT_AFTER_BYTES || entries >= afterEntries) return true;
-    const { replacedBytes, logBytes, counters } = storage;
-    if (replacedBytes >= SNAPSHOT_AFTER_BYTES) return true;
-    // On a full disk the log does not grow, and would never be long enough. There a snapshot is due as soon as it would
-    // make room.
-    const freed = replacedBytes + logBytes - counters.snapshotBytes;
-    return freed >= SNAPSHOT_FREES_BYTES_MIN && storage.space !== 'ok';
   }
 
   /**
@@ -166,84 +241,119 @@ export class Snapshots {
    * servers were faster, applied entries may not be durable here yet. The storage makes them durable before the
    * snapshot.
    */
-  async #save(): Promise<void> {
+  async #save(head: SnapshotHead): Promise<void> {
     const { raft, storage, clock, hasEnded } = this.#options;
-    const captured = this.#capture();
-    const saved = await storage.saveSnapshot(captured);
-    if (!saved || storage.space !== 'ok') this.#notBefore = clock.now() + NO_ROOM_PAUSE_MS;
-    if (saved && !hasEnded()) raft.compact(captured.index, clock.now());
+    const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
+    this.#schedule.attempted(saved);
+    if (saved && !hasEnded()) raft.compact(head.index, clock.now());
   }
 
-  /** Captures the state as it is now. Its bytes follow later, since they are encoded in steps. */
-  #capture(): Capture {
-    const { raft, clock } = this.#options;
-    const machine = this.#options.machine();
-    const index = this.#options.appliedIndex();
+  #head(): SnapshotHead {
+    const { raft, machine, appliedIndex } = this.#options;
+    const index = appliedIndex();
     const term = raft.log.term(index);
     assert(term !== null, () => `the log has no entry ${index}`);
-    return {
-      index,
-      term,
-      configuration: encodeConfiguration(raft.log.configurationAt(index)),
-      machine: encodeSlowly(machine.image(), clock),
-      logs: machine.logsAfter('', LOGS_MAX).logs,
+    const configuration = encodeConfiguration(raft.log.configurationAt(index));
+    return { index, term, configuration, logs: machine().logsAfter('', LOGS_MAX).logs };
+  }
+
+  /** Encodes the state as it is now. */
+  async #encode(): Promise<ByteSource> {
+    const machine = this.#options.machine();
+    const extent = extentOf(machine);
+    const source = await encodeView(machine.view(), this.#options.clock, () => this.#freeze());
+    if (machine === this.#options.machine()) this.#schedule.measured(extent, source.length);
+    return source;
+  }
+
+  /** Holds committed entries back until the returned function is called. Heartbeats and renewals continue. */
+  #freeze(): () => void {
+    const { raft, pump } = this.#options;
+    this.#freezes += 1;
+    raft.installing = true;
+    return () => {
+      this.#freezes -= 1;
+      raft.installing = this.#freezes > 0;
+      pump();
     };
+  }
+
+  /** Whether this server can read the leader's snapshot and has room for it. If it lacks room, it makes some. */
+  #accepts({ configuration, logs }: SnapshotHead, stateBytes: number): boolean {
+    const { storage, room, clock, machine, supports } = this.#options;
+    const decoded = decodeConfiguration(configuration);
+    if (decoded.ok && !supports(decoded.value)) return false;
+    // The reserve covers a state as large as this server's own.
+    const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
+    const { least, most } = missingBytes(storage, logs);
+    if (most + addedBytes <= room.followerBytes) return true;
+    // Only a snapshot of this server's own frees the records, and it is impossible once the fetch has changed the files.
+    this.#schedule.wantRoom();
+    if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
+    if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
+    const canFree = storage.replacedBytes > 0 && manifestOf(storage, machine().logsAfter('', LOGS_MAX).logs);
+    return !canFree && this.#hasRoom(least + addedBytes);
+  }
+
+  #hasRoom(bytes: number): boolean {
+    const { room, logger } = this.#options;
+    const roomBytes = Math.floor(room.followerBytes);
+    if (bytes <= roomBytes) return true;
+    logger.log('warn', 'the disk has no room for the leader’s snapshot', {
+      missingBytes: bytes - roomBytes,
+      do: 'delete or trim a log, or free space on this disk',
+    });
+    return false;
   }
 
   /**
    * Replaces the whole state by the leader's snapshot, whose records are in the files already. Resolves to false if
    * that could not be done.
    */
-  async #install(payload: SnapshotPayload): Promise<boolean> {
-    const { raft, policy, storage, appliedIndex, supports, replace, hasEnded, onFatal } = this.#options;
-    const { index, term } = payload;
+  async #install({ state, ...head }: Fetched<IncomingState>): Promise<boolean> {
+    const { raft, policy, storage, clock, appliedIndex, replace, hasEnded, onFatal } = this.#options;
+    const { index, term } = head;
     // A candidate may be leader before the snapshot is written. Then its own log counts, and must not be replaced.
     const follows = raft.role === 'follower' || raft.role === 'learner';
-    if (!follows || index <= appliedIndex() || hasEnded()) return false;
-    this.#removeRecords(payload.logs);
-    if (!this.#filesAre(payload.logs)) return false;
-    const configuration = decodeConfiguration(payload.configuration);
-    if (configuration.ok && !supports(configuration.value)) return false;
-    const machine = decodeMachine(payload.machine);
-    assert(configuration.ok && machine.ok, () => `the leader's snapshot at ${index} cannot be read`);
+    if (!follows || index <= appliedIndex() || hasEnded() || !matchFiles(storage, head.logs)) return false;
+    const configuration = decodeConfiguration(head.configuration);
+    assert(configuration.ok, () => `the leader's snapshot at ${index} cannot be read`);
     this.#saving = true;
-    raft.installing = true;
+    const thaw = this.#freeze();
     // This server must not become leader while its log is being replaced: it would have forgotten committed entries.
     policy.reportDisk(storage.syncP99Ms, false);
     try {
-      const saved = await storage.saveSnapshot(payload).catch((error: Error) => {
-        onFatal(error);
-        return false;
-      });
+      const source = state === 'spooled' ? storage.spool : encodeView(state, clock, () => () => {});
+      const saved = await storage.saveSnapshot({ ...head, machine: source });
       if (!saved || hasEnded()) return false;
+      const machine = await this.#load(state);
+      this.#schedule.measured(extentOf(machine), (await source).length);
+      if (hasEnded()) return false;
+      replace({ index, term, configuration: configuration.value, machine });
+      return true;
+    } catch (error) {
+      if (!hasEnded()) onFatal(error as Error);
+      return false;
     } finally {
       this.#saving = false;
-      raft.installing = false;
-    }
-    replace({ index, term, configuration: configuration.value, machine: Machine.fromImage(machine.value) });
-    return true;
-  }
-
-  /** Deletes the logs and trims the records that a manifest does not have. */
-  #removeRecords(manifest: readonly LogInfo[]): void {
-    const { storage } = this.#options;
-    const kept = new Map(manifest.map((log) => [log.id, log]));
-    for (const { id, name, start } of storage.fileStates()) {
-      const log = kept.get(id);
-      if (log === undefined) storage.applyFiles([{ type: 'delete', id, name }]);
-      else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);
+      this.#isStateless = false;
+      thaw();
     }
   }
 
-  /**
-   * Whether the files are exactly as a manifest lists them. They are not if an interrupted fetch has left them ahead.
-   */
-  #filesAre(logs: readonly LogInfo[]): boolean {
-    const { storage } = this.#options;
-    if (storage.fileStates().length !== logs.length) return false;
-    return logs.every((log) => {
-      const state = storage.fileState(log.id);
-      return state?.start === log.start && state.count === log.count && state.chain === log.chain;
-    });
+  /** The spool needs room beside the snapshot that is copied from it. Without that room, the memory has to do. */
+  #readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
+    const { machine, storage, room, onFatal } = this.#options;
+    if (fitsBeside(machine(), input.remaining) || room.followerBytes < 2 * input.remaining)
+      return readMachine(input, (key) => machine().kv.get(key)?.value);
+    return spoolState(input, storage.spool, (promise) => wait(promise.catch(onFatal)));
+  }
+
+  async #load(state: IncomingState): Promise<Machine> {
+    const { shrink, storage, clock } = this.#options;
+    if (state !== 'spooled') return inTurns(Machine.load(state), clock);
+    this.#isStateless = true;
+    shrink(withoutTables);
+    return inTurns(Machine.load(await readSpool(storage.spool, clock)), clock);
   }
 }

@@ -218,10 +218,14 @@ export class ClientService {
   }
 
   #backup(caller: Caller, body: Extract<RequestBody, { type: 'backup' | 'backup-records' }>): void {
-    this.#options.backups.serve(`${caller.remote.boot} ${caller.request}`, body, (result) => {
+    const { backups, guard } = this.#options;
+    const done = (result: ResponseBody | Reason): void => {
       if (typeof result === 'string') this.#refuse(caller, CODES.trimmed, result);
       else this.#respond(caller, result);
-    });
+    };
+    backups.serve(`${caller.remote.boot} ${caller.request}`, body, done, (error) =>
+      guard.failed(caller, error),
+    );
   }
 
   #read(caller: Caller, session: number, body: ReadBody): void {

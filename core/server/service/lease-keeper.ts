@@ -46,7 +46,7 @@ export interface LeaseKeeperOptions extends Pick<Replicated, 'machine' | 'versio
 }
 
 export class LeaseKeeper {
-  readonly leases = new LeaseTable();
+  readonly leases: LeaseTable;
   readonly #options: LeaseKeeperOptions;
   /** The number of waiters by lock, for locks that have any. */
   readonly #waiting = new ChurnMap<string, number>();
@@ -71,6 +71,7 @@ export class LeaseKeeper {
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
+    this.leases = new LeaseTable(options.machine);
   }
 
   get serving(): boolean {
@@ -82,16 +83,13 @@ export class LeaseKeeper {
     const machine = this.#options.machine();
     const { patience, memory } = this.#options;
     const now = patience.now();
-    this.leases.clear();
+    this.leases.startAll(now);
     this.#ending.clear();
     this.#waiting.clear();
     this.#tried.clear();
     this.#passedOverIndex = 0;
     memory.restart(now);
-    for (const { grants, waiters } of machine.locks()) {
-      for (const grant of grants) this.leases.start(grant, now);
-      for (const waiter of waiters) this.#countWaiter(waiter.lock, 1);
-    }
+    for (const [lock, length] of machine.queueLengths()) this.#waiting.set(lock, length);
     this.#serving = true;
     this.#judgeSoon(now + RECHECK_MS);
     this.#sweepSoon();
@@ -99,6 +97,7 @@ export class LeaseKeeper {
 
   stopServing(): void {
     this.#serving = false;
+    this.leases.clear();
     this.#judgeTimer?.cancel();
     this.#sweepTimer?.cancel();
     this.#judgeTimer = null;
@@ -378,9 +377,10 @@ export class LeaseKeeper {
    */
   #isOver(session: number, now: number): boolean {
     const { machine, memory } = this.#options;
-    if (this.leases.sessionExpiresAt(session) > now) return false;
     const isSilent = now - memory.heardAt(session) > SESSION_TIMEOUT_MS;
-    if (isSilent || !isLease(machine().profileOf(session))) return isSilent;
+    if (!isSilent && !isLease(machine().profileOf(session))) return false;
+    if (this.leases.runsFor(session, now)) return false;
+    if (isSilent) return true;
     if (isSpentLease(machine(), session)) return true;
     const { grants = [], waiters = [] } = machine().session(session) ?? {};
     if (grants.length > 0) return !grants.some(({ token }) => this.#ending.has(token));

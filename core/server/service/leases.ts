@@ -6,40 +6,53 @@
  * the leader proposes such an entry only if another client wants the lock.
  */
 
-import { ChurnMap, ChurnSet } from '../../base/churn.ts';
+import { ChurnMap } from '../../base/churn.ts';
 import type { Grant } from '../../state-machine/commands.ts';
+import type { Machine } from '../../state-machine/machine.ts';
 
 export interface Lease {
-  readonly lock: string;
-  readonly token: number;
-  readonly session: number;
-  readonly ttlMs: number;
   /** On the clock's scale. */
   readonly expiresAt: number;
 }
 
+type Grants = Pick<Machine, 'grant' | 'grantsOf' | 'tokensIssued' | 'counts'>;
+
 export class LeaseTable {
-  readonly #leases = new ChurnMap<number, Lease>();
-  readonly #tokensOfSession = new ChurnMap<number, ChurnSet<number>>();
+  readonly #machine: () => Grants;
+  /** By token, for the leases that this leader has started or renewed. */
+  readonly #expiresAt = new ChurnMap<number, number>();
+  /** The grants up to `token` were there at `since`. They are not listed, which would take a new leader seconds. */
+  #inherited = { token: 0, since: 0 };
+  #isServing = false;
+
+  constructor(machine: () => Grants) {
+    this.#machine = machine;
+  }
 
   get size(): number {
-    return this.#leases.size;
+    return this.#isServing ? this.#machine().counts.grants : 0;
+  }
+
+  /** Starts the leases of all present grants. */
+  startAll(now: number): void {
+    this.clear();
+    this.#isServing = true;
+    this.#inherited = { token: this.#machine().tokensIssued, since: now };
   }
 
   get(token: number): Lease | null {
-    return this.#leases.get(token) ?? null;
+    const known = this.#expiresAt.get(token);
+    if (known !== undefined) return { expiresAt: known };
+    const grant = token <= this.#inherited.token ? this.#machine().grant(token) : null;
+    return grant && { expiresAt: this.#inherited.since + grant.ttlMs };
   }
 
   /**
    * Starts a grant's lease: it runs its full ttl from `now`. If the holder enters the lock again, under the same token,
    * the lease starts anew.
    */
-  start(grant: Grant, now: number): void {
-    const { lock, token, session, ttlMs } = grant;
-    this.#leases.set(token, { lock, token, session, ttlMs, expiresAt: now + ttlMs });
-    const tokens = this.#tokensOfSession.get(session);
-    if (tokens === undefined) this.#tokensOfSession.set(session, new ChurnSet<number>().add(token));
-    else tokens.add(token);
+  start({ token, ttlMs }: Grant, now: number): void {
+    this.#expiresAt.set(token, now + ttlMs);
   }
 
   /**
@@ -47,31 +60,26 @@ export class LeaseTable {
    * than before.
    */
   renew(token: number, now: number): void {
-    const lease = this.#leases.get(token);
-    if (lease === undefined) return;
-    this.#leases.set(token, { ...lease, expiresAt: Math.max(lease.expiresAt, now + lease.ttlMs) });
+    const lease = this.get(token);
+    const grant = this.#machine().grant(token);
+    if (lease !== null && grant !== null)
+      this.#expiresAt.set(token, Math.max(lease.expiresAt, now + grant.ttlMs));
   }
 
   end(token: number): void {
-    const lease = this.#leases.get(token);
-    if (lease === undefined) return;
-    this.#leases.delete(token);
-    const tokens = this.#tokensOfSession.get(lease.session);
-    tokens?.delete(token);
-    if (tokens?.size === 0) this.#tokensOfSession.delete(lease.session);
+    this.#expiresAt.delete(token);
   }
 
-  /** When the last lease of a session ends; -Infinity if the session holds nothing. */
-  sessionExpiresAt(session: number): number {
-    let latest = Number.NEGATIVE_INFINITY;
-    for (const token of this.#tokensOfSession.get(session) ?? []) {
-      latest = Math.max(latest, this.#leases.get(token)?.expiresAt ?? latest);
-    }
-    return latest;
+  /** Whether any lease of the session runs beyond `now`. */
+  runsFor(session: number, now: number): boolean {
+    for (const { token } of this.#machine().grantsOf(session))
+      if ((this.get(token)?.expiresAt ?? now) > now) return true;
+    return false;
   }
 
   clear(): void {
-    this.#leases.clear();
-    this.#tokensOfSession.clear();
+    this.#expiresAt.clear();
+    this.#inherited = { token: 0, since: 0 };
+    this.#isServing = false;
   }
 }

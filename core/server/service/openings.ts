@@ -61,9 +61,10 @@ export class Openings {
       machine().counts.sessions + this.#callers.size >= SESSIONS_MAX - SESSIONS_RESERVED
     )
       return refuse(caller, CODES.badRequest, 'too-many-leases');
-    const withTable = wantsTable ? propose({ ...open, hasTable: true }, true) : TOO_EARLY;
+    // A full disk admits sessions, since a client needs one to delete anything. Their number is limited.
+    const withTable = wantsTable ? propose({ ...open, hasTable: true }, false) : TOO_EARLY;
     const isTooEarly = 'refused' in withTable && withTable.refused === 'version-too-low';
-    const proposed = isTooEarly ? propose(open, true) : withTable;
+    const proposed = isTooEarly ? propose(open, false) : withTable;
     if ('refused' in proposed) {
       const code = proposed.refused === 'version-too-low' ? CODES.badRequest : CODES.unavailable;
       return refuse(caller, code, proposed.refused);

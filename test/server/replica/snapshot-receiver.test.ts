@@ -6,6 +6,10 @@ import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
+const TAKES_ANY_STATE: Partial<SnapshotReceiverOptions<unknown>> = {
+  accepts: () => true,
+  readState: (input) => input.read((reader) => reader.raw(input.remaining)),
+};
 
 /**
  * A follower that has just received the last part of a snapshot at index 10. The turn of its event loop is not over.
@@ -28,7 +32,8 @@ function lastPartCame() {
       if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
     },
     install: async ({ index }: { readonly index: number }) => installed.push(index) > 0,
-  } as unknown as SnapshotReceiverOptions);
+    ...TAKES_ANY_STATE,
+  } as unknown as SnapshotReceiverOptions<unknown>);
   const payload = {
     index: 10,
     term: 1,
@@ -113,7 +118,8 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
       if (decoded.ok) clock.soon(() => leader.receive(decoded.value));
     },
     install: () => new Promise<boolean>((resolve) => void clock.after(installMs, () => resolve(true))),
-  } as unknown as SnapshotReceiverOptions);
+    ...TAKES_ANY_STATE,
+  } as unknown as SnapshotReceiverOptions<unknown>);
   leader.begin('b');
   await settled();
   for (let passedMs = 0; passedMs < installMs + savingMs + 1_000; passedMs += 100) {

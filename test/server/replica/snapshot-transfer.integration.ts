@@ -8,7 +8,7 @@ import { SnapshotReceiver } from '#core/server/replica/snapshot-receiver.ts';
 import { SnapshotSender } from '#core/server/replica/snapshot-sender.ts';
 import type { FileEffect, LogInfo } from '#core/state-machine/commands.ts';
 import type { RecordsState } from '#core/storage/interface.ts';
-import { decodePeerMessage, type SnapshotPayload } from '#core/wire/peer-codec.ts';
+import { decodePeerMessage, type SnapshotHead } from '#core/wire/peer-codec.ts';
 import type { PeerMessage } from '#core/wire/peer-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryDisk, MemoryStorage } from '../../support/memory-storage.ts';
@@ -60,7 +60,7 @@ class Follower {
   }
 
   /** Like Snapshots, removes whatever the manifest does not list. Then checks that the files match the manifest. */
-  install({ index, logs }: SnapshotPayload): void {
+  install({ index, logs }: SnapshotHead): void {
     for (const { id, name } of this.storage.fileStates()) {
       const log = logs.find((one) => one.id === id);
       this.storage.applyFiles([log ? { type: 'trim', id, before: log.start } : { type: 'delete', id, name }]);
@@ -107,6 +107,9 @@ async function fetchFrom(
     saving: () => false,
     appliedIndex: () => follower.applied,
     termAt: () => null,
+    accepts: () => true,
+    hasRoom: () => true,
+    readState: (input) => input.read((reader) => reader.raw(300_000).length),
     send: (_node, message) => deliver(message, sender),
     install: async (payload) => {
       follower.install(payload);

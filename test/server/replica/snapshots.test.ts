@@ -15,6 +15,14 @@ const APPLIED = 3;
 /** How long this server takes to write a snapshot of its own. */
 const SAVE_MS = 30_000;
 const CONFIGURATION = { clusterId: '3'.repeat(32), clusterName: 'c', version: 1, members: [] };
+const ROOMY = {
+  unpersistedBytes: 0,
+  logBytes: 0,
+  replacedBytes: 0,
+  space: 'ok',
+  room: { bytes: 2 ** 40 },
+  expectSnapshot: () => {},
+};
 
 /**
  * Delivers the last part of a leader's snapshot to a server in this role. Returns what the server answers, what it
@@ -59,7 +67,9 @@ async function install(
         mayLead = isFit;
       },
     },
-    storage: { unpersistedBytes: 0, logBytes: 0, fileStates: () => [], saveSnapshot },
+    storage: { ...ROOMY, fileStates: () => [], saveSnapshot },
+    room: { followerBytes: ROOMY.room.bytes },
+    pump: () => {},
     machine: () => new Machine(),
     afterEntries: 1,
     appliedIndex: () => APPLIED,
@@ -122,7 +132,7 @@ test('Snapshots: a server takes none while an aborted fetch has left its files a
   };
   const snapshots = new Snapshots({
     raft: { snapshotIndex: 0, log: { term: () => 1, configurationAt: () => CONFIGURATION } },
-    storage: { logBytes: 0, fileStates: () => files, saveSnapshot },
+    storage: { ...ROOMY, fileStates: () => files, saveSnapshot },
     clock,
     patience: clock,
     machine: () => new Machine(),

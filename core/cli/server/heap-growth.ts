@@ -1,0 +1,26 @@
+/**
+ * Limits the garbage beside a large state. V8 lets the heap grow to as much as four times its live size before it
+ * collects, and its young generation to more than 100 MB. A Raspberry Pi cannot afford that with 200 MB of values. A
+ * small heap keeps V8's own policy, since collecting more often would only cost CPU time.
+ */
+
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+
+const LARGE_HEAP_BYTES = 48 * 1_048_576;
+/** A large heap may grow by about this much between two collections. */
+const GROWTH_BYTES = 32 * 1_048_576;
+const CHECK_MS = 100;
+
+export function limitHeapGrowth(): void {
+  let present = 0;
+  const check = (): void => {
+    const { used_heap_size: usedBytes } = getHeapStatistics();
+    const percent = usedBytes < LARGE_HEAP_BYTES ? 0 : 5 * Math.ceil((20 * GROWTH_BYTES) / usedBytes);
+    if (percent === present) return;
+    present = percent;
+    // 0 and 2 are V8's defaults.
+    setFlagsFromString(`--heap-growing-percent=${percent}`);
+    setFlagsFromString(`--semi-space-growth-factor=${percent === 0 ? 2 : 1}`);
+  };
+  setInterval(check, CHECK_MS).unref();
+}

@@ -1,0 +1,173 @@
+/**
+ * Keeps commands that grow the data out of the disks' reserves, so that a deletion can always be written.
+ *
+ * The leader admits such a command only if it fits on its own disk and on a majority's, together with all entries that
+ * are in flight. A follower with a smaller disk than the majority's stops accepting them. It catches up with a snapshot
+ * once a deletion has made the data small enough.
+ */
+
+import { MESSAGE_BYTES_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../base/ports.ts';
+import type { RaftBody } from '../../raft/messages.ts';
+import { majority } from '../../raft/quorum.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { LogEntry, ServerId } from '../../raft/types.ts';
+import type { Storage } from '../../storage/interface.ts';
+import { decodeCommand } from '../../wire/command-codec.ts';
+import { encodePeerMessage } from '../../wire/peer-codec.ts';
+import type { PeerMessage } from '../../wire/peer-messages.ts';
+import { isGrowing } from './admission.ts';
+
+/** More than all queues together can hold. A server with this much room does not count what is in flight. */
+const PLENTY_BYTES = 256 * 1_048_576;
+/** What an entry takes beside its data: its headers in the write-ahead log, or a record's place in the index. */
+const OVERHEAD_BYTES = 48;
+/** The cluster version from which followers report their room. */
+const REPORTS_VERSION = 5;
+/** A follower's report, and its last reply, count for this long. */
+const FRESH_MS = 1_000;
+/** If an entry that a follower has refused stays uncommitted for this long, the majority needs that follower. */
+const NEEDED_AFTER_MS = 1_000;
+
+type Append = Extract<RaftBody, { type: 'append' }>;
+
+export interface RoomOptions {
+  readonly self: ServerId;
+  readonly raft: Raft;
+  readonly storage: Pick<Storage, 'room'>;
+  readonly clock: Clock;
+  readonly appliedIndex: () => number;
+  readonly send: (node: string, message: Uint8Array) => void;
+}
+
+/** An entry goes into the write-ahead log. A record also goes into its file, and a value twice into a snapshot. */
+export const costOf = (dataBytes: number): number => 3 * (dataBytes + OVERHEAD_BYTES);
+
+/** The cost of the log's entries after one index. It follows the log as that grows. */
+class Tail {
+  readonly after: number;
+  #countedTo: number;
+  #bytes = 0;
+
+  constructor(after: number) {
+    this.after = after;
+    this.#countedTo = after;
+  }
+
+  cost({ log }: Raft): number {
+    if (this.#countedTo < log.snapshotIndex) return Number.POSITIVE_INFINITY;
+    for (const { data } of log.slice(this.#countedTo + 1, log.lastIndex + 1))
+      this.#bytes += costOf(data.length);
+    this.#countedTo = Math.max(this.#countedTo, log.lastIndex);
+    return this.#bytes;
+  }
+}
+
+function grows({ type, data }: LogEntry): boolean {
+  const decoded = type === 'command' ? decodeCommand(data) : null;
+  return decoded?.ok === true && decoded.value.type === 'request' && isGrowing(decoded.value.operation);
+}
+
+export class Room {
+  readonly #options: RoomOptions;
+  #ownTail = new Tail(0);
+  readonly #reports = new Map<string, { readonly bytes: number; readonly tail: Tail; readonly at: number }>();
+  /** The uncommitted entry that this follower refuses, and since when. */
+  #refused: { readonly index: number; readonly since: number } | null = null;
+  #neededUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(options: RoomOptions) {
+    this.#options = options;
+  }
+
+  /** The room beside the reserve once the whole log is written and applied. Negative if the reserve is in use. */
+  #ownBytes(): number {
+    const { raft, storage, appliedIndex } = this.#options;
+    const { bytes } = storage.room;
+    if (bytes >= PLENTY_BYTES) return bytes;
+    const settled = Math.max(raft.log.snapshotIndex, Math.min(appliedIndex(), raft.durableIndex));
+    if (this.#ownTail.after !== settled) this.#ownTail = new Tail(settled);
+    return bytes - this.#ownTail.cost(raft);
+  }
+
+  /** What a follower may write in order to keep up. That includes half of its reserve. */
+  get followerBytes(): number {
+    return this.#ownBytes() + this.#options.storage.room.reserveBytes / 2;
+  }
+
+  /** Whether the leader and a majority have room for a command of this size. */
+  admits(dataBytes: number): boolean {
+    const { raft, clock, self } = this.#options;
+    const cost = costOf(dataBytes);
+    if (this.#ownBytes() < cost) return false;
+    const since = clock.now() - FRESH_MS;
+    let [voters, roomy, full] = [0, 0, 0];
+    for (const { node, voter } of raft.configuration.members) {
+      if (!voter) continue;
+      voters += 1;
+      const progress = raft.progress(node);
+      const report = this.#reports.get(node);
+      const isShort =
+        report !== undefined && report.at > since && report.bytes - report.tail.cost(raft) < cost;
+      if (node === self.node) roomy += 1;
+      else if (progress === null || progress.heardAt <= since) continue;
+      else if (isShort || !progress.disk.roomy) full += 1;
+      else roomy += 1;
+    }
+    // If voters are merely down, the disks are not what stands in the way.
+    return full === 0 || roomy >= majority(voters);
+  }
+
+  /** Whether a follower's disk may have no room for the largest entry. */
+  isShort(node: string): boolean {
+    const { raft, clock } = this.#options;
+    const report = this.#reports.get(node);
+    const isFresh = report !== undefined && clock.now() - report.at < FRESH_MS;
+    return raft.progress(node)?.disk.roomy === false || (isFresh && report.bytes < costOf(MESSAGE_BYTES_MAX));
+  }
+
+  /** Called regularly. A follower that is short of room reports it to the leader. */
+  tick(): void {
+    const { raft, self, send } = this.#options;
+    const { leader, log, commitIndex } = raft;
+    if (leader === null || leader === self.node) return;
+    const bytes = Math.max(0, Math.floor(this.#ownBytes()));
+    if (bytes >= PLENTY_BYTES || log.configurationAt(commitIndex).version < REPORTS_VERSION) return;
+    send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
+  }
+
+  reported({ from, index, bytes }: Extract<PeerMessage, { type: 'room' }>): void {
+    const { raft, clock } = this.#options;
+    if (raft.progress(from.node) === null) return;
+    this.#reports.set(from.node, {
+      bytes,
+      tail: new Tail(Math.min(index, raft.log.lastIndex)),
+      at: clock.now(),
+    });
+  }
+
+  /** Returns the append without the entries that this follower has no room for. The leader will retransmit them. */
+  accepted(append: Append): Append {
+    const { lastIndex } = this.#options.raft.log;
+    let bytes = this.followerBytes;
+    if (bytes >= PLENTY_BYTES) return append;
+    // Appends that overtake others wait in memory, where they are not counted. So they must fit many times.
+    if (append.previousIndex > lastIndex) bytes /= 64;
+    const refused = append.entries.findIndex((entry) => {
+      if (entry.index <= lastIndex) return false;
+      bytes -= costOf(entry.data.length);
+      if (bytes >= 0 || !grows(entry)) return false;
+      return append.previousIndex > lastIndex || !this.#isNeededFor(entry.index, append.commitIndex);
+    });
+    return refused < 0 ? append : { ...append, entries: append.entries.slice(0, refused) };
+  }
+
+  /** An entry that cannot commit without this follower blocks every deletion behind it, so it may use the reserve. */
+  #isNeededFor(index: number, commitIndex: number): boolean {
+    if (index <= commitIndex) return false;
+    const now = this.#options.clock.now();
+    if (this.#refused?.index !== index) this.#refused = { index, since: now };
+    if (now - this.#refused.since >= NEEDED_AFTER_MS) this.#neededUntil = now + NEEDED_AFTER_MS;
+    return now < this.#neededUntil;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * The file in which a follower collects the leader's state if its memory has no room for that beside its own. It is
+ * never synced, and the next start removes it.
+ */
+
+import { type FileSystem, isNoSpace, type OpenFile, TEMPORARY_SUFFIX } from './file-system.ts';
+import type { Spool } from './interface.ts';
+import { SNAPSHOT_DIRECTORY } from './snapshot-file.ts';
+
+const PATH = `${SNAPSHOT_DIRECTORY}/incoming${TEMPORARY_SUFFIX}`;
+
+export class SpoolFile implements Spool {
+  readonly #fileSystem: FileSystem;
+  #file: OpenFile | null = null;
+  #length = 0;
+  /** The operations run one after the other. */
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(fileSystem: FileSystem) {
+    this.#fileSystem = fileSystem;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  append(bytes: Uint8Array): Promise<boolean> {
+    const position = this.#length;
+    this.#length += bytes.length;
+    return this.#inTurn(async () => {
+      try {
+        this.#file ??= await this.#fileSystem.open(PATH, 'replace');
+        await this.#file.write(bytes, position);
+        return true;
+      } catch (error) {
+        if (isNoSpace(error)) return false;
+        throw error;
+      }
+    });
+  }
+
+  subarray(start: number, end: number): Promise<Uint8Array> {
+    const bytes = new Uint8Array(Math.max(0, Math.min(end, this.#length) - start));
+    return this.#inTurn(async () => bytes.subarray(0, (await this.#file?.read(bytes, start)) ?? 0));
+  }
+
+  clear(): Promise<void> {
+    this.#length = 0;
+    return this.#inTurn(async () => {
+      const file = this.#file;
+      this.#file = null;
+      await file?.close();
+      if (file !== null) await this.#fileSystem.remove(PATH);
+    });
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+}
