@@ -53,6 +53,12 @@ export function* eachBatch<T>(
   visit(batch);
 }
 
+/** Yields the items in order, and removes each from the array. */
+export function* drain<T>(items: T[]): Generator<T> {
+  items.reverse();
+  while (items.length > 0) yield items.pop() as T;
+}
+
 /** Runs all steps without a pause. */
 export function atOnce<T>(steps: Steps<T>): T {
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;

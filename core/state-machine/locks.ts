@@ -285,7 +285,7 @@ export class Locks {
    * Leaves each session's sets in the order in which they grew. So a restored machine does the same next as the
    * original.
    */
-  *load(nextToken: number, locks: readonly LockImage[]): Steps {
+  *load(nextToken: number, locks: Iterable<LockImage>): Steps {
     this.#nextToken = nextToken;
     const add = ({ lock: name, grants, waiters }: LockImage): void => {
       const lock = this.#make(name);

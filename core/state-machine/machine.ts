@@ -11,7 +11,7 @@
 import { assert, unreachable } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
-import { atOnce, each, eachBatch, type Steps } from '../base/steps.ts';
+import { atOnce, drain, each, eachBatch, type Steps } from '../base/steps.ts';
 import { done, refused } from './answers.ts';
 import { ClientIds } from './client-ids.ts';
 import type {
@@ -29,7 +29,7 @@ import type {
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
 import { FirstAnswers } from './first-answers.ts';
-import { type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
+import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
 import type { Keeps } from './keeps.ts';
 import { KeyExpiries } from './key-expiries.ts';
@@ -69,10 +69,10 @@ export class Machine {
 
   /** Restores the machine from an image. Fails an assertion if no machine can have that image. */
   static fromImage(image: MachineImage): Machine {
-    return atOnce(Machine.load(image));
+    return atOnce(Machine.load({ ...image, locks: [...image.locks] }));
   }
 
-  /** `fromImage` in steps. */
+  /** `fromImage` in steps. Empties `image.locks` as it goes, so that the locks are never in memory twice. */
   static *load(image: MachineImage): Steps<Machine> {
     yield* checkImageInSteps(image);
     const machine = new Machine();
@@ -80,7 +80,7 @@ export class Machine {
     const keys = { revision, entries: [], changes: [], boundKeys: [] };
     machine.#index = image.index;
     yield* eachBatch(image.sessions, (batch) => machine.#sessions.load(nextSession, batch), WEIGHTS.session);
-    yield* machine.#locks.load(image.nextToken, image.locks);
+    yield* machine.#locks.load(image.nextToken, drain(image.locks as LockImage[]));
     machine.#logs.load(image.nextLog, image.logs, image.keeps);
     machine.#logs.timeMs = timeMs;
     yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);

@@ -188,6 +188,10 @@ class DiskStorage implements Storage {
     this.#space.expectSnapshot(bytes);
   }
 
+  needRoom(bytes: number): void {
+    this.#space.needRoom(bytes);
+  }
+
   get logBytes(): number {
     return this.#wal.logBytes;
   }

@@ -112,6 +112,8 @@ export interface DiskRoom {
   readonly bytes: number;
   /** The size of the reserve, without the part that is set aside for a snapshot. */
   readonly reserveBytes: number;
+  /** The disk is low, or lacks the room that `needRoom` asked for. Whatever can be freed should be. */
+  readonly isShort: boolean;
   /** Less than a tenth of the file system is free. */
   readonly isScarce: boolean;
   /** The size of the write-ahead log's files. Beside `logBytes` they hold headers, and entries that a snapshot covers. */
@@ -169,6 +171,8 @@ export interface Storage {
   readonly spool: Spool;
   /** The next snapshot will have about this size. The reserve grows so that it fits on a full disk too. */
   expectSnapshot(bytes: number): void;
+  /** Something of this size was refused for lack of room. Replaces the previous size. */
+  needRoom(bytes: number): void;
   /** Bytes of log entries since the last snapshot. The server decides by this when the next snapshot is due. */
   readonly logBytes: number;
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */

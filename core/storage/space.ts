@@ -44,6 +44,7 @@ export class Space {
   #extraBytes = 0;
   /** The size of the snapshot that is being written. */
   #claimedBytes = 0;
+  #neededBytes = 0;
   #totalBytes = 0;
   #writtenAtCheck = 0;
   #ballast = 0;
@@ -108,13 +109,23 @@ export class Space {
     return this.#freeBytes;
   }
 
+  get isShort(): boolean {
+    if (this.#spareBytes >= this.#neededBytes) this.#neededBytes = 0;
+    return this.state !== 'ok' || this.#neededBytes > 0;
+  }
+
+  needRoom(bytes: number): void {
+    this.#neededBytes = bytes;
+  }
+
   /** `pendingBytes` are certain to be written. */
   room(pendingBytes: number, walBytes: number): DiskRoom {
-    this.refresh();
+    const { isShort } = this;
     const bytes = this.#spareBytes - (this.#writtenBytes() - this.#writtenAtCheck) - pendingBytes;
     return {
       bytes,
       walBytes,
+      isShort,
       reserveBytes: this.#reserveBytes,
       isScarce: this.#freeBytes < this.#totalBytes / 10,
     };

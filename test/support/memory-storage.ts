@@ -117,9 +117,17 @@ export class MemoryStorage implements Storage {
 
   setRetentionSource(): void {}
 
-  room: DiskRoom = { bytes: 2 ** 40, reserveBytes: 8 * 1_048_576, isScarce: false, walBytes: 0 };
+  room: DiskRoom = {
+    bytes: 2 ** 40,
+    reserveBytes: 8 * 1_048_576,
+    isShort: false,
+    isScarce: false,
+    walBytes: 0,
+  };
 
   expectSnapshot(): void {}
+
+  needRoom(): void {}
 
   readonly spool: Spool = {
     length: 0,

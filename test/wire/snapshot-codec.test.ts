@@ -225,7 +225,7 @@ for (const [name, make, chunkBytes] of [
 
 test('Machine.load: pauses within a large state', (t) => {
   const image = large();
-  const { value: machine, pauses } = countPauses(Machine.load(image));
+  const { value: machine, pauses } = countPauses(Machine.load(large()));
   t.true(pauses >= 40, `${pauses} pauses`);
   same(t, encodeMachine(machine.image()), encodeMachine(image));
 });

@@ -8,6 +8,7 @@
 import { assert } from '../../base/assert.ts';
 import { StreamReader } from '../../base/byte-streams.ts';
 import type { Clock, Entropy } from '../../base/ports.ts';
+import { atOnce } from '../../base/steps.ts';
 import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import { Raft } from '../../raft/raft.ts';
 import type { HardState, LogEntry } from '../../raft/types.ts';
@@ -77,7 +78,7 @@ async function backlogMachine(backlog: Backlog): Promise<Machine> {
     while (step.done !== true && !input.isStarved) step = steps.next();
   });
   assert(step.done === true, 'the snapshot cannot be read');
-  return Machine.fromImage(step.value);
+  return atOnce(Machine.load(step.value));
 }
 
 /**

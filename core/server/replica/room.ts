@@ -34,7 +34,7 @@ type Append = Extract<RaftBody, { type: 'append' }>;
 export interface RoomOptions {
   readonly self: ServerId;
   readonly raft: Raft;
-  readonly storage: Pick<Storage, 'room'>;
+  readonly storage: Pick<Storage, 'room' | 'needRoom'>;
   readonly clock: Clock;
   readonly appliedIndex: () => number;
   readonly send: (node: string, message: Uint8Array) => void;
@@ -99,7 +99,10 @@ export class Room {
   admits(dataBytes: number): boolean {
     const { raft, clock, self } = this.#options;
     const cost = costOf(dataBytes);
-    if (this.#ownBytes() < cost) return false;
+    if (this.#ownBytes() < cost) {
+      this.#options.storage.needRoom(cost);
+      return false;
+    }
     const since = clock.now() - FRESH_MS;
     let [voters, roomy, full] = [0, 0, 0];
     for (const { node, voter } of raft.configuration.members) {

@@ -6,7 +6,7 @@
 import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Machine } from '../../state-machine/machine.ts';
-import type { Storage } from '../../storage/interface.ts';
+import type { DiskRoom, Storage } from '../../storage/interface.ts';
 import { costOf } from './room.ts';
 
 /** Writing a state up to this size costs less than a few syncs. */
@@ -14,6 +14,8 @@ const SMALL_STATE_BYTES = 262_144;
 /** The estimate counts this much for each session, grant, key and so on. The longest take ITEM_BYTES_MAX. */
 const ITEM_BYTES = 48;
 const ITEM_BYTES_MAX = 512;
+/** This many items take as much memory as a long log. */
+const MANY_ITEMS = 200_000;
 /** The log must exceed the estimate by this factor, since the estimate may be low. */
 const ESTIMATE_MARGIN = 17 / 16;
 /** With less room than this the leader may refuse a record, although the disk is not low yet. */
@@ -21,6 +23,8 @@ const TIGHT_BYTES = costOf(MESSAGE_BYTES_MAX);
 /** The time between two snapshots on a full disk, and after one that did not fit. */
 const FULL_PAUSE_MS = 1_000;
 const NO_ROOM_PAUSE_MS = 10_000;
+
+const isTight = ({ isShort, bytes }: DiskRoom): boolean => isShort || bytes < TIGHT_BYTES;
 
 /** What the estimate of a state's size is computed from. */
 export interface Extent {
@@ -36,7 +40,7 @@ export function extentOf({ index, counts, kv }: Machine): Extent {
 }
 
 export interface SnapshotScheduleOptions {
-  readonly storage: Pick<Storage, 'logBytes' | 'replacedBytes' | 'counters' | 'space' | 'room'>;
+  readonly storage: Pick<Storage, 'logBytes' | 'replacedBytes' | 'counters' | 'room'>;
   readonly clock: Clock;
   /** After this many entries the log counts as long. */
   readonly afterEntries: number;
@@ -48,7 +52,6 @@ export class SnapshotSchedule {
   /** The last state whose exact size is known. */
   #measured: Extent & { readonly bytes: number } = { index: 0, items: 0, valueBytes: 0, bytes: 0 };
   #attempt = { at: Number.NEGATIVE_INFINITY, isSaved: true, replacedBytes: 0 };
-  #wantsRoomUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: SnapshotScheduleOptions) {
     this.#options = options;
@@ -79,9 +82,11 @@ export class SnapshotSchedule {
     return isOld || items - known.items > tolerated;
   }
 
-  /** Whether the log after the snapshot, with this many entries, is too large for the memory or will become so. */
+  /** Whether the log after the snapshot, with this many entries, is too large to stay in memory beside the state. */
   outgrowsMemory(entries: number): boolean {
-    return this.#isLong(entries) || this.stateBytes > SNAPSHOT_AFTER_BYTES;
+    return (
+      this.#isLong(entries) || this.stateBytes > SNAPSHOT_AFTER_BYTES || this.#measured.items > MANY_ITEMS
+    );
   }
 
   #isLong(entries: number): boolean {
@@ -89,16 +94,11 @@ export class SnapshotSchedule {
     return storage.logBytes >= SNAPSHOT_AFTER_BYTES || entries >= afterEntries;
   }
 
-  /** The leader's snapshot does not fit. For a while, the disk counts as full. */
-  wantRoom(): void {
-    this.#wantsRoomUntil = this.#options.clock.now() + NO_ROOM_PAUSE_MS;
-  }
-
   isDue(entries: number): boolean {
     const { storage, clock } = this.#options;
     const { logBytes, replacedBytes, room } = storage;
     const now = clock.now();
-    const isFull = storage.space !== 'ok' || room.bytes < TIGHT_BYTES || now < this.#wantsRoomUntil;
+    const isFull = isTight(room);
     const hasMuchGarbage = replacedBytes >= SNAPSHOT_AFTER_BYTES;
     const isOrdinary = hasMuchGarbage || this.#isLong(entries);
     if ((!isFull && !isOrdinary) || (entries <= 0 && replacedBytes === 0)) return false;
@@ -118,8 +118,8 @@ export class SnapshotSchedule {
   /** A snapshot was saved, or found no room. */
   attempted(isSaved: boolean): void {
     const { storage, clock } = this.#options;
-    const { replacedBytes, space, room } = storage;
-    const isSettled = isSaved && replacedBytes === 0 && space === 'ok' && room.bytes >= TIGHT_BYTES;
+    const { replacedBytes, room } = storage;
+    const isSettled = isSaved && replacedBytes === 0 && !isTight(room);
     this.#attempt = { at: isSettled ? Number.NEGATIVE_INFINITY : clock.now(), isSaved, replacedBytes };
   }
 }

@@ -286,9 +286,10 @@ export class Snapshots {
     // The reserve covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
     const { least, most } = missingBytes(storage, logs);
-    if (most + addedBytes <= room.followerBytes) return true;
+    const fits = most + addedBytes <= room.followerBytes;
+    storage.needRoom(fits ? 0 : most + addedBytes);
+    if (fits) return true;
     // Only a snapshot of this server's own frees the records, and it is impossible once the fetch has changed the files.
-    this.#schedule.wantRoom();
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
     if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
     const canFree = storage.replacedBytes > 0 && manifestOf(storage, machine().logsAfter('', LOGS_MAX).logs);
@@ -329,6 +330,7 @@ export class Snapshots {
       const machine = await this.#load(state);
       this.#schedule.measured(extentOf(machine), (await source).length);
       if (hasEnded()) return false;
+      storage.needRoom(0);
       replace({ index, term, configuration: configuration.value, machine });
       return true;
     } catch (error) {

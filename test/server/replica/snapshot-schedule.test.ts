@@ -1,6 +1,6 @@
 import test from 'ava';
 import { SnapshotSchedule } from '#core/server/replica/snapshot-schedule.ts';
-import type { SpaceState, StorageCounters } from '#core/storage/interface.ts';
+import type { StorageCounters } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const MB = 1_000_000;
@@ -13,8 +13,7 @@ function scheduleFor(valueBytes: number) {
     logBytes: 0,
     replacedBytes: 0,
     counters: { snapshotBytes: valueBytes } as StorageCounters,
-    space: 'ok' as SpaceState,
-    room: { bytes: 10_000 * MB, reserveBytes: 8 * MB, isScarce: false, walBytes: 0 },
+    room: { bytes: 10_000 * MB, reserveBytes: 8 * MB, isShort: false, isScarce: false, walBytes: 0 },
   };
   const schedule = new SnapshotSchedule({ storage, clock, afterEntries: 100_000, extent: () => extent });
   schedule.measured(extent, valueBytes);
@@ -43,7 +42,7 @@ test('SnapshotSchedule: a nearly full disk gets deleted records back, whatever t
 
 test('SnapshotSchedule: on a full disk a snapshot is due once it frees records or values', (t) => {
   const { schedule, storage, extent } = scheduleFor(200 * MB);
-  Object.assign(storage, { space: 'low', logBytes: 1_000 });
+  Object.assign(storage.room, { isShort: true, walBytes: 1_000 });
   t.false(schedule.isDue(10));
   extent.valueBytes -= 2 * MB;
   t.true(schedule.isDue(10));
@@ -54,7 +53,7 @@ test('SnapshotSchedule: on a full disk a snapshot is due once it frees records o
 
 test('SnapshotSchedule: after a snapshot that did not fit, a deletion shortens the pause', (t) => {
   const { schedule, storage, clock } = scheduleFor(1_000);
-  storage.space = 'low';
+  storage.room.isShort = true;
   storage.room.walBytes = 5 * MB;
   schedule.attempted(false);
   clock.advance(2_000);
