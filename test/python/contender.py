@@ -135,7 +135,7 @@ async def with_tasks() -> None:
 
 def with_children() -> None:
     client = bramble.Client(URLS, timeout=TIMEOUT_S)
-    children = []
+    children: list[int] = []
     # The children inherit a connection, a client id, a watchdog and a held lock, and leave its block.
     with client.lock(f"parent-{NUMBER}", ttl=60) as lock:
         client.put(f"parent-{NUMBER}", "forks", lock)
