@@ -20,6 +20,7 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import process from 'node:process';
 import { Reader, utf8, Writer } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import type { SnapshotBytes } from '../../wire/peer-codec.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
 const MAGIC = utf8('bramble backup 1\n');
@@ -35,7 +36,10 @@ const STOPPING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
  */
 export async function writeBackup(
   path: string,
-  fill: (block: (bytes: Uint8Array) => Promise<void>, restart: () => Promise<void>) => Promise<void>,
+  fill: (
+    block: (bytes: Uint8Array | SnapshotBytes) => Promise<void>,
+    restart: () => Promise<void>,
+  ) => Promise<void>,
 ): Promise<void> {
   // The rename would replace whatever is at `path`. Replacing /dev/stdout would affect the whole machine.
   if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false) {
@@ -62,16 +66,18 @@ export async function writeBackup(
     // Small blocks share one write. A write for each record would take most of the time.
     const waiting = new Writer();
     const flush = (): Promise<void> => waiting.lend((bytes) => file.appendFile(bytes));
-    const block = async (bytes: Uint8Array): Promise<void> => {
+    const block = async (bytes: Uint8Array | SnapshotBytes): Promise<void> => {
       waiting.u32(bytes.length);
-      if (bytes.length < CHUNK_BYTES) waiting.raw(bytes);
-      else {
-        // The state may fill much of the memory, so it is written without another copy.
-        await flush();
-        await file.appendFile(bytes);
+      let checksum = 0;
+      // The state may fill much of the memory, so it is copied one chunk at a time.
+      for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+        const end = at + CHUNK_BYTES;
+        const part = bytes instanceof Uint8Array ? bytes.subarray(at, end) : bytes.part(at, end);
+        checksum = crc32c(part, checksum);
+        waiting.raw(part);
+        if (waiting.size >= CHUNK_BYTES) await flush();
       }
-      waiting.u32(crc32c(bytes));
-      if (waiting.size >= CHUNK_BYTES) await flush();
+      waiting.u32(checksum);
     };
     const restart = async (): Promise<void> => {
       waiting.clear(() => {});

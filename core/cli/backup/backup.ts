@@ -5,7 +5,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import { RefusedError } from '../../base/errors.ts';
 import type { Client } from '../../index.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
-import { decodeSnapshotPayload, encodeSnapshotPayload, type SnapshotPayload } from '../../wire/peer-codec.ts';
+import { decodeSnapshotPayload, SnapshotBytes, type SnapshotPayload } from '../../wire/peer-codec.ts';
 import { withClient } from '../client.ts';
 import type { Output } from '../io/output.ts';
 import type { Context } from '../parsing/command.ts';
@@ -76,7 +76,7 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
   try {
     await writeBackup(path, async (block) => {
       const tell = counting(output, 'Copied');
-      await block(encodeSnapshotPayload(server.payload));
+      await block(new SnapshotBytes(server.payload));
       for await (const record of server.records()) {
         tell(record);
         await block(record);
