@@ -94,7 +94,10 @@ export class Simulation {
       snapshotAfterEntries: prng.pick(hasBacklog ? [10, 25] : [10, 25, 60, 10_000]),
       segmentBytes: prng.pick([2_048, SEGMENT_BYTES]),
       files: 2,
-      log: (who, message) => options.log?.(`${this.#events.now.toFixed(3).padStart(10)} ${who} ${message}`),
+      log: (who, message) => {
+        options.log?.(`${this.#events.now.toFixed(3).padStart(10)} ${who} ${message}`);
+        if (message.startsWith('internal error')) this.#fail(`${who} reports an ${message}`);
+      },
     };
     this.#network.latencyMs = prng.pick([
       [0.1, 0.5],

@@ -13,9 +13,10 @@ import { decodeSnapshotPayload } from '../../wire/peer-codec.ts';
 import { decodeMachine, encodeMachine } from '../../wire/snapshot-codec.ts';
 import { mount } from '../world/mounted.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
-import { differs } from './history.ts';
+import { differs, NEVER } from './history.ts';
 import { latestStart, Model } from './model.ts';
 import { entriesDiffer, entriesOf } from './operations/reads.ts';
+import { noteExpiry } from './operations/writes.ts';
 import type { User } from './user.ts';
 import type { Workload } from './workload.ts';
 
@@ -91,7 +92,8 @@ export async function takeBackup(user: User): Promise<Backup | null> {
 }
 
 /** Writes the backup to the disk of the workload's only server. Returns the model of what clients must find there. */
-export async function restore({ cluster, environment }: Workload, backup: Backup): Promise<Model> {
+export async function restore(workload: Workload, backup: Backup): Promise<Model> {
+  const { cluster, environment } = workload;
   const { index, term, version, records } = backup;
   const { node, address, disk } = cluster.servers[0] as ServerProcess;
   const entropy = environment.prng.fork();
@@ -133,6 +135,7 @@ export async function restore({ cluster, environment }: Workload, backup: Backup
     machine: encodeMachine({ ...image, logs }),
   });
   await storage.close();
+  for (const { key } of backup.image.keyExpiries) noteExpiry(workload, key, 0, NEVER);
   return modelOf(backup, image);
 }
 
@@ -142,8 +145,9 @@ function modelOf({ image, records }: Backup, restored: MachineImage): Model {
   model.revision = restored.revision;
   for (const { key, value } of image.entries) {
     const revision = restored.entries.find((entry) => entry.key === key)?.revision ?? 0;
+    const expiry = image.keyExpiries.some((one) => one.key === key) ? { expiresMs: 0 } : {};
     if (!image.boundKeys.some((bound) => bound.key === key))
-      model.keys.set(key, { value, revision, token: 0 });
+      model.keys.set(key, { value, revision, token: 0, ...expiry });
   }
   for (const [at, { name, guard, start }] of image.logs.entries()) {
     const texts = [...Array<string>(start).fill(''), ...records[at]!.map((data) => utf8Text(data) as string)];

@@ -69,7 +69,11 @@ export class Cluster {
       bootsMax: CLIENT_BOOTS_MAX,
       allowsFaults: plan.features.includes('injected-faults'),
       ...(plan.disks === 'ample' ? {} : { reserveBytes: RESERVE_BYTES_MAX }),
-      log: (who, message) => log?.(`${who} ${message}`),
+      log: (who, message) => {
+        log?.(`${who} ${message}`);
+        // The client may never see the response, so the server's own report counts.
+        if (message.startsWith('internal error')) fail(`${who} reports an ${message}`);
+      },
     };
     const count = plan.servers + (plan.features.includes('members') ? 1 : 0);
     const all = Array.from({ length: count }, (_, at) => ({

@@ -7,7 +7,8 @@ import type { ServerProcess } from '../world/server-process.ts';
 import { acquireLease, Leases } from './operations/leases.ts';
 import { forceRelease } from './operations/locks.ts';
 import { list, listLogs, read } from './operations/reads.ts';
-import { createLog, deleteLog, perform, single, trimLog } from './operations/writes.ts';
+import { createLog, deleteLog, single, trimLog } from './operations/requests.ts';
+import { perform } from './operations/writes.ts';
 import type { Call, User } from './user.ts';
 import { LOCKS } from './workload.ts';
 

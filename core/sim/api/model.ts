@@ -8,9 +8,10 @@
 
 import { utf8Bytes } from '../../base/bytes.ts';
 import type { Reason } from '../../base/codes.ts';
-import { KEYS_MAX, LOGS_MAX, VALUES_BYTES_MAX } from '../../base/limits.ts';
+import { KEYS_MAX, LOGS_MAX, SEQUENCE_WINDOW, VALUES_BYTES_MAX } from '../../base/limits.ts';
 import type { KeepOptions } from '../../client/append-log.ts';
 import type { Write } from '../../client/batch.ts';
+import type { OnceOptions } from '../../client/once.ts';
 import type { Fence, KvChange } from '../../state-machine/commands.ts';
 
 export interface Entry {
@@ -18,6 +19,8 @@ export interface Entry {
   readonly revision: number;
   /** The fencing token of the grant that the key is bound to, or 0. */
   readonly token: number;
+  /** The key's TTL does not end before this time. Absent if it has none. */
+  readonly expiresMs?: number;
 }
 
 export interface Log {
@@ -53,15 +56,18 @@ export class Model {
   logs = new Map<string, Log>();
   grants = new Map<number, Grant>();
   answers = new Map<string, { readonly request: number; readonly result: Result }>();
+  /** The highest sequence number whose response is kept, by client id. */
+  sequences = new Map<string, number>();
   changes: readonly KvChange[] = [];
 
   copy(): Model {
-    const { keys, logs, grants, answers } = this;
+    const { keys, logs, grants, answers, sequences } = this;
     return Object.assign(new Model(), this, {
       keys: new Map(keys),
       logs: new Map(logs),
       grants: new Map(grants),
       answers: new Map(answers),
+      sequences: new Map(sequences),
     });
   }
 
@@ -73,12 +79,21 @@ export class Model {
     });
   }
 
-  /** Executes a request once for its idempotency key. `request` identifies its content. */
-  once(key: string, request: number, execute: () => Result): Result {
+  /** Executes a request once for its idempotency key or sequence number. `request` identifies its content. */
+  once(
+    { idempotencyKey, clientId = '', sequence = 0 }: OnceOptions,
+    request: number,
+    execute: () => Result,
+  ): Result {
+    const highest = this.sequences.get(clientId) ?? 0;
+    if (sequence <= highest - SEQUENCE_WINDOW) return 'sequence-too-old';
+    const key = idempotencyKey ?? `${sequence}@${clientId}`;
     const first = this.answers.get(key);
     if (first !== undefined) return first.request === request ? first.result : 'key-of-another-request';
     const result = execute();
-    if (!FENCE_REASONS.includes(result)) this.answers.set(key, { request, result });
+    if (FENCE_REASONS.includes(result)) return result;
+    this.answers.set(key, { request, result });
+    this.sequences.set(clientId, Math.max(highest, sequence));
     return result;
   }
 
@@ -89,8 +104,13 @@ export class Model {
     const draft = this.copy();
     const results: number[] = [];
     for (const write of writes) {
-      const result = 'append' in write ? draft.#append(write, atMs) : draft.#change(write, fence?.token ?? 0);
+      const result = 'append' in write ? draft.#append(write, atMs) : draft.#change(write);
       if (typeof result === 'string') return result;
+      if (!('append' in write || 'delete' in write)) {
+        const token = write.bound === true ? (fence?.token ?? 0) : 0;
+        const expiry = write.ttlMs === undefined ? {} : { expiresMs: atMs + write.ttlMs };
+        draft.keys.set(keyOf(write), { ...(draft.keys.get(keyOf(write)) as Entry), token, ...expiry });
+      }
       results.push(result);
     }
     Object.assign(this, draft);
@@ -102,38 +122,38 @@ export class Model {
     if (fence === null) return guards.length > 0 ? 'token-required' : null;
     const grant = this.grants.get(fence.token);
     if (grant?.lock !== fence.lock) return 'token-not-current';
-    const bound = writes.flatMap((write) => ('put' in write && write.bound === true ? write.put : []));
+    const bound = writes.flatMap((write) => ('bound' in write && write.bound === true ? keyOf(write) : []));
     if (writes.every((write) => !('append' in write) && bound.includes(keyOf(write)))) return null;
     if (grant.holdersMax === Number.POSITIVE_INFINITY) return 'token-is-shared';
     if (guards.some((guard) => guard !== fence.lock)) return 'not-guarded-by-this-lock';
     return guards.length > 0 && grant.holdersMax > 1 ? 'token-is-shared' : null;
   }
 
-  #change(write: Exclude<Write, { append: string }>, token: number): number | Reason {
+  #change(write: Exclude<Write, { append: string }>): number | Reason {
     const key = keyOf(write);
     const entry = this.keys.get(key);
     const ifRevision = 'ifRevision' in write ? write.ifRevision : undefined;
     if (ifRevision !== undefined && ifRevision !== (entry?.revision ?? 0)) return 'revision-differs';
-    if ('put' in write) return this.#put(key, write.value, write.bound === true ? token : 0);
+    if ('put' in write) return this.#put(key, write.value);
     if ('delete' in write) return entry === undefined ? 'no-such-key' : this.remove(key);
     if ('cas' in write) {
-      if ((entry?.value ?? null) === write.expect) return this.#put(key, write.value, 0);
+      if ((entry?.value ?? null) === write.expect) return this.#put(key, write.value);
       return write.expect === null ? 'key-exists' : 'value-differs';
     }
     const { value = '0' } = entry ?? {};
     if (!/^-?\d+$/.test(value)) return 'not-a-number';
     const sum = Number(value) + (write.by ?? 1);
     if (!Number.isSafeInteger(sum)) return 'number-too-large';
-    const result = this.#put(key, `${sum}`, 0);
+    const result = this.#put(key, `${sum}`);
     return typeof result === 'string' ? result : sum;
   }
 
-  #put(key: string, value: string, token: number): number | Reason {
+  #put(key: string, value: string): number | Reason {
     if (!this.keys.has(key) && this.keys.size >= KEYS_MAX) return 'too-many-keys';
     let bytes = utf8Bytes(value);
     for (const [other, entry] of this.keys) if (other !== key) bytes += utf8Bytes(entry.value);
     if (bytes > VALUES_BYTES_MAX) return 'values-full';
-    this.keys.set(key, { value, revision: this.#note(key, value), token });
+    this.keys.set(key, { value, revision: this.#note(key, value), token: 0 });
     return this.revision;
   }
 

@@ -19,6 +19,8 @@ const FEATURES = {
   'many-grants': 0.06,
   'many-clients': 0.02,
   idempotency: 0.45,
+  'client-ids': 0.2,
+  'key-ttls': 0.2,
   bursts: 0.06,
   coursework: 0.05,
   observers: 0.12,

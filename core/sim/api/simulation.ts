@@ -28,8 +28,9 @@ import { Model } from './model.ts';
 import { FILE } from './operations/coursework.ts';
 import { close } from './operations/locks.ts';
 import { raiseVersion } from './operations/operator.ts';
+import { createLog, drawCreateLog, single } from './operations/requests.ts';
 import { operationsOf } from './operations/table.ts';
-import { createLog, drawCreateLog, perform, single } from './operations/writes.ts';
+import { perform } from './operations/writes.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import { User } from './user.ts';
 import { type Held, LOGS, Workload } from './workload.ts';
@@ -106,7 +107,7 @@ export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOp
 
 /** Runs the first life of the cluster, and one for each restore. */
 async function liveAll(environment: Environment, first: Plan, counts: Counts): Promise<void> {
-  const held: Held = { tokens: [], revision: 0, cursors: [] };
+  const held: Held = { tokens: [], revision: 0, clientIds: [], cursors: [] };
   let backup: Backup | null = null;
   for (let life = 0; life <= first.restores; life++) {
     const restored: Partial<Plan> = {

@@ -3,7 +3,6 @@
  * if the circumstances do not justify an error. Whether a response fits the state is left to the model.
  */
 
-import { CLUSTER_VERSION } from '../../base/cluster-version.ts';
 import { CODES, type Reason } from '../../base/codes.ts';
 import { BrambleError, LockLostError, RefusedError, UsageError } from '../../base/errors.ts';
 import type { Prng } from '../../base/prng.ts';
@@ -112,7 +111,7 @@ export class User {
     const { reason, code, definite } = error;
     const failedIf = (isJustified: boolean): Outcome<never> | null =>
       isJustified ? { type: 'failed', reason } : null;
-    if ((reason as string) === 'internal-error' || reason === 'damaged') return null;
+    if (reason === 'internal-error' || reason === 'damaged') return null;
     if (!definite) return workload.isCalm ? null : { type: 'unknown', reason };
     if (call.refusals.includes(reason)) return { type: 'refused', reason };
     if (error instanceof UsageError) return null;
@@ -122,8 +121,10 @@ export class User {
       case 'disk-full':
         return failedIf(workload.plan.disks !== 'ample' || workload.has('injected-faults'));
       case 'too-many-sessions':
-        // Below version 5 each lease takes a session.
-        return failedIf(workload.has('many-clients') || workload.plan.version < CLUSTER_VERSION);
+        // Below version 5 each lease takes a session, and only a few are kept for clients.
+        return failedIf(
+          workload.has('many-clients') || (workload.has('many-grants') && workload.plan.version < 5),
+        );
       case 'too-many-idempotency-keys':
         return failedIf(workload.has('idempotency'));
     }

@@ -15,6 +15,13 @@ export interface Held {
   readonly tokens: Fence[];
   /** The highest revision that a write returned. */
   revision: number;
+  readonly clientIds: {
+    readonly clientId: string;
+    readonly sender: string | undefined;
+    /** The last one that was used. */
+    sequence: number;
+    readonly workload: Workload;
+  }[];
   /** Each with the record that it follows, and the workload that read it. */
   readonly cursors: {
     readonly log: string;

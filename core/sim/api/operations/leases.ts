@@ -20,6 +20,8 @@ export interface Named {
   tenure: Tenure | null;
   /** When the first release with an unknown outcome began. It may end any later grant, too. */
   doubtMs: number;
+  /** When the last call began that found the lease holding its lock. */
+  renewedMs: number;
   isBusy: boolean;
 }
 
@@ -38,6 +40,7 @@ function newLease(user: User, lock: string, ttlMs: number): Named {
     asked: [],
     tenure: null,
     doubtMs: NEVER,
+    renewedMs: 0,
     isBusy: false,
   };
 }
@@ -52,15 +55,19 @@ export async function useLease(user: User): Promise<void> {
     : prng.pick(idle);
   if (isNew) all.push(lease);
   lease.isBusy = true;
-  const action = isNew ? 'acquire' : prng.pick(['acquire', 'acquire', 'renew', 'release'] as const);
+  const action = isNew
+    ? 'acquire'
+    : prng.pick(['acquire', 'acquire', 'renew', 'release', 'abandon'] as const);
   if (action === 'renew') await renew(user, lease);
-  else if (action === 'release') await releaseLease(user, lease);
+  else if (action !== 'acquire')
+    await releaseLease(user, lease, action === 'release' ? null : prng.pick([0, 50, 60_000]));
   else {
     const waitMs = prng.chance(workload.plan.servers === 1 ? 0.3 : 0.05) ? 2_500 : prng.pick([0, 30]);
     await acquireLease(user, lease, prng.chance(0.9) ? lease.lock : prng.pick(LOCKS), {
       ...prng.pick([{}, {}, { shared: true }, { shared: true }, { slots: 2 }]),
       ...(prng.chance(0.85) ? { waitMs } : { signal: user.abortAfter(waitMs) }),
       ...user.maybe(0.2, { holder: 'a script' }),
+      ...user.maybe(0.2, { once: true }),
     });
   }
   lease.isBusy = false;
@@ -84,7 +91,8 @@ export async function acquireLease(
       needs: 4,
       refusals: [
         ...(['lease-ended', 'waiter-not-heard', 'too-many-waiters', 'too-many-grants'] as const),
-        ...(differsFromEarlier ? (['lease-of-another-lock', 'shared-holder-asks-exclusive'] as const) : []),
+        ...(user.workload.has('many-grants') ? (['too-many-leases'] as const) : []),
+        ...(differsFromEarlier ? (['lease-of-another-lock', 'lease-of-another-mode'] as const) : []),
       ],
     },
   );
@@ -114,6 +122,7 @@ function noteGrant(user: User, lease: Named, call: Call<Lease> & { type: 'ok' },
     isPromised ? null : `token ${token} was granted for up to ${tenure.grant.holdersMax} holders`,
   );
   user.observe(call, (model) => (model.grants.has(token) ? null : `token ${token} has ended`));
+  lease.renewedMs = call.fromMs;
   tenure.renewed(user, remainingMs, ttlMs);
 }
 
@@ -124,28 +133,42 @@ function notHeld(user: User, { tenure }: Named, call: Call<unknown>): void {
 
 async function renew(user: User, lease: Named): Promise<void> {
   const name = lease.name as string;
-  const options = user.maybe(0.3, { holder: 'another script' });
-  const call = await user.call(['leases.renew', name], () => user.client.leases.renew(name, options), {
-    needs: 4,
-    refusals: ['lease-ended'],
-  });
+  const options = {
+    ...user.maybe(0.3, { holder: 'another script' }),
+    ...user.maybe(0.3, { token: lease.tenure?.token ?? 1 }),
+  };
+  const call = await user.call(
+    ['leases.renew', name, options],
+    () => user.client.leases.renew(name, options),
+    {
+      needs: 4,
+      refusals: ['lease-ended'],
+    },
+  );
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type !== 'ok') return;
+  user.check(call, differs(options.token ?? call.value.token, call.value.token));
   const [first] = lease.asked as [Grant];
   noteGrant(user, lease, call, lease.asked.every((grant) => isSame(grant, first)) ? first : null);
 }
 
-export async function releaseLease(user: User, lease: Named): Promise<Call<unknown>> {
+/** `withinMs`: the lease stays if it was renewed within this time; null: it ends in any case. */
+async function releaseLease(user: User, lease: Named, withinMs: number | null): Promise<void> {
   const name = lease.name as string;
-  const call = await user.call(['leases.release', name], () => user.client.leases.release(name), {
+  const { leases } = user.client;
+  const run = () =>
+    withinMs === null ? leases.release(name).then(() => true) : leases.releaseUnlessRenewed(name, withinMs);
+  const call = await user.call(['leases.release', name, withinMs], run, {
     needs: 4,
     refusals: ['lease-ended'],
   });
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type === 'unknown') lease.doubtMs = Math.min(lease.doubtMs, call.fromMs);
-  if (call.type === 'unknown' || call.type === 'ok') lease.tenure?.releasing(call.fromMs);
+  if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
+  // A lease that was renewed in time may only have expired.
+  if (withinMs === null || lease.renewedMs < call.fromMs - withinMs || call.type === 'unknown')
+    lease.tenure?.releasing(call.fromMs);
   if (call.type === 'ok') lease.tenure?.released(call.toMs);
-  return call;
 }
 
 /** Takes more leases than there can be sessions. Other clients must still be served. */

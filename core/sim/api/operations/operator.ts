@@ -6,7 +6,8 @@ import { SESSIONS_MAX } from '../../../base/limits.ts';
 import type { Client } from '../../../client/client.ts';
 import { differs } from '../history.ts';
 import type { Call, User } from '../user.ts';
-import { perform, single } from './writes.ts';
+import { single } from './requests.ts';
+import { perform } from './writes.ts';
 
 export async function monitor(user: User): Promise<void> {
   const { client, prng, workload } = user;
@@ -99,7 +100,7 @@ export async function injectFault(user: User): Promise<void> {
   const { prng, workload } = user;
   const { faults } = user.client;
   const isAllowed = workload.has('injected-faults');
-  const id = prng.pick(['one', 'two']);
+  const id = prng.pick(['one', 'two', 'three']);
   const fault = {
     kind: prng.pick(SERVER_FAULT_KINDS),
     peer: prng.chance(0.8) ? null : 'n2',
@@ -116,7 +117,7 @@ export async function injectFault(user: User): Promise<void> {
     clear: () => faults.clear(id),
   }[action];
   const call = await user.call([`faults.${action}`, id, fault.kind], run, {
-    refusals: [isAllowed ? 'no-such-member' : 'faults-not-allowed'],
+    refusals: isAllowed ? ['no-such-member', 'too-many-faults'] : ['faults-not-allowed'],
   });
   if (call.type !== 'ok' || action === 'list') return;
   user.check(

@@ -1,7 +1,7 @@
 /** Every read of keys and logs, linearizable and stale, and the iterations that follow changes. */
 
 import { KV_CHANGES_KEPT } from '../../../base/limits.ts';
-import type { ReadOptions } from '../../../client/append-log.ts';
+import type { ListedLog, ReadOptions } from '../../../client/append-log.ts';
 import type { LogRecord } from '../../../client/log-record.ts';
 import type { KvChange } from '../../../state-machine/commands.ts';
 import type { KvEntry } from '../../../wire/client-messages.ts';
@@ -50,6 +50,24 @@ export async function list(
   if (call.type === 'ok')
     user.observe(call, (model) => entriesDiffer(entriesOf(model, prefix), call.value), options.stale);
   return call;
+}
+
+export async function snapshot(user: User): Promise<void> {
+  const prefix = user.prng.pick(PREFIXES);
+  const options = {
+    ...user.maybe(0.2, { stale: true }),
+    ...user.maybe(0.3, { signal: user.abortAfter(user.prng.pick([1, 1_000])), onProgress: () => {} }),
+  };
+  const call = await user.call(['kv.snapshot', prefix, options], () =>
+    user.client.kv.snapshot(prefix, options),
+  );
+  if (call.type !== 'ok') return;
+  const { revision, entries } = call.value;
+  user.observe(
+    call,
+    (model) => differs(model.revision, revision) ?? entriesDiffer(entriesOf(model, prefix), entries),
+    options.stale,
+  );
 }
 
 export async function watch(user: User): Promise<void> {
@@ -105,28 +123,30 @@ function watchProblem(
   return missed === undefined ? null : `it missed ${shown(missed)}`;
 }
 
-/** Lists the logs. Each page has a moment of its own, so each log is judged by itself. */
-export async function listLogs(user: User, options = user.maybe(0.2, { stale: true })) {
+export async function listLogs(
+  user: User,
+  options = user.maybe(0.2, { stale: true }),
+): Promise<Call<ListedLog[]>> {
   const call = await user.call(['logs.list', options], () => user.client.logs.list(options));
   if (call.type !== 'ok') return call;
-  for (const name of new Set([...LOGS, 'bulk', ...call.value.map((log) => log.name)])) {
-    const listed = call.value.find((log) => log.name === name);
-    const check = (model: Model): string | null => {
-      const log = model.logs.get(name);
-      if (log === undefined || listed === undefined) return differs(log && name, listed?.name);
-      const { guard, count, keep = {}, start } = listed;
-      return (
-        differs(
-          [name, log.guard, log.records.length, log.keep.bytes, log.keep.ageMs],
-          [name, guard, count, keep.bytes, keep.ageMs],
-        ) ??
-        (start >= log.startMin && start <= latestStart(log, call.toMs)
-          ? null
-          : `${name} cannot start at ${start}`)
+  const check = ({ logs }: Model): string | null => {
+    for (const { name, guard, count, keep = {}, start } of call.value) {
+      const log = logs.get(name);
+      if (log === undefined) return `there is no log ${name}`;
+      if (start < log.startMin || start > latestStart(log, call.toMs))
+        return `${name} cannot start at ${start}`;
+      const problem = differs(
+        [name, log.guard, log.records.length, log.keep.bytes, log.keep.ageMs],
+        [name, guard, count, keep.bytes, keep.ageMs],
       );
-    };
-    user.observe(call, check, options.stale);
-  }
+      if (problem !== null) return problem;
+    }
+    return differs(
+      [...logs.keys()].sort(),
+      call.value.map(({ name }) => name),
+    );
+  };
+  user.observe(call, check, options.stale);
   return call;
 }
 
@@ -183,7 +203,8 @@ export async function read(user: User, given?: string): Promise<Call<unknown>> {
 
 export async function tail(user: User): Promise<void> {
   const { prng } = user;
-  const { log, begin, cursor } = drawBegin(user);
+  const { log, begin: where, cursor } = drawBegin(user);
+  const begin = { ...where, ...user.maybe(0.2, { stale: true }) };
   const follow = prng.chance(0.6);
   const following = {
     follow,

@@ -11,42 +11,47 @@ import { callWrongly, requestWrongly } from './invalid.ts';
 import { acquireManyLeases, useLease } from './leases.ts';
 import { acquire, acquireMany, forceRelease, listLocks, reconnect, reenter, release } from './locks.ts';
 import { changeMembers, connectMany, injectFault, monitor, useRestrictedKey } from './operator.ts';
-import { get, list, listLogs, read, tail, watch } from './reads.ts';
+import { get, list, listLogs, read, snapshot, tail, watch } from './reads.ts';
+import * as requests from './requests.ts';
 import * as writes from './writes.ts';
 
 type Operation = (user: User) => Promise<unknown>;
 
 const writing =
-  (draw: (user: User) => writes.Request): Operation =>
+  (draw: (user: User) => requests.Request): Operation =>
   (user) =>
     writes.write(user, draw(user));
 
-function drawTrim({ prng, workload }: User): writes.Request {
+function drawTrim({ prng, workload }: User): requests.Request {
   const log = prng.pick(LOGS);
-  return writes.trimLog(log, prng.between(0, (workload.offsets.get(log) ?? 0) + 3));
+  return requests.trimLog(log, prng.between(0, (workload.offsets.get(log) ?? 0) + 3));
 }
 
 /** Each row: the feature that enables the operation, its weight, and the operation. */
 const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
-  ['keys', 8, writing((user) => writes.single(user, writes.drawChange(user)))],
+  ['keys', 8, writing((user) => requests.single(user, requests.drawChange(user)))],
   ['keys', 3, get],
   ['keys', 1, list],
+  ['keys', 1, snapshot],
   ['keys', 1, reconnect],
-  ['transactions', 6, writing(writes.drawTransaction)],
+  ['transactions', 6, writing(requests.drawTransaction)],
   ['transactions', 1, list],
-  ['many-keys', 12, writing(writes.drawManyKeys)],
-  ['many-keys', 6, list],
+  ['many-keys', 12, writing(requests.drawManyKeys)],
+  ['many-keys', 3, list],
+  ['many-keys', 3, snapshot],
   ['many-keys', 1, writes.createManyLogs],
   ['watches', 3, watch],
-  ['logs', 8, writing((user) => writes.single(user, writes.drawAppend(user)))],
-  ['logs', 1, writing(writes.drawCreateLog)],
-  ['logs', 1, writing(({ prng }) => writes.deleteLog(prng.pick(LOGS)))],
+  ['logs', 8, writing((user) => requests.single(user, requests.drawAppend(user)))],
+  ['logs', 1, writing(requests.drawCreateLog)],
+  ['logs', 1, writing(({ prng }) => requests.deleteLog(prng.pick(LOGS)))],
   ['logs', 2, writing(drawTrim)],
   ['logs', 3, read],
   ['logs', 1, tail],
   ['logs', 1, listLogs],
-  ['retention', 1, writing((user) => writes.keepLog(user.prng.pick(LOGS), writes.drawKeep(user)))],
+  ['retention', 1, writing((user) => requests.keepLog(user.prng.pick(LOGS), requests.drawKeep(user)))],
   ['idempotency', 3, writes.retry],
+  ['client-ids', 2, writes.newClientId],
+  ['client-ids', 3, writes.retry],
   ['bursts', 3, writes.burst],
   ['locks', 6, acquire],
   ['locks', 4, release],
