@@ -8,15 +8,27 @@ import test from 'ava';
 
 const SIM = fileURLToPath(new URL('../../core/cli/sim/main.ts', import.meta.url));
 
-/** Two slow cores need three minutes for these. */
-const SEEDS = 500;
+/** Two slow cores need three minutes for the first kind, and one for the second. */
+const KINDS = [
+  { title: 'simulate', flags: [], seeds: 500 },
+  { title: 'api simulation', flags: ['--api'], seeds: 1_000 },
+];
 
-test(`simulate: ${SEEDS} fresh seeds violate nothing`, (t) => {
-  const args = [SIM, '--seeds', String(SEEDS), '--jobs', String(Math.min(2, availableParallelism()))];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-  for (const line of stdout.trim().split('\n')) t.log(line);
-  // CI's summary repeats the message of a failed assertion, and no log. So the message says which seeds failed, why, and
-  // how to replay them: all that the simulator prints before its closing figures.
-  const [failures = ''] = stdout.split(/^\d+ seeds?: /m);
-  t.is(status, 0, `${failures}${stderr}`);
-});
+for (const { title, flags, seeds } of KINDS) {
+  test(`${title}: ${seeds} fresh seeds violate nothing`, (t) => {
+    const args = [
+      SIM,
+      ...flags,
+      '--seeds',
+      String(seeds),
+      '--jobs',
+      String(Math.min(2, availableParallelism())),
+    ];
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    for (const line of stdout.trim().split('\n')) t.log(line);
+    // CI's summary repeats the message of a failed assertion, and no log. So the message says which seeds failed, why, and
+    // how to replay them: all that the simulator prints before its closing figures.
+    const [failures = ''] = stdout.split(/^\d+ seeds?: /m);
+    t.is(status, 0, `${failures}${stderr}`);
+  });
+}

@@ -15,6 +15,7 @@
 // - A paused leader calls a session or a grant over that began during its pause (client-service.test.ts).
 // - A queue loses its order after the leader stood still (lease-keeper.test.ts).
 
+import { API } from './mistakes/api.ts';
 import { CLIENTS } from './mistakes/clients.ts';
 import { DISKS } from './mistakes/disks.ts';
 import { ELECTIONS } from './mistakes/elections.ts';
@@ -36,4 +37,5 @@ export const MISTAKES: readonly Mistake[] = [
   ...LOGS,
   ...CLIENTS,
   ...STATE_MACHINE,
+...API,
 ];

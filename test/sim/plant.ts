@@ -8,6 +8,7 @@
 import { registerHooks } from 'node:module';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+import { editsOf } from './mistakes/mistake.ts';
 import { MISTAKES } from './mistakes.ts';
 
 /** What this program prints. `found` is null if no seed has found the mistake. */
@@ -23,30 +24,33 @@ const { values, positionals } = parseArgs({
 });
 const mistake = MISTAKES[Number(positionals[0])];
 if (mistake === undefined) throw new Error(`there is no mistake ${positionals[0]}`);
-const { file, from, to, step = 1, kinds = null } = mistake;
-let isPlanted = false;
+const { step = 1 } = mistake;
+const edits = editsOf(mistake);
+const unplanted = new Set(edits);
 
 registerHooks({
   load(url, context, nextLoad) {
-    const loaded = nextLoad(url, context);
-    if (!url.endsWith(`/${file}`)) return loaded;
-    const pieces = String(loaded.source).split(from);
-    if (pieces.length !== 2) throw new Error(`${file} has ${pieces.length - 1} times: ${from}`);
-    isPlanted = true;
-    return { ...loaded, source: pieces.join(to) };
+    let loaded = nextLoad(url, context);
+    for (const edit of edits.filter(({ file }) => new URL(url).pathname.endsWith(`/${file}`))) {
+      const pieces = String(loaded.source).split(edit.from);
+      if (pieces.length !== 2) throw new Error(`${edit.file} has ${pieces.length - 1} times: ${edit.from}`);
+      unplanted.delete(edit);
+      loaded = { ...loaded, source: pieces.join(edit.to) };
+    }
+    return loaded;
   },
 });
 
 // Only now, so that the hook sees every file.
-const { runSeed } = await import('#core/cli/sim/run-seed.ts');
-if (!isPlanted) throw new Error(`${file} is not loaded by the simulator`);
+const { failureOf } = await import('./mistakes/failure.ts');
 
 const first = Number(values.first ?? mistake.first ?? 1);
 const within = Number(values.within ?? mistake.within);
 let found: Planted['found'] = null;
 for (let count = 1; count <= within && found === null; count++) {
   const seed = first + (count - 1) * step;
-  const { failure } = await runSeed(seed, { kinds });
+  const failure = await failureOf(seed, mistake);
+  for (const { file } of unplanted) throw new Error(`${file} is not loaded by the simulator`);
   if (failure !== null) found = { seeds: count, seed, failure: failure.split('\n', 1)[0] as string };
 }
 const planted: Planted = { title: mistake.title, within, found };

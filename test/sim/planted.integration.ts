@@ -6,6 +6,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
+import { editsOf } from './mistakes/mistake.ts';
 import { MISTAKES } from './mistakes.ts';
 import type { Planted } from './plant.ts';
 
@@ -18,7 +19,7 @@ const QUICK = [
 ];
 
 test('planted: what each mistake replaces stands in its file once', async (t) => {
-  for (const { title, file, from } of MISTAKES) {
+  for (const { title, file, from } of MISTAKES.flatMap((one) => editsOf(one).map((edit) => ({ ...one, ...edit })))) {
     const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
     t.is(source.split(from).length - 1, 1, `${title}: ${from}`);
   }

@@ -2,12 +2,12 @@
 
 import type * as Simulation from '../../sim/api/simulation.ts';
 import { inCallback, settle } from './run-seed.ts';
-import { importSmall } from './small-limits.ts';
+import { withSmallLimits } from './small-limits.ts';
 
-const SIMULATION = new URL('../../sim/api/simulation.ts', import.meta.url);
 /** Every so many seeds, one has the real limits. */
 const REAL_LIMITS_EVERY = 5;
 
+const load = (): Promise<typeof Simulation> => import('../../sim/api/simulation.ts');
 let small: Promise<typeof Simulation> | null = null;
 
 export async function runApiSeed(
@@ -15,7 +15,7 @@ export async function runApiSeed(
   options: Pick<Simulation.ApiOptions, 'log' | 'observer'> = {},
 ): Promise<Simulation.ApiRun> {
   const isSmall = seed % REAL_LIMITS_EVERY !== 0;
-  if (isSmall) small ??= importSmall(SIMULATION);
-  const { simulateApi } = await (isSmall ? small! : import('../../sim/api/simulation.ts'));
+  if (isSmall) small ??= withSmallLimits(load);
+  const { simulateApi } = await (isSmall ? small! : load());
   return inCallback(() => simulateApi({ ...options, seed, settle, isSmall }));
 }

@@ -10,7 +10,7 @@ const QUERY = '?small-limits';
 /** Sizes are mostly 1/128 of the real ones, so they keep their ratios. */
 export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   RECORD_BYTES_MAX: 8_192,
-  VALUE_BYTES_MAX: 4_096,
+  VALUE_BYTES_MAX: 4_000,
   VALUES_BYTES_MAX: 24_000,
   KEYS_MAX: 24,
   LOGS_MAX: 8,
@@ -24,8 +24,9 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   FIRST_ANSWERS_BYTES_MAX: 6_000,
   KV_CHANGES_KEPT: 16,
   KV_CHANGES_BYTES_MAX: 16_384,
-  PAGE_BYTES_MAX: 2_048,
-  PAGE_RECORDS_MAX: 4,
+  PAGE_BYTES_MAX: 256,
+  LOG_SEGMENT_BYTES_MAX: 524_288,
+  PIECE_BYTES_MAX: 65_536,
   SESSION_TIMEOUT_MS: 3_000,
   KEEP_ALIVE_MS: 1_000,
   UNPERSISTED_BYTES_MAX: 262_144,
@@ -44,15 +45,16 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
 
 const DEFINITION = new RegExp(`^export const (${Object.keys(SMALL_LIMITS).join('|')}) = [^;]+;`, 'gm');
 
-/** Imports `url` and everything that it imports, with small limits. */
-export async function importSmall<T>(url: URL): Promise<T> {
+/** Runs an import. The module and everything that it imports are loaded again, with small limits. */
+export async function withSmallLimits<T>(load: () => Promise<T>): Promise<T> {
   const missing = new Set(Object.keys(SMALL_LIMITS));
+  let isFirst = true;
   const hooks = registerHooks({
     resolve(specifier, context, next) {
       const resolved = next(specifier, context);
-      return context.parentURL?.endsWith(QUERY) === true
-        ? { ...resolved, url: resolved.url + QUERY }
-        : resolved;
+      const isSmall = isFirst || context.parentURL?.endsWith(QUERY) === true;
+      isFirst = false;
+      return isSmall ? { ...resolved, url: resolved.url + QUERY } : resolved;
     },
     load(location, context, next) {
       const loaded = next(location, context);
@@ -65,7 +67,7 @@ export async function importSmall<T>(url: URL): Promise<T> {
       return { ...loaded, source };
     },
   });
-  const module = (await import(url.href + QUERY).finally(() => hooks.deregister())) as T;
+  const module = await load().finally(() => hooks.deregister());
   if (missing.size > 0) throw new Error(`Cannot scale down ${[...missing].join(', ')}: no module defines it`);
   return module;
 }

@@ -49,7 +49,7 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
       if (step.apply(next) === null && search(next, others())) return true;
     }
     const problem = due.apply(model.copy());
-    if (problem !== null && due.toMs >= furthest.toMs)
+    if (problem !== null && due.toMs > furthest.toMs)
       furthest = { toMs: due.toMs, problem: `${due.label}, at ${due.toMs.toFixed(3)} ms: ${problem}` };
     deadEnds.set(position(), (deadEnds.get(position()) ?? new Set<string>()).add(model.fingerprint()));
     return false;

@@ -49,7 +49,8 @@ export async function reuseLease(user: User): Promise<void> {
   const leases = workload
     .part(Leases)
     .all.filter(({ name, tenure }) => name !== undefined && tenure !== null);
-  if (leases.length === 0 || workload.cluster.version < CLUSTER_VERSION) return;
+  if (leases.length === 0 || workload.has('many-grants') || workload.cluster.version < CLUSTER_VERSION)
+    return;
   const lease = user.prng.pick(leases);
   const attempt = async () => {
     for (const lock of LOCKS) await forceRelease(user, lock);

@@ -2,12 +2,19 @@
 
 import type { Fault } from '#core/sim/faults/schedule.ts';
 
-export interface Mistake {
-  readonly title: string;
-  readonly file: string;
+export interface Edit {
+readonly file: string;
   /** The right code. It must stand in the file exactly once. */
   readonly from: string;
   readonly to: string;
+}
+
+export interface Mistake extends Edit {
+readonly title: string;
+/** Further edits, where several mechanisms prevent the same bug. */
+readonly also?: readonly Edit[];
+/** True: the seeds are those of the API simulation (`npm run sim -- --api`). */
+readonly isApi?: boolean;
   /**
    * The simulator must find the mistake within this many seeds. Allow several times what it needs today: each change of
    * the code changes what a seed does.
@@ -19,3 +26,5 @@ export interface Mistake {
   /** Only these faults strike, so that the mistake shows sooner. By default the seed chooses the faults. */
   readonly kinds?: readonly Fault['kind'][];
 }
+
+export const editsOf = (mistake: Mistake): readonly Edit[] => [mistake, ...(mistake.also ?? [])];

@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { runSeed } from '#core/cli/sim/run-seed.ts';
+import { failureOf } from './failure.ts';
 import { MISTAKES, type Mistake } from '../mistakes.ts';
 import type { Planted } from '../plant.ts';
 import LAST_SEEDS from './last-seeds.json' with { type: 'json' };
@@ -34,9 +34,8 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 const failures = new Map<string, Promise<boolean>>();
 
 function failsAnyway(seed: number, mistake: Mistake): Promise<boolean> {
-  const kinds = mistake.kinds ?? null;
-  const key = `${seed} ${kinds}`;
-  const known = failures.get(key) ?? runSeed(seed, { kinds }).then(({ failure }) => failure !== null);
+  const key = `${seed} ${mistake.kinds} ${mistake.isApi}`;
+  const known = failures.get(key) ?? failureOf(seed, mistake).then((failure) => failure !== null);
   failures.set(key, known);
   return known;
 }

@@ -20,7 +20,7 @@ export interface Named {
   tenure: Tenure | null;
   /** When the first release with an unknown outcome began. It may end any later grant, too. */
   doubtMs: number;
-  /** When the last call began that found the lease holding its lock. */
+  /** When the last renewal began that found the lease holding its lock. */
   renewedMs: number;
   isBusy: boolean;
 }
@@ -40,7 +40,7 @@ function newLease(user: User, lock: string, ttlMs: number): Named {
     asked: [],
     tenure: null,
     doubtMs: NEVER,
-    renewedMs: 0,
+    renewedMs: Number.NEGATIVE_INFINITY,
     isBusy: false,
   };
 }
@@ -122,7 +122,7 @@ function noteGrant(user: User, lease: Named, call: Call<Lease> & { type: 'ok' },
     isPromised ? null : `token ${token} was granted for up to ${tenure.grant.holdersMax} holders`,
   );
   user.observe(call, (model) => (model.grants.has(token) ? null : `token ${token} has ended`));
-  lease.renewedMs = call.fromMs;
+
   tenure.renewed(user, remainingMs, ttlMs);
 }
 
@@ -148,6 +148,7 @@ async function renew(user: User, lease: Named): Promise<void> {
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type !== 'ok') return;
   user.check(call, differs(options.token ?? call.value.token, call.value.token));
+  if (call.value.token !== null) lease.renewedMs = call.fromMs;
   const [first] = lease.asked as [Grant];
   noteGrant(user, lease, call, lease.asked.every((grant) => isSame(grant, first)) ? first : null);
 }

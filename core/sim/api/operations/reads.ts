@@ -2,6 +2,7 @@
 
 import { KV_CHANGES_KEPT } from '../../../base/limits.ts';
 import type { ListedLog, ReadOptions } from '../../../client/append-log.ts';
+import type { SnapshotOptions } from '../../../client/listing.ts';
 import type { LogRecord } from '../../../client/log-record.ts';
 import type { KvChange } from '../../../state-machine/commands.ts';
 import type { KvEntry } from '../../../wire/client-messages.ts';
@@ -38,11 +39,18 @@ export async function get(user: User): Promise<void> {
   user.observe(call, (model) => entriesDiffer(expected(model), actual), options.stale);
 }
 
+function drawSnapshotOptions(user: User): SnapshotOptions {
+  return {
+    ...user.maybe(0.2, { stale: true }),
+    ...user.maybe(0.3, { signal: user.abortAfter(user.prng.pick([1, 1_000])), onProgress: () => {} }),
+  };
+}
+
 /** A listing is one snapshot, however many pages it has. */
 export async function list(
   user: User,
   prefix = user.prng.pick(PREFIXES),
-  options = user.maybe(0.2, { stale: true }),
+  options = drawSnapshotOptions(user),
 ): Promise<Call<KvEntry[]>> {
   const call = await user.call(['kv.list', prefix, options], () =>
     collect(user.client.kv.list(prefix, options)),
@@ -54,10 +62,7 @@ export async function list(
 
 export async function snapshot(user: User): Promise<void> {
   const prefix = user.prng.pick(PREFIXES);
-  const options = {
-    ...user.maybe(0.2, { stale: true }),
-    ...user.maybe(0.3, { signal: user.abortAfter(user.prng.pick([1, 1_000])), onProgress: () => {} }),
-  };
+  const options = drawSnapshotOptions(user);
   const call = await user.call(['kv.snapshot', prefix, options], () =>
     user.client.kv.snapshot(prefix, options),
   );

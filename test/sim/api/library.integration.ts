@@ -1,0 +1,13 @@
+// Fixed seeds of the API simulation. They violate nothing, and use every public call and option of the library.
+
+import test from 'ava';
+import { Reach } from './reach.ts';
+
+test('api simulation: fixed seeds violate nothing, and use every call and option of the library', async (t) => {
+  const reach = new Reach();
+  const missing = (): string[] => [...reach.offered].filter((name) => !reach.reached.has(name));
+  const seeds = await reach.run(missing, { seedsMin: 100, seedsMax: 600 });
+  t.deepEqual(missing(), [], 'add these to core/sim/api/operations');
+  t.true(reach.offered.has('client.kv.put ttlMs') && reach.offered.has('handle.reenter'));
+  t.log(`${reach.offered.size} calls and options in ${seeds} seeds`);
+});

@@ -1,0 +1,52 @@
+// The API simulation reaches every request handler, every operation of the state machine, and every refusal.
+
+import test from 'ava';
+import { REASONS, type Reason } from '#core/base/codes.ts';
+import { ANSWER_OF } from '#core/client/answers.ts';
+import type { Operation } from '#core/state-machine/commands.ts';
+import { Reach } from './reach.ts';
+
+/** The reasons that no server sends to the generator's clients, each with the cause. */
+const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
+  'internal-error': 'only a bug causes it, so the simulation fails on it',
+  damaged: 'the generator corrupts no disk, so the simulation fails on it',
+};
+
+const OPERATIONS: Readonly<Record<Operation['type'], true>> = {
+  acquire: true,
+  cancel: true,
+  'take-back': true,
+  release: true,
+  'force-release': true,
+  append: true,
+  'create-log': true,
+  'keep-log': true,
+  'delete-log': true,
+  'trim-log': true,
+  'kv-put': true,
+  'kv-delete': true,
+  'kv-cas': true,
+  batch: true,
+  fenced: true,
+  once: true,
+  'new-client-id': true,
+  administer: true,
+  'close-session': true,
+};
+
+test('api simulation: seeds reach every request, every operation and every reason for a refusal', async (t) => {
+  const wanted = [
+    ...Object.keys(ANSWER_OF).map((type) => `request ${type}`),
+    ...Object.keys(OPERATIONS).map((type) => `operation ${type}`),
+    ...REASONS.filter((reason) => !(reason in UNREACHED)).map((reason) => `reason ${reason}`),
+  ];
+  const reach = new Reach();
+  const missing = (): string[] => wanted.filter((name) => !reach.reached.has(name));
+  const seeds = await reach.run(missing, { seedsMin: 1, seedsMax: 3_000 });
+  t.deepEqual(missing(), []);
+  t.deepEqual(
+    Object.keys(UNREACHED).filter((reason) => reach.reached.has(`reason ${reason}`)),
+    [],
+  );
+  t.log(`${wanted.length} requests, operations and reasons in ${seeds} seeds`);
+});

@@ -1,0 +1,54 @@
+// A few seeds of the API simulation, and its judge on histories that are written by hand.
+
+import test from 'ava';
+import { runApiSeed } from '#core/cli/sim/run-api-seed.ts';
+import { differs, judge, NEVER, type Step } from '#core/sim/api/history.ts';
+import { Model } from '#core/sim/api/model.ts';
+
+test.serial('api simulation: a few seeds violate nothing, and a seed replays exactly', async (t) => {
+  const runs = [];
+  for (const seed of [5, 10, 15, 5]) runs.push(await runApiSeed(seed));
+  for (const { seed, failure, operations } of runs) {
+    t.is(failure, null, `seed ${seed}`);
+    t.true(operations > 10, `seed ${seed}`);
+  }
+  t.deepEqual(runs.at(-1), runs[0]);
+});
+
+const put = (value: string, fromMs: number, toMs: number): Step => ({
+  label: `put ${value}`,
+  fromMs,
+  toMs,
+  isRead: false,
+  apply: (model) => (typeof model.transact([{ put: 'key', value }], null, 0) === 'string' ? 'refused' : null),
+});
+
+const get = (value: string, fromMs: number, toMs: number): Step => ({
+  label: `get ${value}`,
+  fromMs,
+  toMs,
+  isRead: true,
+  apply: (model) => differs(model.keys.get('key')?.value, value),
+});
+
+test('judge: concurrent writes may take effect in either order, but only in one', (t) => {
+  const writes = [put('a', 0, 5), put('b', 1, 6)];
+  t.is(judge(new Model(), [...writes, get('a', 7, 8)]), null);
+  t.is(judge(new Model(), [...writes, get('b', 7, 8)]), null);
+  t.regex(judge(new Model(), [...writes, get('a', 7, 8), get('b', 9, 10)]) ?? '', /cannot explain: get b/);
+});
+
+test('judge: a read must not return a value that was overwritten before it began', (t) => {
+  t.regex(
+    judge(new Model(), [put('a', 0, 1), put('b', 2, 3), get('a', 4, 5)]) ?? '',
+    /expected "b", got "a"/,
+  );
+});
+
+test('judge: a write with an unknown outcome takes effect late or never, but not early or twice', (t) => {
+  const history = [put('a', 0, 1), put('doubt', 4, NEVER), get('a', 5, 6)];
+  t.is(judge(new Model(), history), null);
+  t.is(judge(new Model(), [...history, get('doubt', 90, 91)]), null);
+  t.not(judge(new Model(), [...history, get('doubt', 2, 3)]), null);
+  t.not(judge(new Model(), [...history, get('doubt', 7, 8), put('b', 9, 10), get('doubt', 11, 12)]), null);
+});
