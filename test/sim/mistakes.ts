@@ -37,5 +37,5 @@ export const MISTAKES: readonly Mistake[] = [
   ...LOGS,
   ...CLIENTS,
   ...STATE_MACHINE,
-...API,
+  ...API,
 ];

@@ -19,7 +19,9 @@ const QUICK = [
 ];
 
 test('planted: what each mistake replaces stands in its file once', async (t) => {
-  for (const { title, file, from } of MISTAKES.flatMap((one) => editsOf(one).map((edit) => ({ ...one, ...edit })))) {
+  for (const { title, file, from } of MISTAKES.flatMap((one) =>
+    editsOf(one).map((edit) => ({ ...one, ...edit })),
+  )) {
     const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
     t.is(source.split(from).length - 1, 1, `${title}: ${from}`);
   }

@@ -3,18 +3,18 @@
 import type { Fault } from '#core/sim/faults/schedule.ts';
 
 export interface Edit {
-readonly file: string;
+  readonly file: string;
   /** The right code. It must stand in the file exactly once. */
   readonly from: string;
   readonly to: string;
 }
 
 export interface Mistake extends Edit {
-readonly title: string;
-/** Further edits, where several mechanisms prevent the same bug. */
-readonly also?: readonly Edit[];
-/** True: the seeds are those of the API simulation (`npm run sim -- --api`). */
-readonly isApi?: boolean;
+  readonly title: string;
+  /** Further edits, where several mechanisms prevent the same bug. */
+  readonly also?: readonly Edit[];
+  /** True: the seeds are those of the API simulation (`npm run sim -- --api`). */
+  readonly isApi?: boolean;
   /**
    * The simulator must find the mistake within this many seeds. Allow several times what it needs today: each change of
    * the code changes what a seed does.

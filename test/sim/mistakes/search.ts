@@ -5,9 +5,9 @@ import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { failureOf } from './failure.ts';
 import { MISTAKES, type Mistake } from '../mistakes.ts';
 import type { Planted } from '../plant.ts';
+import { failureOf } from './failure.ts';
 import LAST_SEEDS from './last-seeds.json' with { type: 'json' };
 
 type Found = Planted['found'];
