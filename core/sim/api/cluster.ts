@@ -66,6 +66,7 @@ export class Cluster {
       snapshotAfterEntries: plan.snapshotAfterEntries,
       segmentBytes: SEGMENT_BYTES,
       files: 1,
+      streams: true,
       bootsMax: CLIENT_BOOTS_MAX,
       allowsFaults: plan.features.includes('injected-faults'),
       ...(plan.disks === 'ample' ? {} : { reserveBytes: RESERVE_BYTES_MAX }),

@@ -9,7 +9,12 @@ import type { Logger } from '../../base/ports.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { LogEntry } from '../../raft/types.ts';
 import { type Discovered, Discovery, type Peer } from '../../server/replica/discovery.ts';
-import { FOUNDING_STATE, foundingEntry, storedConfiguration } from '../../server/replica/initial-state.ts';
+import {
+  FOUNDING_STATE,
+  foundingEntry,
+  replayBacklog,
+  storedConfiguration,
+} from '../../server/replica/initial-state.ts';
 import { Server } from '../../server/server.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
 import { FaultyDisk } from '../../storage/faulty-disk.ts';
@@ -48,6 +53,8 @@ export interface World {
   readonly reserveBytes?: number;
   /** True: the servers run as with --allow-fault-injection. */
   readonly allowsFaults?: boolean;
+  /** True: a start reads its snapshot and its log from the disk in parts, as a real server does. */
+  readonly streams?: boolean;
   readonly log: (who: string, message: string) => void;
 }
 
@@ -188,6 +195,7 @@ export class ServerProcess {
     const { storage, disk } = await this.#open({ life, clock, entropy, logger });
     const parts = { life, clock, entropy, logger, storage };
     const { clusterId, founding } = await this.#belong(parts);
+    const replayed = await replayBacklog(storage, clock);
     const socket = world.network.bind(this.address, node, life);
     const faultHands = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
     const endpoint = this.#endpoint(parts, faultHands?.shaper ?? socket, clusterId);
@@ -213,6 +221,7 @@ export class ServerProcess {
       snapshotAfterEntries: world.snapshotAfterEntries,
       versionMax: this.versionMax,
       faultHands,
+      replayed,
       onFatal: (error) => {
         if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
         // The server was no member when the version was raised, and is one now. An administrator installs the program
@@ -244,6 +253,7 @@ export class ServerProcess {
       logger,
       reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
       segmentBytes: world.segmentBytes,
+      streams: world.streams ?? false,
       // Every second start leaves the logs' files to be put right later, as a start with thousands of logs does.
       ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
       fileSystem: disk?.fileSystem ?? mounted,

@@ -11,6 +11,27 @@ const MUTATIONS: readonly Mistake[] = [
     within: 1_000,
   },
   {
+    title: 'a full disk that refuses the session of a client that wants to delete',
+    file: 'core/server/service/openings.ts',
+    from: 'propose({ ...open, hasTable: true }, false)',
+    to: 'propose({ ...open, hasTable: true }, true)',
+    within: 500,
+  },
+  {
+    title: 'a burst of records that uses up the reserve',
+    file: 'core/server/replica/room.ts',
+    from: 'const cost = costOf(dataBytes);',
+    to: "if (this.#options.storage.space === 'ok') return true; const cost = costOf(dataBytes);",
+    within: 500,
+  },
+  {
+    title: 'a full follower that waits for a snapshot whose log was deleted',
+    file: 'core/server/replica/snapshots.ts',
+    from: 'this.#offerToStuck();',
+    to: '',
+    within: 1_000,
+  },
+  {
     title: 'retention that frees no space, because a log has no segments',
     file: 'core/storage/record-layout.ts',
     from: 'const SEGMENTS_VERSION = 5;',

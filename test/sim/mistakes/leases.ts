@@ -14,8 +14,8 @@ export const LEASES: readonly Mistake[] = [
   {
     title: 'a refused request that the leader still reports as under way',
     file: 'core/server/service/operations.ts',
-    from: '      this.#options.memory.withdraw(session, sequence);\n      return proposed',
-    to: '      return proposed',
+    from: 'if (refused !== null) memory.withdraw(session, sequence);',
+    to: '',
     within: 1_000,
     kinds: ['full-disk', 'partition'],
   },
@@ -60,9 +60,9 @@ export const LEASES: readonly Mistake[] = [
   },
   {
     title: 'a new leader that gives leases half their time',
-    file: 'core/server/service/lease-keeper.ts',
-    from: 'for (const grant of grants) this.leases.start(grant, now);',
-    to: 'for (const grant of grants) this.leases.start(grant, now - grant.ttlMs / 2);',
+    file: 'core/server/service/leases.ts',
+    from: 'this.#inherited.since + grant.ttlMs',
+    to: 'this.#inherited.since + grant.ttlMs / 2',
     within: 1_000,
   },
   {
@@ -97,15 +97,15 @@ export const LEASES: readonly Mistake[] = [
   {
     title: 'a long lease that ends after the usual time',
     file: 'core/server/service/leases.ts',
-    from: 'expiresAt: now + ttlMs }',
-    to: 'expiresAt: now + Math.min(ttlMs, 2_000) }',
+    from: 'set(token, now + ttlMs)',
+    to: 'set(token, now + Math.min(ttlMs, 2_000))',
     within: 100,
     ...LONG,
   },
   {
     title: 'a renewal that does not lengthen the lease',
     file: 'core/server/service/leases.ts',
-    from: 'Math.max(lease.expiresAt, now + lease.ttlMs)',
+    from: 'Math.max(lease.expiresAt, now + grant.ttlMs)',
     to: 'lease.expiresAt',
     within: 100,
     ...LONG,
@@ -195,7 +195,7 @@ export const LEASES: readonly Mistake[] = [
   {
     title: 'a session ended before its lease',
     file: 'core/server/service/lease-keeper.ts',
-    from: 'if (this.leases.sessionExpiresAt(session) > now) return false;',
+    from: 'if (this.leases.runsFor(session, now)) return false;',
     to: '',
     within: 100,
     ...LONG,
@@ -203,7 +203,7 @@ export const LEASES: readonly Mistake[] = [
   {
     title: 'a session that never ends',
     file: 'core/server/service/lease-keeper.ts',
-    from: '      this.#endSession(session, propose, named);\n',
+    from: 'this.endSession(session, named);',
     to: '',
     within: 100,
     ...LONG,

@@ -27,7 +27,7 @@ export const LOGS: readonly Mistake[] = [
   },
   {
     title: 'a snapshot that leaves a log as long as it was',
-    file: 'core/server/replica/snapshots.ts',
+    file: 'core/server/replica/snapshot-files.ts',
     from: "else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);",
     to: '',
     within: 1_000,

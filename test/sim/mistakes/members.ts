@@ -62,7 +62,7 @@ export const MEMBERS: readonly Mistake[] = [
   },
   {
     title: 'a key changed under a token that is over',
-    file: 'core/state-machine/machine.ts',
+    file: 'core/state-machine/writes.ts',
     from: 'return this.#fenced(null, operation.fence, draft) ?? this.#kv',
     to: 'return this.#kv',
     within: 100,

@@ -35,7 +35,7 @@ export const STATE_MACHINE: readonly Mistake[] = [
   },
   {
     title: 'an append with a token that was current once',
-    file: 'core/state-machine/machine.ts',
+    file: 'core/state-machine/writes.ts',
     from: 'if (current !== 0 && fence.token === current) return null;',
     to: 'if (fence.token <= current) return null;',
     within: 100,
@@ -58,8 +58,8 @@ export const STATE_MACHINE: readonly Mistake[] = [
   {
     title: 'a request denied by a leader that was paused while another led',
     file: 'core/server/service/operations.ts',
-    from: 'if (isConfirmed) this.#options.refuse(caller, CODES.badRequest, reason);',
-    to: "if (isConfirmed || reason !== 'none') this.#options.refuse(caller, CODES.badRequest, reason);",
+    from: 'if (isConfirmed) this.#options.refuse(caller, code, reason);',
+    to: "if (isConfirmed || reason !== 'none') this.#options.refuse(caller, code, reason);",
     within: 40,
     ...DENIAL,
   },
@@ -87,14 +87,14 @@ export const STATE_MACHINE: readonly Mistake[] = [
   },
   {
     title: "an append with another lock's token",
-    file: 'core/state-machine/machine.ts',
+    file: 'core/state-machine/writes.ts',
     from: "if (guard !== null && fence.lock !== guard) return refused(CODES.badRequest, 'not-guarded-by-this-lock');",
     to: '',
     within: 100,
   },
   {
     title: 'an append without a token',
-    file: 'core/state-machine/machine.ts',
+    file: 'core/state-machine/writes.ts',
     from: "return refused(CODES.notHolder, 'token-required', this.#locks.exclusiveToken(guard));",
     to: 'return null;',
     within: 100,
@@ -160,8 +160,8 @@ export const STATE_MACHINE: readonly Mistake[] = [
   {
     title: 'a key that stays when its lock is released',
     file: 'core/state-machine/machine.ts',
-    from: 'for (const { token } of draft.ended) this.#kv.endWith(token, draft);',
-    to: "for (const { token, cause } of draft.ended) if (cause !== 'released') this.#kv.endWith(token, draft);",
+    from: 'this.#kv.endWith(token, draft);',
+    to: "if (draft.ended.find((end) => end.token === token).cause !== 'released') this.#kv.endWith(token, draft);",
     within: 100,
   },
   {
@@ -174,7 +174,7 @@ export const STATE_MACHINE: readonly Mistake[] = [
   {
     title: 'a lease by name that ends while a client renews it',
     file: 'core/server/service/named-leases.ts',
-    from: 'if (grant !== undefined) keeper.leases.renew(grant.token, clock.now());',
+    from: "if (grant !== null && action !== 'end') keeper.leases.renew(grant.token, clock.now());",
     to: '',
     within: 100,
   },
