@@ -237,7 +237,7 @@ export class AppendLogs {
     return { id: answer.value };
   }
 
-  /** Sets how much a log keeps from now on; with {} everything. Its present records count as new. */
+  /** Sets a log's retention from now on; with {} it keeps everything. */
   async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
     const action = `Cannot set what log "${log}" keeps`;
     checkName(log, action);

@@ -86,7 +86,8 @@ export class Client {
      */
     create(log: string, options?: CreateLogOptions): Promise<{ readonly id: number }>;
     /**
-     * Sets how much a log keeps from now on, by size and by age; with {} everything. Its present records count as new.
+     * Sets a log's retention by size and by age; with {} it keeps everything. Records keep their ages if the log had an
+     * age limit before. Otherwise, and below cluster version 5, they count as new.
      *
      * @throws RefusedError code 1 if there is no such log
      */
