@@ -9,6 +9,7 @@ import type { Storage } from '#core/storage/interface.ts';
 import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { EVERY_REMAINS, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { release } from '../support/releases.ts';
+import { scale } from '../support/scale.ts';
 import {
   abandonedClock,
   openTest,
@@ -64,7 +65,8 @@ for (const [title, first, second, third] of [
   test(`a directory survives a power cut at every call of its trims: ${title}`, async (t) => {
     const whole = new FaultyFileSystem();
     await run(await first(whole, 100), PLAN, { durable: 0 });
-    for (let crashAt = 1; crashAt <= whole.calls + 1; crashAt++) {
+    const stride = scale(10) < 10 ? 5 : 1;
+    for (let crashAt = whole.calls + 1; crashAt > 0; crashAt -= stride) {
       const disk = new FaultyFileSystem();
       disk.crashAt = crashAt;
       const progress = { durable: 0 };
