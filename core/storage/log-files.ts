@@ -143,7 +143,8 @@ export class LogFiles {
     const { fileSystem, fileName, logger } = this.#parts;
     const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
     if (this.#linked.get(name) === path || this.#owner(log.name) !== log) return;
-    if (!(await addName(fileSystem, { name, path }))) {
+    const isNew = log.staged === null && !this.#linked.has(name);
+    if (!isNew || !(await addName(fileSystem, { name, path }))) {
       await setName(fileSystem, { name, path, isOurs: this.#isOurs, logger });
     }
     this.#linked.set(name, path);

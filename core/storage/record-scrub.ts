@@ -59,7 +59,9 @@ export class Scrub {
   /** Verifies at most `bytesMax` bytes, but at least one record. Returns how many bytes it has read. */
   async #verify({ log, to, end, ...range }: Unverified, bytesMax: number): Promise<number> {
     const { handles } = this.#parts;
-    if (end !== undefined && !log.isDeleted) await checkSegments(handles, log, end);
+    // The files of a log that is deleted, or trimmed beyond the manifest, may be gone or replaced.
+    if (log.isDeleted || log.start > to) return 0;
+    if (end !== undefined) await checkSegments(handles, log, end);
     const from = Math.max(range.from, log.start);
     if (log.isDeleted || from >= to) return 0;
     const records = await readLog(handles, log, { from, to, bytesMax });

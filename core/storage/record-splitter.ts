@@ -87,10 +87,12 @@ export class RecordSplitter {
     const from = neededFrom(log);
     const source = log.segments[segmentAt(log, from)];
     if (log.isDeleted || source === undefined || from === source.first) return;
-    const { handles, logger } = this.#parts;
+    const { handles, layout, logger } = this.#parts;
     try {
+      const base = await baseOf(handles, source);
+      if (diskBytes(base, log.end) < layout.segmentBytesMin / 4) return;
       const end = await positionAt(handles, log, from);
-      const waste = { bytes: diskBytes(await baseOf(handles, source), end), end };
+      const waste = { bytes: diskBytes(base, end), end };
       if (waste.bytes === 0) return;
       const isWritten = source.exists && from <= log.written.ordinal;
       const isSplit = isWritten && this.#isWorthwhile(log, waste) && (await this.#split(log, source, waste));
@@ -111,7 +113,7 @@ export class RecordSplitter {
     // The source is truncated at this position, so its index entry must be right.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
     const bytes = diskBytes(from, end);
-    if (bytes > space.freeBytes && !(await space.makeRoom(bytes))) return false;
+    if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
     const piece = this.#files.segmentFrom(log, from);
     try {
       await this.#files.claim(piece);
@@ -120,7 +122,8 @@ export class RecordSplitter {
       if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
       await removeFile(this.#parts, dataPath(piece));
       if (error instanceof DamageError) throw error;
-      await space.makeRoom(bytes);
+      // The next review retries, with one more step of the ballast.
+      await space.makeRoom(0);
       return false;
     }
     log.segments = log.segments.toSpliced(at, 0, piece);

@@ -7,6 +7,7 @@ import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
 import type { Clock } from '#core/base/ports.ts';
 import { DamageError } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 import { abandonedClock, LogBook, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
 import { DIRECTORY, dataFiles, makeLog, open, openAt, save, TINY } from './record-kit.ts';
 
@@ -118,6 +119,19 @@ test('openStorage: a log that is deleted before the scrub reaches it is not repo
   await save(storage, book, 2);
   t.false(disk.contents().has(`${DIRECTORY}/store/1-1.data`));
   scrub();
+  await storage.close();
+  t.false(logger.has('does not match'));
+});
+
+test('openStorage: a log whose file is replaced before the scrub reaches it is not reported as damaged', async (t) => {
+  const { disk, book } = await makeLog(['alpha']);
+  disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
+  const [logger, clock] = [new TestLogger(), new ManualClock()];
+  const storage = await openAt(disk, { version: 4 }, { clock, logger, logsCheckedMax: 0 });
+  storage.applyFiles([book.append(1, 'beta'), book.trim(1, 2)]);
+  await storage.filesWritten();
+  t.is(dataFiles(disk)['1-2.data'], 0);
+  clock.advance(SCRUB_PAUSE_MS);
   await storage.close();
   t.false(logger.has('does not match'));
 });

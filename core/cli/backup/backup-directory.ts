@@ -10,6 +10,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { discard } from '../../base/bytes.ts';
 import { FILE_CHUNK_BYTES, LOGS_MAX } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
@@ -107,6 +108,7 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
     throw badConfiguration(`The directory has ${problem}; use the program that wrote it`);
   }
   const machine = snapshotMachine(recovered);
+  if (snapshot !== null) discard(snapshot.machine);
   const tails = new Tails();
   for (const { index, term, type, data } of entries) {
     if (type !== 'command') continue;

@@ -1,0 +1,2 @@
+// Tries many more seeds.
+import './record-faults.test.ts';
