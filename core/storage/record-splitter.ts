@@ -63,7 +63,7 @@ export class RecordSplitter {
     if (log.isDeleted) return false;
     const keptBytes = diskBytes(waste.end, log.end);
     const isSegmented = layout.isSegmented(log);
-    if (space.state === 'ok' && waste.bytes < space.freeBytes) {
+    if (!space.isShort && waste.bytes < space.freeBytes) {
       const logBytes = keptBytes === 0 ? 0 : layout.logBytes(log, keptBytes);
       return isSegmented && waste.bytes >= Math.max(layout.segmentBytesMin, logBytes);
     }

@@ -166,7 +166,7 @@ export class RecordWorker {
     const { files, writer } = this;
     const ends = this.#manifestEnds.slice();
     for (const { isDurable } of ends) files.endManifest(isDurable);
-    const isShort = () => writer.blockedBytes !== null || this.#parts.space.state !== 'ok';
+    const isShort = () => writer.blockedBytes !== null || this.#parts.space.isShort;
     if (this.held.size > 0 && isShort()) this.releaseHeld();
     await this.#settleAll();
     const hasChanges = await this.#admit();
@@ -260,7 +260,7 @@ export class RecordWorker {
     this.#reviewing = clock.after(SPACE_CHECK_MS, () => {
       this.#reviewing = null;
       this.#splitter.review();
-      if (this.#splitter.due.size > 0 || space.state !== 'ok') this.start();
+      if (this.#splitter.due.size > 0 || space.isShort) this.start();
       else this.#schedule();
     });
   }

@@ -101,7 +101,7 @@ export class RecordWriter {
     const logBytes = diskBytes(log.segments[0]?.base ?? base, log.written);
     const size = layout.isSegmented(log) ? layout.segmentBytes(log, logBytes) : Number.POSITIVE_INFINITY;
     const next = await positionAt(handles, log, Math.max(neededFrom(log), log.written.ordinal));
-    const mustSkip = next !== log.written && space.state !== 'ok';
+    const mustSkip = next !== log.written && space.isShort;
     if (diskBytes(base, next) < size && !mustSkip) return size - diskBytes(base, log.written);
     if (last.isInherited) await cutSegment(this.#parts, last, log.written);
     log.segments = [...log.segments, this.#files.segmentFrom(log, next)];
