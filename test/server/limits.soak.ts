@@ -8,7 +8,7 @@ import type { Client } from '#core/index.ts';
 import { Cluster, type Member } from '../support/cluster.ts';
 import { eventually, startBramble, temporaryFolder } from '../support/processes.ts';
 import type { Probed } from './limits/probe.ts';
-import { LARGE_VALUES, nameOf, STATES, writeState } from './limits/states.ts';
+import { LARGE_VALUES, nameOf, STATES, writeLongestLog, writeState } from './limits/states.ts';
 
 const PEAK_MB_MAX = 600;
 const run = { environment: { NODE_OPTIONS: `--import ${new URL('limits/probe.ts', import.meta.url)}` } };
@@ -156,4 +156,22 @@ test.serial('values: tiny writes cause no snapshot, and a restart replays them',
   );
   t.notRegex(follower.running?.stderr ?? '', /fetching a snapshot/);
   t.true(bench.peakMb < PEAK_MB_MAX, `${bench.peakMb} MB`);
+});
+
+test.serial('values: a restart replays a log that is as large as the state', async (t) => {
+  t.timeout(900_000);
+  const cluster = await Cluster.start(t, 1, { run });
+  const [server] = cluster.members as [Member];
+  await cluster.stop(server);
+  await writeState([server.dataDir], STATES.values());
+  const entries = await writeLongestLog(server.dataDir);
+  const startedAt = performance.now();
+  await cluster.launch(server);
+  const { peakMb } = await probe(server);
+  t.log(
+    `restart with ${entries} entries: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s, ${peakMb} MB`,
+  );
+  const client = await cluster.connect();
+  t.is((await client.kv.get('tiny'))?.value, `${1_000_000 + entries}`);
+  t.true(peakMb < PEAK_MB_MAX, `${peakMb} MB`);
 });

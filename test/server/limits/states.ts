@@ -20,7 +20,9 @@ import { done } from '#core/state-machine/answers.ts';
 import type { MachineImage } from '#core/state-machine/image.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
+import type { Storage } from '#core/storage/interface.ts';
 import { realFileSystem } from '#core/storage/real-file-system.ts';
+import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
 
 /** 203 MB of the largest values. */
@@ -80,7 +82,7 @@ function firstAnswers(): Pick<MachineImage, 'firstAnswers'> {
 }
 
 export const STATES = {
-  values: () => entries(LARGE_VALUES, VALUE_BYTES_MAX),
+  values: () => ({ ...sessions(1, 0), ...entries(LARGE_VALUES, VALUE_BYTES_MAX) }),
   keys: () => entries(KEYS_MAX - SPARE, 2_030),
   sessions: () => sessions(SESSIONS_MAX - SPARE, 32),
   grants: () => ({ ...sessions(HOLDERS_MAX / GRANTS_PER_SESSION_MAX, 32), ...locks() }),
@@ -94,6 +96,37 @@ export const STATES = {
     ...firstAnswers(),
   }),
 } as const satisfies Record<string, () => Partial<MachineImage>>;
+
+function open(directory: string): Promise<Storage> {
+  return openStorage({
+    directory,
+    clock: nodeClock,
+    entropy: nodeEntropy,
+    logger: SILENT_LOGGER,
+    fileSystem: realFileSystem,
+  });
+}
+
+/** Adds tiny puts of session 1 to the log of a written state, until the log is as large as the state. Returns their number. */
+export async function writeLongestLog(directory: string): Promise<number> {
+  const storage = await open(directory);
+  let index = INDEX;
+  while (storage.logBytes < storage.counters.snapshotBytes) {
+    const hardState = { term: TERM, votedFor: null, commitIndex: index };
+    const batch = times(10_000, () => {
+      const operation = { type: 'kv-put', key: 'tiny', value: `${++index}` } as const;
+      const numbers = { session: 1, sequence: index, slot: 0, answeredBelow: 0 };
+      const data = encodeCommand({ type: 'request', ...numbers, operation, silent: [] });
+      return { index, term: TERM, type: 'command', data } as const;
+    });
+    await new Promise((resolve) => {
+      storage.onDurable(resolve);
+      storage.write({ hardState, entries: batch });
+    });
+  }
+  await storage.close();
+  return index - INDEX;
+}
 
 /** Replaces the state in the directories of a stopped cluster that has never saved a snapshot. */
 export async function writeState(
@@ -111,13 +144,7 @@ export async function writeState(
   const image = { ...new Machine().image(), ...counters, ...tables };
   const machine = encodeMachine(image);
   for (const directory of directories) {
-    const ports = {
-      clock: nodeClock,
-      entropy: nodeEntropy,
-      logger: SILENT_LOGGER,
-      fileSystem: realFileSystem,
-    };
-    const storage = await openStorage({ directory, ...ports });
+    const storage = await open(directory);
     const configuration = storedConfiguration(storage.recovered);
     if (configuration === null) throw new Error(`${directory} belongs to no cluster`);
     storage.write({ hardState: { term: TERM, votedFor: null, commitIndex: 0 } });
