@@ -17,7 +17,7 @@ import { Progress } from './progress.ts';
 import type { LogEntry, ServerId } from './types.ts';
 
 /** The largest append message. Its fragments can be sent within a few turns. */
-const APPEND_BYTES_MAX = 512 * 1024;
+export const APPEND_BYTES_MAX = 512 * 1024;
 const APPEND_ENTRIES_MAX = 1_024;
 /**
  * Entries count as lost after two heartbeats without an answer. For each of this many bytes on their way, the leader

@@ -156,9 +156,12 @@ export class Space {
     return this.#ballast < this.#reserveBytes || this.#spareBytes < this.#reserveBytes ? 'low' : 'ok';
   }
 
-  /** Asks the file system again if the last answer is old. Writes only if the ballast can be refilled. */
+  /** Asks the file system again if the last answer is old, or much was written since. Writes only if the ballast can be refilled. */
   refresh(): void {
-    if (this.#closed || this.#turns > 0 || this.#clock.now() - this.#checkedAt < SPACE_CHECK_MS) return;
+    const isOld =
+      this.#clock.now() - this.#checkedAt >= SPACE_CHECK_MS ||
+      this.#writtenBytes() - this.#writtenAtCheck > Math.max(RESERVE_STEP_BYTES, this.#reserveBytes / 4);
+    if (this.#closed || this.#turns > 0 || !isOld) return;
     this.#inTurn(async () => {
       await this.#check();
       if (this.#ballast > this.#ballastWanted)

@@ -5,6 +5,7 @@
  * The rules for torn tails and damage are at the top of wal-format.ts.
  */
 
+import { discard } from '../base/bytes.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import { type FileSystem, readWhole, TEMPORARY_SUFFIX } from './file-system.ts';
 import { DamageError } from './interface.ts';
@@ -41,7 +42,7 @@ export interface Skipped {
 }
 
 /** The memory that the entries of a long log may take while it is read, and what one takes beside its data. */
-const KEPT_BYTES_MAX = 16 * 1_048_576;
+const KEPT_BYTES_MAX = 8 * 1_048_576;
 const ENTRY_MEMORY_BYTES = 300;
 
 export interface RecoveredLog {
@@ -81,6 +82,8 @@ class LogView {
   baseIndex: number;
   baseTerm: number;
   skipped: Skipped | null = null;
+  /** The memory of the entries that were put since the last `skip`. */
+  #addedBytes = 0;
 
   constructor(baseIndex: number, baseTerm: number) {
     this.baseIndex = baseIndex;
@@ -108,7 +111,12 @@ class LogView {
     if (entry.index <= this.baseIndex || entry.index > this.lastIndex + 1) return false;
     this.entries.length = entry.index - this.baseIndex - 1;
     this.entries.push(entry);
+    this.#addedBytes += ENTRY_MEMORY_BYTES + entry.data.length;
     return true;
+  }
+
+  get hasGrown(): boolean {
+    return this.#addedBytes > KEPT_BYTES_MAX / 16;
   }
 
   /**
@@ -116,6 +124,7 @@ class LogView {
    * snapshot does not cover.
    */
   skip(commitIndex: number, snapshot: { readonly index: number; readonly term: number }): LogEntry[] {
+    this.#addedBytes = 0;
     if (this.skipped === null && this.term(snapshot.index) !== snapshot.term) return [];
     let count = this.entries.length;
     for (let bytes = 0; count > 0; count--) {
@@ -143,7 +152,7 @@ class LogView {
 
 interface ParsedSegment {
   readonly header: SegmentHeader;
-  readonly records: { readonly record: WalRecord; readonly offset: number }[];
+  readonly last: { readonly type: WalRecord['type']; readonly offset: number } | null;
   /** Where the valid part ends. */
   readonly end: number;
   /** Where the last byte behind the valid part that is not zero ends. */
@@ -155,34 +164,33 @@ function segmentPath(number: number): string {
   return `${WAL_DIRECTORY}/${segmentName(number)}`;
 }
 
-function parseSegment(path: string, bytes: Uint8Array): ParsedSegment {
-  const head = decodeSegmentHeader(bytes);
-  if (!head.ok) throw new DamageError(head.problem, path, 0);
-  const { header } = head;
-  const records: { record: WalRecord; offset: number }[] = [];
-  let at = head.size;
+/** Returns null at the end of the segment's valid part. */
+function recordAt(
+  {
+    path,
+    header,
+    bytes,
+  }: { readonly path: string; readonly header: SegmentHeader; readonly bytes: Uint8Array },
+  at: number,
+): ReturnType<typeof decodeRecord> {
+  let behind: number | null;
   try {
-    for (;;) {
-      const next = decodeRecord(header, bytes, at);
-      if (next === null) break;
-      records.push({ record: next.record, offset: at });
-      at = next.end;
-    }
-    if (at < bytes.length) {
-      // Batches are written one after another. So a valid record behind an invalid one shows that the invalid one was
-      // once durable.
-      const behind = findRecord(header, bytes, at + 1);
-      if (behind !== null) {
-        throw new DamageError(`an invalid record, with a valid one behind it at offset ${behind}`, path, at);
-      }
-    }
+    const next = decodeRecord(header, bytes, at);
+    if (next !== null) return next;
+    behind = at < bytes.length ? findRecord(header, bytes, at + 1) : null;
   } catch (error) {
-    if (error instanceof DamageError) throw error;
     throw new DamageError((error as Error).message, path, at);
   }
+  // Batches are written one after another. So a valid record behind an invalid one shows that the invalid one was once
+  // durable.
+  if (behind === null) return null;
+  throw new DamageError(`an invalid record, with a valid one behind it at offset ${behind}`, path, at);
+}
+
+function tornEndOf(bytes: Uint8Array, end: number): number {
   let tornEnd = bytes.length;
-  while (tornEnd > at && bytes[tornEnd - 1] === 0) tornEnd -= 1;
-  return { header, records, end: at, tornEnd, size: bytes.length };
+  while (tornEnd > end && bytes[tornEnd - 1] === 0) tornEnd -= 1;
+  return tornEnd;
 }
 
 /**
@@ -204,11 +212,11 @@ async function listSegments(fileSystem: FileSystem): Promise<{ numbers: number[]
 }
 
 /**
- * Throws unless `parsed` belongs here: its storage id and number must match, and the previous segment must have the
+ * Throws unless the segment belongs here: its storage id and number must match, and the previous segment must have the
  * size that this one recorded.
  */
 function checkSegment(
-  parsed: ParsedSegment,
+  header: SegmentHeader,
   expected: {
     readonly path: string;
     readonly number: number;
@@ -216,7 +224,6 @@ function checkSegment(
     readonly previous: ParsedSegment | null;
   },
 ): void {
-  const { header } = parsed;
   const { path, previous } = expected;
   if (header.storageId !== expected.storageId) {
     throw new DamageError(
@@ -290,9 +297,9 @@ export async function recoverLog(
 ): Promise<RecoveredLog> {
   const { storageId, snapshot, onSkipped } = options;
   const { numbers, leftovers } = await listSegments(fileSystem);
-  const last = numbers.at(-1) ?? 0;
+  const covered = snapshot ?? { index: 0, term: 0 };
   const needed = snapshot?.segment ?? 1;
-  if (last < needed) throw new DamageError('the segment is missing', segmentPath(needed), 0);
+  if ((numbers.at(-1) ?? 0) < needed) throw new DamageError('the segment is missing', segmentPath(needed), 0);
 
   let view: LogView | null = null;
   let hardState: HardState = { term: 0, votedFor: null, commitIndex: 0 };
@@ -300,26 +307,35 @@ export async function recoverLog(
   const segments: SegmentState[] = [];
   for (const number of numbers) {
     const path = segmentPath(number);
-    const parsed = parseSegment(path, await readWhole(fileSystem, path));
-    checkSegment(parsed, { path, number, storageId, previous });
-    const { header } = parsed;
+    const bytes = await readWhole(fileSystem, path);
+    const head = decodeSegmentHeader(bytes);
+    if (!head.ok) throw new DamageError(head.problem, path, 0);
+    const { header } = head;
+    checkSegment(header, { path, number, storageId, previous });
     view =
       view === null
         ? new LogView(header.lastIndex, header.lastTerm)
         : enterSegment(view, header, { snapshot, path });
     hardState = header.hardState;
-    const state: SegmentState = { number, size: parsed.end, lastIndex: view.lastIndex };
-    for (const { record, offset } of parsed.records) {
+    const segment = { path, header, bytes };
+    let end = head.size;
+    let last: ParsedSegment['last'] = null;
+    for (let next = recordAt(segment, end); next !== null; next = recordAt(segment, end)) {
+      const { record } = next;
+      last = { type: record.type, offset: end };
+      end = next.end;
       if (record.type === 'seal') continue;
       if (record.hardState !== null) hardState = record.hardState;
-      putEntries(view, record.entries, { path, offset, snapshot });
+      putEntries(view, record.entries, { path, offset: last.offset, snapshot });
       const first = record.entries[0];
       if (first !== undefined) for (const before of segments) lower(before, first.index - 1);
+      if (onSkipped !== undefined && view.hasGrown)
+        await onSkipped(view.skip(hardState.commitIndex, covered));
     }
-    state.lastIndex = view.lastIndex;
-    segments.push(state);
-    previous = { ...parsed, records: parsed.records.slice(-1) };
-    await onSkipped?.(view.skip(hardState.commitIndex, snapshot ?? { index: 0, term: 0 }));
+    segments.push({ number, size: end, lastIndex: view.lastIndex });
+    previous = { header, last, end, tornEnd: tornEndOf(bytes, end), size: bytes.length };
+    // The entries are copies.
+    discard(bytes);
   }
   if (view === null || previous === null) throw new DamageError('the segment is missing', segmentPath(1), 0);
   const reach = afterSnapshot(view, { snapshot, first: numbers[0] ?? 1 });
@@ -329,8 +345,8 @@ export async function recoverLog(
     skipped: view.skipped,
     segments,
     header: previous.header,
-    sealed: previous.records.at(-1)?.record.type === 'seal' && previous.end === previous.size,
-    lastRecordAt: previous.records.at(-1)?.offset ?? previous.end,
+    sealed: previous.last?.type === 'seal' && previous.end === previous.size,
+    lastRecordAt: previous.last?.offset ?? previous.end,
     cutBytes: previous.tornEnd - previous.end,
     hasTail: previous.size > previous.end,
     restart: reach.restart,

@@ -57,6 +57,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const keys = await readKeys(config, logger);
   // Only a server for experiments has a disk that can be made to fail.
   const disk = config.allowFaultInjection ? new FaultyDisk(realFileSystem, nodeClock) : null;
+  limitHeapGrowth();
   const storage = await openData(config, logger, disk);
   // This is read only once, at the start. Reading a directory changes its access time on the disk, and an idle server
   // must write nothing.
@@ -91,7 +92,6 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const failure = new Promise<Error>((resolve) => {
     failed = resolve;
   });
-  limitHeapGrowth();
   const replayed = await replayBacklog(storage, nodeClock);
   const server = assemble({ ...surroundings, ...cluster, replayed, onFatal: (error) => failed(error) });
   storage.takenOver();

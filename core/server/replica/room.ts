@@ -154,8 +154,8 @@ export class Room {
     const { lastIndex } = this.#options.raft.log;
     let bytes = this.followerBytes;
     if (bytes >= PLENTY_BYTES) return append;
-    // Appends that overtake others wait in memory, where they are not counted. So they must fit many times.
-    if (append.previousIndex > lastIndex) bytes /= 64;
+    // Appends that overtake others wait in memory, where they are not counted. So they must fit several times.
+    if (append.previousIndex > lastIndex) bytes /= 8;
     const refused = append.entries.findIndex((entry) => {
       if (entry.index <= lastIndex) return false;
       bytes -= costOf(entry.data.length);

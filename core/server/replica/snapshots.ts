@@ -1,6 +1,6 @@
 /**
- * This server's snapshots: it takes one when one is due (snapshot-schedule.ts), and replaces its whole state when the leader sends one. The
- * transfer between servers is in snapshot-sender.ts and snapshot-receiver.ts, and is run from here.
+ * This server's snapshots: it takes one when one is due (snapshot-schedule.ts), and replaces its whole state when the
+ * leader sends one. The transfer between servers is in snapshot-sender.ts and snapshot-receiver.ts.
  *
  * Invariants: a snapshot contains only what is applied and durable here; when a snapshot is saved, the files are
  * exactly as its manifest lists them; one snapshot is saved at a time.

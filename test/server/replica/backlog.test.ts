@@ -11,7 +11,7 @@ import { same } from '../../support/same.ts';
 import { abandonedClock, DurableWatch, openTest } from '../../support/storage-kit.ts';
 
 const CLUSTER = { clusterId: '1'.repeat(32), clusterName: 'bramble', version: 4, members: [] };
-const LAST = 30;
+const LAST = 20;
 const RAISED_AT = 7;
 
 function commandAt(index: number): Command {
@@ -30,7 +30,7 @@ function entryAt(index: number): LogEntry {
 }
 
 for (const { snapshotAt, commitIndex, replayedTo } of [
-  { snapshotAt: 4, commitIndex: LAST, replayedTo: LAST - 16 },
+  { snapshotAt: 4, commitIndex: LAST, replayedTo: LAST - 8 },
   { snapshotAt: 0, commitIndex: 9, replayedTo: 9 },
 ]) {
   test(`replayBacklog: applies a long log's older entries from the disk, at most up to commit index ${commitIndex}`, async (t) => {
