@@ -41,7 +41,7 @@ function areaOf(path: string): string {
  * What would affect the tests of every file in the process: hooks, helpers that declare hooks such as
  * `sharedServer(test)`, and listeners on the process.
  */
-const PROCESS_WIDE = /\btest\.(?:serial\.)?(?:before|after)|\w\(test[,)]|^process\.on\(/m;
+const PROCESS_WIDE = /\btest\.(?:serial\.)?(?:before|after)|\bshared\w*\(test\b|^process\.on\(/m;
 
 /** An area with fewer quick files is not worth a process of its own. */
 const AREA_FILES_MIN = 7;
