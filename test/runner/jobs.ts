@@ -19,6 +19,7 @@ export const CAPACITY_PER_CORE = 2;
 /** The longest files and areas start first, so that none runs alone at the end. */
 const LONGEST = [
   'test/deploy/ansible.system-soak.ts',
+  'test/python/faults.system-soak.ts',
   'test/agent/faults/netem.system.ts',
   'test/deploy/ansible-owner.system.ts',
   'test/deploy/playbooks.system-soak.ts',
@@ -30,12 +31,15 @@ const LONGEST = [
   'test/agent/experiments/lab.integration.ts',
   'test/agent/agent.integration.ts',
   'test/cluster/end-to-end.test.ts',
-  'sim',
+  'agent',
   'client',
   'state-machine',
   'transport',
   'storage',
 ];
+
+/** These measure throughput, so they run last and alone. */
+const ALONE = ['test/python/throughput.system-soak.ts'];
 
 const AVA = join(ROOT, 'node_modules', 'ava', 'entrypoints', 'cli.js');
 
@@ -71,6 +75,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
     weight: 1,
     command: [...ava, ...titles.map((title) => `--match=${title}`), ...files],
   };
+  if (ALONE.includes(name)) return { ...job, weight: Number.POSITIVE_INFINITY };
   // The simulator has no real clock, so it can use the time that the other tests leave.
   if (kind === 'sim') return { ...job, weight: 0, lane: 'sim', isBackground: true };
   if (kind === 'soak')
@@ -82,6 +87,7 @@ export function jobOf({ name, kind, files }: Group, titles: readonly string[]): 
 export function inStartOrder(jobs: readonly Job[]): Job[] {
   const rank = ({ name, isBackground }: Job): number => {
     if (isBackground) return -1;
+    if (ALONE.includes(name)) return LONGEST.length + 1;
     return LONGEST.includes(name) ? LONGEST.indexOf(name) : LONGEST.length;
   };
   return jobs.toSorted((left, right) => rank(left) - rank(right) || right.weight - left.weight);

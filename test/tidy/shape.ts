@@ -15,7 +15,6 @@ const functionLinesMax = 70;
 
 /** Files with more than 400 lines of code, each with the reason why it is one thing. */
 const longFiles: Record<string, string> = {
-  'agent/gateway/bramble.py': 'a client that programs in Python take along as one file',
   'core/raft/raft.ts':
     'terms, votes and roles, and what each message does to them, hold together (Raft, figure 2)',
 };

@@ -6,7 +6,7 @@ import { type Breach, lineAt, type Source } from './source.ts';
 
 /** Files that programs or other projects have written. */
 const written =
-  /^package-lock\.json$|^agent\/console\/bundle\.json$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^test\/(?:bench\/results|fixtures)\//;
+  /^package-lock\.json$|^agent\/(?:console\/bundle\.json|gateway\/bramble\.py)$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^test\/(?:bench\/results|fixtures)\//;
 
 /** Whether a file is a text that this project writes by hand. */
 export function isOwnText(path: string): boolean {

@@ -12,8 +12,9 @@ import {
   MESSAGE_FAMILIES,
 } from '#core/wire/client-codec.ts';
 import type { ClientRequest } from '#core/wire/client-messages.ts';
-import { mutated, REQUEST_TYPES, RESPONSE_TYPES, request, response } from '../support/arbitrary.ts';
+import { REQUEST_TYPES, RESPONSE_TYPES, request, response } from '../support/arbitrary.ts';
 import { scale } from '../support/scale.ts';
+import { fuzzDecoder } from './fuzz.ts';
 
 for (const type of REQUEST_TYPES) {
   test(`decodeRequest: ${type} comes back as it was`, (t) => {
@@ -35,22 +36,26 @@ for (const type of RESPONSE_TYPES) {
   });
 }
 
-test('decodeRequest: mutated and random bytes give a request or a problem, never an exception', (t) => {
-  const prng = new Prng(23);
-  let problems = 0;
-  for (let round = 0; round < scale(200_000); round++) {
-    if (!decodeRequest(mutated(prng, encodeRequest(request(prng)))).ok) problems++;
-  }
-  t.true(problems > 0);
+test('decodeRequest: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 23,
+    rounds: scale(200_000),
+    sample: (prng) => encodeRequest(request(prng)),
+    decode: decodeRequest,
+    encode: encodeRequest,
+    dropsTrailingZeros: true,
+  });
 });
 
-test('decodeResponse: mutated and random bytes give a response or a problem, never an exception', (t) => {
-  const prng = new Prng(24);
-  let problems = 0;
-  for (let round = 0; round < scale(100_000); round++) {
-    if (!decodeResponse(mutated(prng, encodeResponse(response(prng)))).ok) problems++;
-  }
-  t.true(problems > 0);
+test('decodeResponse: mutated bytes are refused with a problem, or give a response that survives a round trip', (t) => {
+  fuzzDecoder(t, {
+    seed: 24,
+    rounds: scale(100_000),
+    sample: (prng) => encodeResponse(response(prng)),
+    decode: decodeResponse,
+    encode: encodeResponse,
+    replacesUnknown: true,
+  });
 });
 
 const PING: ClientRequest = {

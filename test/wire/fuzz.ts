@@ -15,6 +15,8 @@ export interface Fuzzing<Value> {
   encode(value: Value): Uint8Array;
   /** The encoder leaves out optional fields at the end that are false, so it may drop trailing zeros. */
   readonly dropsTrailingZeros?: boolean;
+  /** The decoder replaces what a later version may send, so only its result must survive a round trip. */
+  readonly replacesUnknown?: boolean;
 }
 
 /**
@@ -22,7 +24,15 @@ export interface Fuzzing<Value> {
  * would have written. Both outcomes must occur for changed bytes, or the run has shown nothing.
  */
 export function fuzzDecoder<Value>(t: ExecutionContext, fuzzing: Fuzzing<Value>): void {
-  const { seed, rounds, sample, decode, encode, dropsTrailingZeros = false } = fuzzing;
+  const {
+    seed,
+    rounds,
+    sample,
+    decode,
+    encode,
+    dropsTrailingZeros = false,
+    replacesUnknown = false,
+  } = fuzzing;
   const prng = new Prng(seed);
   const problems = new Set<string>();
   let accepted = 0;
@@ -37,7 +47,8 @@ export function fuzzDecoder<Value>(t: ExecutionContext, fuzzing: Fuzzing<Value>)
     if (Buffer.compare(bytes, valid) !== 0) accepted++;
     const again = encode(decoded.value);
     const dropped = dropsTrailingZeros ? Math.max(0, bytes.length - again.length) : 0;
-    same(t, concatBytes([again, new Uint8Array(dropped)]), bytes, `round ${round}`);
+    if (replacesUnknown) same(t, decode(again), decoded, `round ${round}`);
+    else same(t, concatBytes([again, new Uint8Array(dropped)]), bytes, `round ${round}`);
   }
   t.true(accepted > 0, 'some changed bytes are still valid');
   t.true(problems.size > 1, 'the decoder refuses for several reasons');

@@ -13,9 +13,10 @@ import {
 import { Prng } from '#core/base/prng.ts';
 import type { Answer, Operation } from '#core/state-machine/commands.ts';
 import { decodeAnswer, decodeOperation, encodeAnswer, encodeOperation } from '#core/wire/operation-codec.ts';
-import { answer, mutated, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
+import { answer, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
 import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
+import { fuzzDecoder } from './fuzz.ts';
 
 function bytesOf(one: Operation): Uint8Array {
   const writer = new Writer();
@@ -42,17 +43,14 @@ for (const type of OPERATION_TYPES) {
   });
 }
 
-test('decodeOperation: mutated and random bytes give an operation or a problem, never an exception', (t) => {
-  const prng = new Prng(8);
-  let problems = 0;
-  for (let round = 0; round < scale(100_000); round++) {
-    const wrong = mutated(prng, bytesOf(operation(prng)));
-    const back = decode(wrong, decodeOperation);
-    if (!back.ok) problems++;
-    // A value that decodes has only one encoding.
-    else if (wrong.length > 0) same(t, bytesOf(back.value), wrong);
-  }
-  t.true(problems > 0);
+test('decodeOperation: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 8,
+    rounds: scale(100_000),
+    sample: (prng) => bytesOf(operation(prng)),
+    decode: (bytes) => decode(bytes, decodeOperation),
+    encode: bytesOf,
+  });
 });
 
 test('decodeOperation: decodes names and values that are too long for the service, so that it can refuse them with a reason', (t) => {
@@ -113,12 +111,12 @@ test('decodeAnswer: an unknown code or reason is refused', (t) => {
   t.true(decode(Uint8Array.of(0, REASONS.length - 1, 0, 0), decodeAnswer).ok);
 });
 
-test('decodeAnswer: mutated bytes give an answer or a problem, never an exception', (t) => {
-  const prng = new Prng(9);
-  for (let round = 0; round < scale(50_000); round++) {
-    const wrong = mutated(prng, bytesOfAnswer(answer(prng)));
-    const back = decode(wrong, decodeAnswer);
-    if (back.ok) same(t, bytesOfAnswer(back.value), wrong);
-  }
-  t.pass();
+test('decodeAnswer: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 9,
+    rounds: scale(50_000),
+    sample: (prng) => bytesOfAnswer(answer(prng)),
+    decode: (bytes) => decode(bytes, decodeAnswer),
+    encode: bytesOfAnswer,
+  });
 });
