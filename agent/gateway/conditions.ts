@@ -2,8 +2,8 @@
 
 import { CODES } from 'bramble';
 import type { Outcome, Request } from './messages.ts';
-import { badRequest, type Problem, refused } from './problem.ts';
-import { shown } from './schemas.ts';
+import { type Problem, refused } from './problem.ts';
+import { EntityTags } from './schemas.ts';
 
 export const etagOf = (revision: number): string => `"${revision}"`;
 
@@ -16,28 +16,21 @@ export interface Conditions {
   readonly ifNoneMatch: Tags | null;
 }
 
-const TAG = /(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"/g;
-
-/** Returns null if the header is no list of entity tags. If-Match compares strongly, so it matches no weak tag. */
-function parseTags(header: string, comparison: 'strong' | 'weak'): Tags | null {
+/** If-Match compares strongly, so it matches no weak tag. A malformed header matches nothing. */
+function parseTags(header: string | undefined, comparison: 'strong' | 'weak'): Tags | null {
+  if (header === undefined) return null;
   if (header === '*') return '*';
-  if (!/^[ \t,]*$/.test(header.replace(TAG, '')) || !header.includes('"')) return null;
-  return [...header.matchAll(TAG)]
+  if (!EntityTags.safeParse(header).success) return [];
+  return [...header.matchAll(/(W\/)?"([^"]*)"/g)]
     .filter(([, weak, tag]) => (weak === undefined || comparison === 'weak') && /^[1-9]\d*$/.test(tag ?? ''))
     .map(([, , tag]) => Number(tag))
     .filter(Number.isSafeInteger);
 }
 
-/** A malformed header never lets a write through: If-Match then matches nothing, and If-None-Match is refused. */
-export function conditionsOf({ method, headers }: Pick<Request, 'method' | 'headers'>): Conditions {
-  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
-  const ifMatch = match === undefined ? null : (parseTags(match, 'strong') ?? []);
-  const ifNoneMatch = noneMatch === undefined ? null : parseTags(noneMatch, 'weak');
-  if (noneMatch !== undefined && ifNoneMatch === null && method !== 'GET' && method !== 'HEAD') {
-    throw badRequest(`If-None-Match is ${shown(noneMatch)}; it must be * or entity tags in double quotes`);
-  }
-  return { ifMatch, ifNoneMatch };
-}
+export const conditionsOf = ({ headers }: Request): Conditions => ({
+  ifMatch: parseTags(headers['if-match'], 'strong'),
+  ifNoneMatch: parseTags(headers['if-none-match'], 'weak'),
+});
 
 /** `revision` is 0 for an absent key, and NaN for a resource without a tag. */
 const matches = (tags: Tags, revision: number): boolean =>

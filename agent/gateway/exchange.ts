@@ -183,7 +183,7 @@ export class Exchange {
       response.end();
     } catch (error) {
       const wasRead = !outlet.signal.aborted;
-      response.destroy();
+      outlet.destroy();
       if (wasRead) throw error;
     } finally {
       // A cancelled stream does not wait for a reader that takes nothing.

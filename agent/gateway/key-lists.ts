@@ -8,13 +8,14 @@ import { eventStream, eventText, outlastOutage } from './events.ts';
 import { memoize } from './feed.ts';
 import type { Outcome } from './messages.ts';
 import type { Outlet } from './outlet.ts';
-import { EVENTS, inQuery, LAST_EVENT_ID, LINES, STALE } from './parameters.ts';
+import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest } from './problem.ts';
 import type { Route } from './route.ts';
-import { decimal, Entry, Prefix, validate, Whole } from './schemas.ts';
+import { decimal, Entry, KeyEventId, Prefix, validate, Whole } from './schemas.ts';
 
 const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });
 const SINCE = inQuery('since', decimal(Whole), 'For events: begin after this revision.');
+const LAST_EVENT_ID = lastEventId(KeyEventId);
 
 async function list(call: Call): Promise<Outcome> {
   const prefix = call.get(PREFIX) ?? '';

@@ -13,6 +13,7 @@ import { type Form, json, type Route } from './route.ts';
 import {
   decimal,
   duration,
+  EntityTags,
   Entry,
   Key,
   KeyRevision,
@@ -37,10 +38,16 @@ const IF_MATCH = inHeader(
   Text,
   'Entity tags, or `*` for any: 412 unless the key has one of them.',
 );
-const IF_NONE_MATCH = inHeader(
+const IF_CHANGED = inHeader(
   'If-None-Match',
   Text,
-  'Entity tags, or `*` for any. If the key has one of them, a read gets 304 and a write 412.',
+  'Entity tags, or `*` for any: 304 if the key has one of them.',
+);
+/** A malformed one would match nothing, and so let the write through. */
+const IF_NONE_MATCH = inHeader(
+  'If-None-Match',
+  EntityTags,
+  'Entity tags, or `*` for any: 412 if the key has one of them.',
 );
 const BOUND = inQuery(
   'bound',
@@ -165,7 +172,7 @@ export const KEY_ROUTES: readonly Route[] = [
     summary: 'Read a key',
     details: 'The body is the value, and the ETag its revision.',
     right: 'read',
-    parameters: [...KEY_AND_CONDITIONS, STALE],
+    parameters: [KEY, IF_MATCH, IF_CHANGED, STALE],
     forms: [TEXT, JSON_FORM],
     hasFallbackForm: true,
     responses: {

@@ -11,13 +11,14 @@ import { LOG } from './logs.ts';
 import type { Outcome, Stream } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
 import type { Outlet } from './outlet.ts';
-import { EVENTS, inQuery, LAST_EVENT_ID, LINES, STALE } from './parameters.ts';
+import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import type { Form, Route } from './route.ts';
-import { decimal, LogEntry, Switch, shown, Whole } from './schemas.ts';
+import { decimal, LogEntry, RecordEventId, Switch, Whole } from './schemas.ts';
 
 const FROM = inQuery('from', decimal(Whole), 'The offset of the first record.');
 const LAST = inQuery('last', decimal(Whole), 'Begin this many records before the end; 0: only new ones.');
+const LAST_EVENT_ID = lastEventId(RecordEventId);
 const LIMIT = inQuery('limit', decimal(Whole), 'At most this many records.');
 const FOLLOW = inQuery(
   'follow',
@@ -44,7 +45,6 @@ const entryOf = ({ log, offset, data }: LogRecord) => recordJson(log, offset, da
 /** A cursor is the offset of the next record, then `@` and the identity of the log. An event's id has the offset before. */
 const identityOf = (cursor: string): string => cursor.slice(cursor.indexOf('@'));
 const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
-const ID = /^(-1|\d{1,15})(@[\w.]*)?$/;
 
 const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
   [TEXT, ({ data }) => recordLine(data)],
@@ -69,10 +69,8 @@ interface Start {
 function resumedAt(call: Call): { readonly offset: number; readonly from: number | string } | undefined {
   const id = call.get(LAST_EVENT_ID);
   if (!id) return undefined;
-  const [, before, identity] = ID.exec(id) ?? [];
-  if (before === undefined) throw badRequest(`${LAST_EVENT_ID.name} is ${shown(id)}, not the id of a record`);
-  const offset = Number(before) + 1;
-  return { offset, from: identity === undefined ? offset : `${offset}${identity}` };
+  const offset = Number.parseInt(id, 10) + 1;
+  return { offset, from: id.includes('@') ? `${offset}${identityOf(id)}` : offset };
 }
 
 async function startOf(call: Call): Promise<Start> {

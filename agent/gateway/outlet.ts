@@ -12,6 +12,7 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
+import { breakOff } from '../http/listener.ts';
 
 const LOOK_EVERY_MS = 1_000;
 const LOOKS_MAX = 20;
@@ -120,6 +121,6 @@ export class Outlet {
   }
 
   destroy(): void {
-    this.#response.destroy();
+    breakOff(this.#response);
   }
 }

@@ -172,11 +172,12 @@ export function lockOptionsOf(call: Call): LockOptions {
 
 // --- reads -----------------------------------------------------------------------------------------------------------
 
-export const LAST_EVENT_ID = inHeader(
-  'Last-Event-ID',
-  Text,
-  'The id of the last event that the client has. The stream resumes after it. Browsers send it by themselves.',
-);
+export const lastEventId = (schema: z.ZodType<string>): Parameter<string> =>
+  inHeader(
+    'Last-Event-ID',
+    schema,
+    'The id of the last event that the client has. The stream resumes after it. Browsers send it by themselves.',
+  );
 
 export const EVENTS: Form = {
   word: 'events',

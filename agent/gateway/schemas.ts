@@ -80,7 +80,16 @@ export const Name = matching(NAME_PATTERN, 'bad-name');
 export const LeaseName = matching(/^[0-9a-f]{32}$/, 'malformed');
 export const IdempotencyKey = matching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
 export const ClientId = matching(/^[1-9][0-9]{0,15}$/, 'the digits that POST /v1/clients returned');
-export const Fence = matching(/^[A-Za-z0-9._-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17');
+export const Fence = matching(/^[A-Za-z0-9._-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
+  examples: ['files:17'],
+});
+export const EntityTags = matching(
+  /^(\*|[ \t,]*((W\/)?"[!#-~\x80-\xff]*"[ \t,]*)+)$/,
+  '* or entity tags in double quotes',
+);
+/** The ids of events. An empty one is the same as none. */
+export const KeyEventId = matching(/^[0-9]{0,16}$/, 'a revision');
+export const RecordEventId = matching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
 /** The library checks the size in bytes. */
 export const Value = Text.meta({ maxLength: VALUE_BYTES_MAX });
@@ -110,10 +119,10 @@ export const Switch = z.preprocess((text) => {
 /** A duration such as `10s`, in milliseconds. */
 export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
   matching(/^[0-9]{1,10}(\.[0-9]{1,6})?(ms|s|m|h)$/, DURATION_FORM)
+    .meta({ examples: ['10s'] })
     .refine((text) => parseDuration(text) !== null, `${DURATION_FORM}, and less than 24 days`)
     .transform((text) => parseDuration(text) as number)
-    .pipe(milliseconds)
-    .meta({ examples: ['10s'] });
+    .pipe(milliseconds);
 
 // --- transactions ----------------------------------------------------------------------------------------------------
 

@@ -6,6 +6,7 @@
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { Connections, type State } from './connections.ts';
 
 export interface ListenerOptions {
@@ -28,6 +29,8 @@ interface Pipeline {
   count: number;
   /** Resolves when the newest of them has its response. */
   last: Promise<void>;
+  /** The one that is being served. */
+  current: ServerResponse | null;
 }
 
 const endpointsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
@@ -69,7 +72,7 @@ export class Listener {
 
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
-    for (const socket of this.#sockets.values()) socket.destroy();
+    for (const socket of this.#sockets.values()) this.#drop(socket);
     await closed;
   }
 
@@ -86,13 +89,19 @@ export class Listener {
     // Its `close` comes later, and the next connection must not choose it again.
     this.#connections.remove(victim);
     this.#options.onRefused?.();
-    victim.destroy();
+    this.#drop(victim);
+  }
+
+  #drop(socket: Socket): void {
+    const response = this.#pipelines.get(socket)?.current;
+    if (response) breakOff(response);
+    socket.destroy();
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const socket = this.#sockets.get(endpointsOf(request.socket));
     if (socket === undefined) return void request.socket.destroy();
-    const pipeline = this.#pipelines.get(socket) ?? { count: 0, last: Promise.resolve() };
+    const pipeline = this.#pipelines.get(socket) ?? { count: 0, last: Promise.resolve(), current: null };
     this.#pipelines.set(socket, pipeline);
     // Each request that waits takes memory.
     if (pipeline.count > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
@@ -100,6 +109,7 @@ export class Listener {
     pipeline.last = new Promise((resolve) => {
       response.on('close', () => {
         pipeline.count -= 1;
+        pipeline.current = null;
         this.#connections.turn(socket, 'idle');
         resolve();
       });
@@ -108,6 +118,7 @@ export class Listener {
     // RFC 9112, section 9.3.2: pipelined writes run in their order.
     if (before !== null) await before;
     if (!request.socket.writable) return;
+    pipeline.current = response;
     this.#connections.turn(socket, 'working');
     await this.#options.serve(request, response, (state = 'answering') =>
       this.#connections.turn(socket, state),
@@ -149,4 +160,15 @@ export function endWithProblem(socket: Socket, status: number, body: string): vo
     'connection: close',
   ];
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
+}
+
+/**
+ * Ends a response so that its client sees an error. Over HTTP/1.0 an orderly close would look like the end of a body of
+ * unknown length, so the connection is reset. Over TLS the missing closure alert shows it.
+ */
+export function breakOff(response: ServerResponse): void {
+  const { socket, req: request } = response;
+  const canReset = socket?.writable && !(socket instanceof TLSSocket) && !response.writableEnded;
+  if (canReset && request.httpVersion === '1.0') socket.resetAndDestroy();
+  response.destroy();
 }

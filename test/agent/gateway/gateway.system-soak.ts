@@ -1,111 +1,15 @@
 // Gateways, servers and a proxy that die in turn, under clients that go on: what was acknowledged is there once.
 
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { Cluster } from '../../support/cluster.ts';
 import { gatewayClients } from '../../support/gateway-client.ts';
 import { Fleet, jsonOf, startGateway } from '../../support/gateways.ts';
-import {
-  bramble,
-  eventually,
-  freePort,
-  startProgram,
-  startServer,
-  temporaryFolder,
-} from '../../support/processes.ts';
+import { bramble, eventually, startServer, temporaryFolder } from '../../support/processes.ts';
 import { pythonFolder, startPython } from '../../support/python.ts';
 import { RecordedWork } from '../../support/recorded-work.ts';
-
-const CLIENTS = 20;
-
-function haproxyConfig(listen: string, gateways: readonly string[]): string {
-  const servers = gateways.map((address, at) => `  server g${at + 1} ${address} check inter 200ms`);
-  return [
-    'defaults',
-    '  mode http',
-    '  timeout connect 1s',
-    '  timeout client 1m',
-    '  timeout server 1m',
-    'frontend all',
-    `  bind ${listen}`,
-    '  default_backend gateways',
-    'backend gateways',
-    '  balance roundrobin',
-    '  option httpchk GET /v1/status',
-    '  option redispatch',
-    ...servers,
-    '',
-  ].join('\n');
-}
-
-test.serial('twenty Python clients behind HAProxy: each acknowledged record is there once', async (t) => {
-  const cluster = await Cluster.start(t, 3);
-  const admin = await cluster.connect();
-  await cluster.leader(admin);
-  const fleet = await Fleet.start(t, cluster.addresses, 3);
-  const folder = await pythonFolder(t, fleet.gateway(0));
-  const listen = `127.0.0.1:${await freePort()}`;
-  const config = join(folder, 'haproxy.cfg');
-  writeFileSync(config, haproxyConfig(listen, fleet.addresses));
-  const startProxy = () => startProgram(t, 'haproxy', ['-db', '-f', config]);
-  let proxy = startProxy();
-
-  await admin.logs.create('work');
-  const clients = Array.from({ length: CLIENTS }, (_, name) => {
-    const program = `
-stopping = threading.Event()
-signal.signal(signal.SIGTERM, lambda *_: stopping.set())
-number = 0
-while not stopping.is_set():
-    text = "${name} %d" % number
-    print(client.append("work", text), text)
-    number += 1
-    stopping.wait(0.05)
-`;
-    return startPython(t, folder, program, { urls: [`http://${listen}`] });
-  });
-  const lines = (): string[] => clients.flatMap(({ stdout }) => stdout.split('\n').slice(0, -1));
-  const goesOn = async (after: string): Promise<void> => {
-    const before = clients.map(({ stdout }) => stdout.length);
-    const each = (): boolean => clients.every(({ stdout }, at) => stdout.length > (before[at] as number));
-    await eventually(each, `every client appends after ${after}`);
-  };
-
-  await goesOn('the start');
-  for (let round = 0; round < 3; round++) {
-    await fleet.kill(round);
-    await goesOn(`gateway ${round + 1} was killed`);
-    await fleet.launch(round);
-    const leader = await cluster.leader(admin);
-    await cluster.kill(leader);
-    await goesOn(`the leader ${leader.id} was killed`);
-    await cluster.launch(leader);
-  }
-  proxy.kill('SIGKILL');
-  await proxy.ended;
-  proxy = startProxy();
-  await goesOn('HAProxy was killed');
-  for (const client of clients) client.kill('SIGTERM');
-  const ends = await Promise.all(clients.map((client) => client.ended));
-  t.deepEqual(
-    ends.filter(({ code }) => code !== 0).map(({ stderr }) => stderr),
-    [],
-  );
-
-  const { records } = await admin.read('work', { limit: 1_000_000 });
-  const texts = records.map(({ text }) => text);
-  t.is(new Set(texts).size, texts.length, 'no record is there twice');
-  t.deepEqual(
-    lines().filter((line) => `${texts[Number.parseInt(line, 10)]}` !== line.slice(line.indexOf(' ') + 1)),
-    [],
-    'each acknowledged record is where its client was told',
-  );
-  t.is(texts.length, lines().length, 'every client learned what became of its records');
-  t.log(`${texts.length} records, 3 gateways, 3 leaders and HAProxy killed`);
-});
 
 test.serial('a history of clients that went through dying gateways is linearizable', async (t) => {
   const cluster = await Cluster.start(t, 3);

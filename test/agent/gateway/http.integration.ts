@@ -169,6 +169,7 @@ test('a request with wrong framing is refused and has no effect', async (t) => {
     [400, `${head}Content-Length: 7\r\n\r\nshort`],
     [400, 'POST /v1/kv/framed HTTP/1.0\r\n\r\n17'],
     [400, 'DELETE /v1/kv/framed HTTP/1.1\r\n\r\n'],
+    [400, 'PUT /v1/kv/küche HTTP/1.0\r\n\r\n'],
     [400, 'DELETE /v1/kv/framed#1 HTTP/1.0\r\n\r\n'],
     [400, `${head}Idempotency-Key: a\r\nIdempotency-Key: b\r\n\r\n`],
     [501, `${head}Transfer-Encoding: gzip, chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n`],
@@ -207,4 +208,14 @@ test('over HTTP/1.0 a long read states its length, so that a broken one shows', 
     t.regex(head as string, new RegExp(`^content-length: ${body?.length}$`, 'm'), path);
     t.true(body === (await text(path)), path);
   }
+});
+
+test('over HTTP/1.0 a stream that fails ends with a reset', async (t) => {
+  await send('PUT', '/logs/doomed');
+  const socket = connectTo(gateway());
+  socket.write('GET /v1/logs/doomed?follow&limit=5 HTTP/1.0\r\n\r\n');
+  await once(socket, 'data');
+  const ended = t.throwsAsync(once(socket, 'end'), { code: 'ECONNRESET' });
+  await send('DELETE', '/logs/doomed');
+  await ended;
 });

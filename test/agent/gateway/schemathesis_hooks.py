@@ -4,9 +4,11 @@ import re
 
 import schemathesis
 
-# The rules that relate parameters to each other or to the cluster's state. OpenAPI cannot express them.
+NUMBERING = ("client-id", "sequence", "Bramble-Client-Id", "Bramble-Sequence")
+# The rules that OpenAPI cannot express: between parameters, against the state, and on a duration's range.
 RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
+    "|its next record|lease holds or awaits|it is one of lock|milliseconds from 1|less than 24 days"
 )
 
 
@@ -14,6 +16,15 @@ RELATIONS = re.compile(
 def before_call(context, case, kwargs):
     query = case.query
     operation = case.operation.definition.raw["operationId"]
+    # A generated client id is unknown, and the coverage phase cannot generate a header with a colon. Either would get
+    # every write refused before it reaches anything else, so they stay only in the cases that vary them.
+    varied = getattr(case.meta.phase.data, "parameter", None)
+    if case.meta.generation.mode.is_positive or varied not in (None, *NUMBERING, "Bramble-Token"):
+        for name in NUMBERING:
+            query.pop(name, None)
+            case.headers.pop(name, None)
+        if ":" not in case.headers.get("Bramble-Token", ":"):
+            del case.headers["Bramble-Token"]
     if operation == "listKeys" and query.get("as") == "events":
         query["as"] = "jsonl"
     if operation == "readLog" and (query.get("as") == "events" or "follow" in query):
