@@ -244,10 +244,19 @@ test.serial(
 
 test.serial('append --lock of another lock does not use the token in the environment', async (t) => {
   await ok(t, ['log', 'create', 'other', '--guard', 'other']);
-  await ok(t, ['append', 'other', 'x', '--lock', 'other'], {
+  const offset = await ok(t, ['append', 'other', 'stored', '--lock', 'other'], {
     environment: { BRAMBLE_LOCK: 'files', BRAMBLE_TOKEN: '999999' },
   });
-  t.pass();
+  t.is(offset.toString(), '0\n');
+  // The same token is used, and refused, if the environment names this lock.
+  const refused = await server().run(['append', 'other', 'refused', '--lock', 'other'], {
+    environment: { BRAMBLE_LOCK: 'other', BRAMBLE_TOKEN: '999999' },
+  });
+  t.is(refused.code, 4);
+  t.regex(refused.stderr, /\[token-not-current\]/);
+  t.is((await ok(t, ['read', 'other'])).toString(), 'stored\n');
+  // The first append has released the lock that it acquired.
+  await ok(t, ['lock', 'other', '--try', '--', 'true']);
 });
 
 test.serial('log list shows guards and counts; delete takes a log away', async (t) => {

@@ -2,7 +2,6 @@
 
 import test from 'ava';
 import { concatBytes } from '#core/base/bytes.ts';
-import { Prng } from '#core/base/prng.ts';
 import type { RaftBody, RaftMessage } from '#core/raft/messages.ts';
 import {
   decodePeerMessage,
@@ -13,8 +12,8 @@ import {
 } from '#core/wire/peer-codec.ts';
 import type { PeerMessage } from '#core/wire/peer-messages.ts';
 import { decodeRaftMessage, encodeRaftMessage } from '#core/wire/raft-codec.ts';
-import { mutated } from '../support/arbitrary.ts';
 import { scale } from '../support/scale.ts';
+import { fuzzDecoder } from './fuzz.ts';
 
 const from = { node: 'n1', storageId: 'a'.repeat(32) };
 
@@ -134,17 +133,39 @@ test('encodeSnapshotPayload: everything of a snapshot but the records comes back
   t.is(bytes.part(5_000, 6_000).buffer, payload.machine.buffer, 'the state is not copied');
 });
 
-test('decodePeerMessage, decodeRaftMessage: mutated bytes give a message or a problem, never an exception', (t) => {
-  const prng = new Prng(11);
-  const samples = [
-    ...peerMessages.map(encodePeerMessage),
-    ...raftBodies.map((body) => encodeRaftMessage({ from, to: 'n2', term: 5, body })),
-  ];
-  for (let count = 0; count < scale(100_000); count++) {
-    const bytes = mutated(prng, prng.pick(samples));
-    decodePeerMessage(bytes);
-    decodeRaftMessage(bytes);
-    decodeSnapshotPayload(bytes);
-  }
-  t.pass();
+test('decodePeerMessage: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 11,
+    rounds: scale(50_000),
+    sample: (prng) => encodePeerMessage(prng.pick(peerMessages)),
+    decode: decodePeerMessage,
+    encode: encodePeerMessage,
+  });
+});
+
+test('decodeRaftMessage: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 12,
+    rounds: scale(50_000),
+    sample: (prng) => encodeRaftMessage({ from, to: 'n2', term: 5, body: prng.pick(raftBodies) }),
+    decode: decodeRaftMessage,
+    encode: encodeRaftMessage,
+  });
+});
+
+test('decodeSnapshotPayload: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+  fuzzDecoder(t, {
+    seed: 13,
+    rounds: scale(50_000),
+    sample: (prng) =>
+      encodeSnapshotPayload({
+        index: 12,
+        term: 3,
+        configuration: prng.bytes(8),
+        machine: prng.bytes(20),
+        logs: [{ id: 1, name: 'file_0', guard: 'files', start: 2, count: 9, bytes: 1_000, chain: 7 }],
+      }),
+    decode: decodeSnapshotPayload,
+    encode: encodeSnapshotPayload,
+  });
 });

@@ -63,21 +63,29 @@ test('decodeMachine: returns a problem for truncated bytes or another version, a
 });
 
 test('decodeMachine: any flipped byte gives a problem, a valid image, or an image that Machine.fromImage refuses', (t) => {
-  const bytes = encodeMachine(busy().image());
+  const image = busy().image();
+  const bytes = encodeMachine(image);
+  const outcomes = new Set<string>();
   for (let at = 0; at < bytes.length; at++) {
     for (const flip of [0x01, 0x80, 0xff]) {
       const wrong = bytes.slice();
       wrong[at] = (wrong[at] as number) ^ flip;
       const decoded = decodeMachine(wrong);
-      if (!decoded.ok) continue;
+      if (!decoded.ok) {
+        outcomes.add('problem');
+        continue;
+      }
+      t.notDeepEqual(decoded.value, image, `the decoder ignores byte ${at}`);
       try {
         checkMachine(Machine.fromImage(decoded.value));
+        outcomes.add('valid');
       } catch (error) {
         t.true(error instanceof AssertionError, String(error));
+        outcomes.add('refused');
       }
     }
   }
-  t.pass();
+  t.deepEqual([...outcomes].sort(), ['problem', 'refused', 'valid']);
 });
 
 const impossible: [string, (image: MachineImage) => MachineImage][] = [
