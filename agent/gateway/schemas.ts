@@ -79,7 +79,7 @@ export const Prefix = keyOf(0);
 export const Name = matching(NAME_PATTERN, 'bad-name');
 export const LeaseName = matching(/^[0-9a-f]{32}$/, 'malformed');
 export const IdempotencyKey = matching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
-export const ClientId = matching(/^[1-9][0-9]{0,15}$/, 'the digits that POST /v1/clients returned');
+export const ClientId = matching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
 export const Fence = matching(/^[A-Za-z0-9._-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
   examples: ['files:17'],
 });

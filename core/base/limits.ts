@@ -108,6 +108,11 @@ export const FIRST_RESULT_BYTES = 8;
 /** Client ids that number their writes. One expires when it was not used for CLIENT_ID_KEPT_MS. */
 export const CLIENT_IDS_MAX = 20_000;
 export const CLIENT_ID_KEPT_MS = 600_000;
+/**
+ * A client id ends in this many random digits, which must match like its sender. A cluster that was wiped counts from 1
+ * again, and would otherwise give one client the stored responses of another.
+ */
+export const CLIENT_ID_SALT_DIGITS = 6;
 /** A client id keeps the responses to this many sequence numbers, up to the highest that it has used. */
 export const SEQUENCE_WINDOW = 8;
 /** A year. Anything longer is more likely a mistake in the unit. */

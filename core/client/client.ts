@@ -258,7 +258,7 @@ export class Client {
    * @throws RefusedError with reason version-too-low or too-many-client-ids
    */
   newClientId(options: SenderOptions = {}): Promise<string> {
-    return newClientId(this.#sessions, options);
+    return newClientId(this.#sessions, this.#channel.entropy, options);
   }
 
   /**

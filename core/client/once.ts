@@ -3,11 +3,15 @@
 import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { RefusedError, UsageError } from '../base/errors.ts';
+import { CLIENT_ID_SALT_DIGITS } from '../base/limits.ts';
+import type { Entropy } from '../base/ports.ts';
 import type { BatchWrite, Operation, WriteOperation } from '../state-machine/commands.ts';
 import { checkIdempotencyKey, shown } from './arguments.ts';
 import { CHECK_OPTIONS } from './option-names.ts';
 import { refusal } from './outcome.ts';
 import type { Sessions } from './sessions.ts';
+
+const SALTS = 10 ** CLIENT_ID_SALT_DIGITS;
 
 export interface SenderOptions {
   /**
@@ -52,23 +56,35 @@ export function once(operation: WriteOperation, options: OnceOptions, action: st
   }
   if (key !== undefined)
     throw new UsageError(`${action}: give an idempotencyKey or a clientId with a sequence, not both`);
-  if (typeof clientId !== 'string' || !/^[1-9]\d*$/.test(clientId) || !Number.isSafeInteger(Number(clientId)))
+  if (typeof clientId !== 'string' || !/^[1-9]\d{0,21}$/.test(clientId))
     throw new UsageError(`${action}: clientId is ${shown(clientId)}, not an id from newClientId`);
   if (sequence === undefined || !Number.isSafeInteger(sequence) || sequence < 1)
     throw new UsageError(`${action}: sequence is ${shown(sequence)}, not an integer from 1`);
-  return { type: 'once', key: { clientId: Number(clientId), sequence, sender }, digest: '', operation };
+  const number = Number(clientId.slice(0, -CLIENT_ID_SALT_DIGITS));
+  const salted = sender * SALTS + Number(clientId.slice(-CLIENT_ID_SALT_DIGITS));
+  // The cluster issues no id 0.
+  const named = { clientId: Number.isSafeInteger(number) ? number : 0, sequence, sender: salted };
+  return { type: 'once', key: named, digest: '', operation };
 }
 
-export async function newClientId(sessions: Sessions, options: SenderOptions): Promise<string> {
+export async function newClientId(
+  sessions: Sessions,
+  entropy: Entropy,
+  options: SenderOptions,
+): Promise<string> {
   const about = { action: 'Cannot get a client id' };
   CHECK_OPTIONS.sender(options, about.action);
-  const operation = { type: 'new-client-id', sender: senderOf(options, about.action) } as const;
+  const salt = Math.floor(entropy.fraction() * SALTS);
+  const operation = {
+    type: 'new-client-id',
+    sender: senderOf(options, about.action) * SALTS + salt,
+  } as const;
   const { code, reason, value } = await sessions.perform(about, operation).catch((error: unknown) => {
     const isOlderLeader = error instanceof RefusedError && error.reason === 'malformed';
     throw isOlderLeader ? refusal(about, CODES.badRequest, 'version-too-low') : error;
   });
   if (code !== CODES.done) throw refusal(about, code, reason);
-  return String(value);
+  return value + String(salt).padStart(CLIENT_ID_SALT_DIGITS, '0');
 }
 
 /** The number that stands for a sender on the wire; 0 for this client itself. */

@@ -123,7 +123,7 @@ export interface ClientSequence {
   readonly clientId: number;
   /** From 1. */
   readonly sequence: number;
-  /** The sender that the id was issued to. */
+  /** The sender that the id was issued to, followed by the id's CLIENT_ID_SALT_DIGITS decimal digits. */
   readonly sender: number;
 }
 

@@ -60,3 +60,13 @@ test('the next holder cannot repeat a bound put under its idempotency key, since
   });
   t.deepEqual(reasons, ['done', 'key-of-another-request']);
 });
+
+test('a new cluster refuses a client id of an earlier one, although it has issued the same number', async (t) => {
+  const earlier = await inCluster(({ b }) => b.newClientId());
+  const result = await inCluster(async ({ a }) => {
+    const clientId = await a.newClientId();
+    await a.kv.add('n', 1, { clientId, sequence: 1 });
+    return [clientId.slice(0, -6), await reasonOf(a.kv.add('n', 1, { clientId: earlier, sequence: 1 }))];
+  });
+  t.deepEqual(result, [earlier.slice(0, -6), 'client-id-unknown']);
+});

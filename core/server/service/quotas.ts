@@ -3,6 +3,7 @@
 import type { Reason } from '../../base/codes.ts';
 import {
   CLIENT_ID_KEPT_MS,
+  CLIENT_ID_SALT_DIGITS,
   CLIENT_IDS_MAX,
   FIRST_ANSWER_KEPT_MS,
   FIRST_ANSWERS_BYTES_MAX,
@@ -45,7 +46,8 @@ export class Quotas {
 
   #claimOf(session: number, operation: Operation): Claim | null {
     if (operation.type === 'new-client-id') {
-      const sender = operation.sender === 0 ? `session ${session}` : String(operation.sender);
+      const named = Math.floor(operation.sender / 10 ** CLIENT_ID_SALT_DIGITS);
+      const sender = named === 0 ? `session ${session}` : String(named);
       return {
         shares: this.#ids,
         sender,
