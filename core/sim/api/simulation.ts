@@ -183,6 +183,15 @@ async function prepare(workload: Workload): Promise<User> {
   const { prng } = environment;
   for (const server of cluster.servers.slice(0, plan.servers)) server.start();
   const isReady = (): boolean => agreed(cluster.servers, cluster.leader) !== null;
+  if (workload.has('observers')) {
+    // A client that comes before the cluster is founded must be served as soon as that is possible.
+    const { isCalm } = workload;
+    workload.isCalm = false;
+    const early = new User(workload, 'early');
+    await eventually(early, () => early.call(['logs.list'], () => early.client.logs.list()));
+    await early.client.close();
+    workload.isCalm = isCalm;
+  }
   if (!(await cluster.until(isReady, 30_000))) throw new Error('no cluster is founded');
   if (prng.chance(plan.servers === 1 ? 0.5 : 1)) cluster.servers[plan.servers]?.start();
   const user = new User(workload, 'user-1');

@@ -10,6 +10,9 @@ import { Reach } from './reach.ts';
 const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
   'internal-error': 'only a bug causes it, so the simulation fails on it',
   damaged: 'the generator corrupts no disk, so the simulation fails on it',
+  'below-window': 'a server drops such a request without a response',
+  'bad-keep': 'the library refuses a limit of 0, and the wire format has no way to send one',
+  'lease-of-another-lock': 'the library refuses it first, unless two clients use one name at the same moment',
 };
 
 const OPERATIONS: Readonly<Record<Operation['type'], true>> = {

@@ -3,8 +3,9 @@
  * client without those checks sends them. Neither may change the state.
  */
 
-import type { Reason } from '../../../base/codes.ts';
+import { CODES, type Reason } from '../../../base/codes.ts';
 import {
+  ANSWER_TIMEOUT_MS,
   BATCH_WRITES_MAX,
   RECORD_BYTES_MAX,
   SLOTS_MAX,
@@ -15,7 +16,9 @@ import { adaptivePace } from '../../../client/backoff.ts';
 import { Channel } from '../../../client/channel.ts';
 import type { Client } from '../../../client/client.ts';
 import { LeaderTracker } from '../../../client/leader-tracker.ts';
-import { failure } from '../../../client/outcome.ts';
+
+import { failure, refusal } from '../../../client/outcome.ts';
+import { Sessions } from '../../../client/sessions.ts';
 import type { Operation } from '../../../state-machine/commands.ts';
 import type { RequestBody } from '../../../wire/client-messages.ts';
 import type { User } from '../user.ts';
@@ -88,20 +91,69 @@ export async function callWrongly(user: User): Promise<void> {
   user.check(call, call.type === 'refused' ? null : `it was not refused with ${reason}`);
 }
 
-export async function requestWrongly(user: User): Promise<void> {
-  const [reason, make] = user.prng.pick(REQUESTS);
+const ABOUT = { action: 'Cannot send an invalid request' };
+
+/** Runs `send` on a channel without the library's checks. It must be refused with `reason`. */
+async function expectRefusal(
+  user: User,
+  what: unknown,
+  reason: Reason,
+  send: (channel: Channel) => Promise<unknown>,
+): Promise<void> {
   const { servers, ...ports } = user.workload.cluster.ports(user.life);
-  const { timeoutMs } = user.workload.plan;
   const channel = new Channel({ ...ports, tracker: new LeaderTracker(servers) });
-  const body = make();
-  const send = async (): Promise<void> => {
-    const numbers = body.type === 'operation' ? { session: 1, sequence: 1 } : {};
-    const outcome = await channel.start({ body, ...numbers, pace: adaptivePace(ports.entropy), timeoutMs })
-      .outcome;
-    if (outcome.type !== 'response')
-      throw failure({ action: 'Cannot send an invalid request' }, outcome, timeoutMs);
-  };
-  const call = await user.call(['request', body], send, { refusals: [reason] });
+  const call = await user.call(['request', what], () => send(channel), { refusals: [reason] });
   user.check(call, call.type === 'ok' ? `it was not refused with ${reason}` : null);
   await channel.close();
+}
+
+async function request(
+  channel: Channel,
+  body: RequestBody,
+  session: number,
+  sequence: number,
+): Promise<void> {
+  const numbers = body.type === 'operation' ? { session, sequence } : {};
+  const pace = adaptivePace(channel.entropy);
+  const outcome = await channel.start({ body, ...numbers, pace, timeoutMs: ANSWER_TIMEOUT_MS }).outcome;
+  if (outcome.type !== 'response') throw failure(ABOUT, outcome, ANSWER_TIMEOUT_MS);
+}
+
+export function requestWrongly(user: User): Promise<void> {
+  const [reason, make] = user.prng.pick(REQUESTS);
+  const body = make();
+  return expectRefusal(user, body, reason, (channel) => request(channel, body, 1, 1));
+}
+
+/** Breaks a rule of the session protocol. A fault could end the session first, so this needs a calm cluster. */
+export async function misuseSession(user: User): Promise<void> {
+  const { workload, prng } = user;
+  if (!workload.isCalm) return;
+  const reason = prng.pick(['not-this-owner', 'already-waiting', 'above-window'] as const);
+  const acquire = { ...ACQUIRE, lock: workload.text(0), mode: 'exclusive' } as const;
+  await expectRefusal(user, reason, reason, async (channel) => {
+    const sessions = new Sessions(channel, { timeoutMs: ANSWER_TIMEOUT_MS, profile: 'default' });
+    const perform = async (operation: Operation): Promise<number> => {
+      const answer = await sessions.perform(ABOUT, operation);
+      if (answer.code !== CODES.done) throw refusal(ABOUT, answer.code, answer.reason);
+      return answer.value;
+    };
+    const token = await perform(acquire);
+    const release = { type: 'release', lock: acquire.lock, owner: 1, token } as const;
+    try {
+      if (reason === 'not-this-owner') await perform({ ...release, owner: 2 });
+      else if (reason === 'already-waiting')
+        await Promise.race([2, 2].map((owner) => perform({ ...acquire, owner, wait: true })));
+      else {
+        const session = await sessions.place(
+          { need: 'ordinary', large: 0, session: null, about: ABOUT },
+          ({ id }) => id,
+        );
+        await request(channel, numbered(PUT), session, 1_000_000);
+      }
+    } finally {
+      await perform(release);
+      await sessions.close();
+    }
+  });
 }

@@ -166,9 +166,10 @@ async function releaseLease(user: User, lease: Named, withinMs: number | null): 
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type === 'unknown') lease.doubtMs = Math.min(lease.doubtMs, call.fromMs);
   if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
-  // A lease that was renewed in time may only have expired.
-  if (withinMs === null || lease.renewedMs < call.fromMs - withinMs || call.type === 'unknown')
-    lease.tenure?.releasing(call.fromMs);
+  // A lease that was renewed in time must have ended in another way.
+  if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
+    return notHeld(user, lease, call);
+  lease.tenure?.releasing(call.fromMs);
   if (call.type === 'ok') lease.tenure?.released(call.toMs);
 }
 

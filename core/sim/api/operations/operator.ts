@@ -91,6 +91,18 @@ export async function changeMembers(user: User): Promise<void> {
   await user.call([`members.${action}`, node], run, { refusals: MEMBER_REFUSALS });
 }
 
+/** Removes n2 while n3 is down. That would leave no majority. */
+export async function removeDuringOutage(user: User): Promise<void> {
+  const down = user.workload.cluster.servers[2];
+  if (down?.isUp !== true || user.prng.chance(0.7)) return;
+  down.kill();
+  await user.clock.pause(600);
+  await user.call(['members.remove', 'n2'], () => user.client.members.remove('n2'), {
+    refusals: MEMBER_REFUSALS,
+  });
+  down.start();
+}
+
 export function raiseVersion(user: User): Promise<Call<void>> {
   const refusals = ['version-not-supported', 'change-under-way'] as const;
   return user.call(['members.raiseVersion'], () => user.client.members.raiseVersion(), { refusals });

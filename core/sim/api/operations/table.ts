@@ -7,10 +7,26 @@ import type { Feature, Plan } from '../plan.ts';
 import type { User } from '../user.ts';
 import { LOGS } from '../workload.ts';
 import { useCoursework } from './coursework.ts';
-import { callWrongly, requestWrongly } from './invalid.ts';
+import { callWrongly, misuseSession, requestWrongly } from './invalid.ts';
 import { acquireManyLeases, useLease } from './leases.ts';
-import { acquire, acquireMany, forceRelease, listLocks, reconnect, reenter, release } from './locks.ts';
-import { changeMembers, connectMany, injectFault, monitor, useRestrictedKey } from './operator.ts';
+import {
+  acquire,
+  acquireMany,
+  forceRelease,
+  listLocks,
+  outwaitLease,
+  reconnect,
+  reenter,
+  release,
+} from './locks.ts';
+import {
+  changeMembers,
+  connectMany,
+  injectFault,
+  monitor,
+  removeDuringOutage,
+  useRestrictedKey,
+} from './operator.ts';
 import { get, list, listLogs, read, snapshot, tail, watch } from './reads.ts';
 import * as requests from './requests.ts';
 import * as writes from './writes.ts';
@@ -57,6 +73,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['locks', 4, release],
   ['locks', 1, reenter],
   ['locks', 1, forceRelease],
+  ['locks', 1, outwaitLease],
   ['locks', 1, listLocks],
   ['leases', 10, useLease],
   ['leases', 1, listLocks],
@@ -70,8 +87,10 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['observers', 1, injectFault],
   ['invalid-requests', 4, callWrongly],
   ['invalid-requests', 3, requestWrongly],
+  ['invalid-requests', 1, misuseSession],
   ['members', 3, changeMembers],
-  ['injected-faults', 3, injectFault],
+  ['members', 1, removeDuringOutage],
+  ['injected-faults', 3, (user) => Promise.all([injectFault(user), injectFault(user)])],
 ];
 
 /** The operations of a plan, each as often as its weight says. */

@@ -178,8 +178,9 @@ export async function burst(user: User): Promise<void> {
   const { workload, prng } = user;
   const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });
   await Promise.all(
-    Array.from({ length: prng.between(2, workload.plan.disks === 'full' ? 20 : 6) }, () =>
-      perform(user, request),
+    Array.from(
+      { length: prng.between(2, workload.plan.disks === 'full' ? 20 : prng.chance(0.05) ? 60 : 6) },
+      () => perform(user, request),
     ),
   );
 }
