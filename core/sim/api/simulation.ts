@@ -7,7 +7,7 @@
  */
 
 import { CLUSTER_VERSION } from '../../base/cluster-version.ts';
-import { FILES_LOCK, RESERVE_BYTES_MAX } from '../../base/limits.ts';
+import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../base/limits.ts';
 import { Prng } from '../../base/prng.ts';
 import { agreed } from '../checks/agreement.ts';
 import { Events } from '../world/events.ts';
@@ -203,6 +203,8 @@ async function prepare(workload: Workload): Promise<User> {
     const roomBytes = draw();
     for (const { disk } of cluster.servers.slice(0, plan.servers))
       disk.capacityBytes = disk.usedBytes + (prng.chance(0.6) ? roomBytes : draw());
+    // A server needs this long to notice that something else has taken space.
+    await cluster.clock.pause(2 * SPACE_CHECK_MS);
   }
   return user;
 }
