@@ -10,7 +10,7 @@ const QUERY = '?small-limits';
 /** Sizes are mostly 1/128 of the real ones, so they keep their ratios. */
 export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   RECORD_BYTES_MAX: 8_192,
-  VALUE_BYTES_MAX: 4_000,
+  VALUE_BYTES_MAX: 3_000,
   VALUES_BYTES_MAX: 24_000,
   KEYS_MAX: 24,
   LOGS_MAX: 8,
@@ -32,7 +32,7 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   DOUBLED_BYTES_MAX: 4_096,
   SESSION_TIMEOUT_MS: 3_000,
   KEEP_ALIVE_MS: 1_000,
-  UNPERSISTED_BYTES_MAX: 262_144,
+  UNPERSISTED_BYTES_MAX: 131_072,
   BATCH_BYTES_MAX: 32_768,
   SEGMENT_BYTES: 131_072,
   RUNWAY_BYTES: 1_024,

@@ -66,8 +66,8 @@ export const DISKS: readonly Mistake[] = [
   {
     title: 'a damaged record taken for a torn end',
     file: 'core/storage/wal-recovery.ts',
-    from: 'if (behind !== null) {',
-    to: 'if (false) {',
+    from: 'if (behind === null) return null;',
+    to: 'return null;',
     within: 1_000,
     kinds: ['flipped-bit'],
   },
