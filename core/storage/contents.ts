@@ -49,7 +49,8 @@ export async function readContents(
         readState: stored?.readState ?? (async () => {}),
         configuration: skipped?.configuration ?? null,
         readEntries: async (onSkipped) => {
-          if (skipped !== null) await recoverLog(fileSystem, { ...source, onSkipped });
+          if (skipped !== null)
+            await recoverLog(fileSystem, { ...source, onSkipped, skipsTo: skipped.last.index });
         },
       };
   const generations = stored?.generations ?? new Map<number, number>();

@@ -123,13 +123,17 @@ class LogView {
    * Drops committed entries until the rest fits in memory. No later record replaces them. Returns those that the
    * snapshot does not cover.
    */
-  skip(commitIndex: number, snapshot: { readonly index: number; readonly term: number }): LogEntry[] {
+  skip(
+    commitIndex: number,
+    snapshot: { readonly index: number; readonly term: number },
+    keptBytes: number,
+  ): LogEntry[] {
     this.#addedBytes = 0;
     if (this.skipped === null && this.term(snapshot.index) !== snapshot.term) return [];
     let count = this.entries.length;
     for (let bytes = 0; count > 0; count--) {
       bytes += ENTRY_MEMORY_BYTES + (this.entries[count - 1] as LogEntry).data.length;
-      if (bytes > KEPT_BYTES_MAX) break;
+      if (bytes > keptBytes) break;
     }
     count = Math.min(count, commitIndex - this.baseIndex);
     if (count <= 0 || this.baseIndex + count <= snapshot.index) return [];
@@ -283,19 +287,21 @@ function putEntries(
   }
 }
 
+interface RecoveryOptions {
+  readonly storageId: string;
+  readonly snapshot: SnapshotPosition | null;
+  readonly onSkipped?: (entries: readonly LogEntry[]) => Promise<void>;
+  /** The last entry that an earlier reading has skipped. The entries up to it are then passed on without delay. */
+  readonly skipsTo?: number;
+}
+
 /**
  * Reads all segments. Throws a DamageError that names the segment and the offset. Changes nothing. With `onSkipped`, the
  * older entries of a long log go there instead of into the result.
  */
-export async function recoverLog(
-  fileSystem: FileSystem,
-  options: {
-    readonly storageId: string;
-    readonly snapshot: SnapshotPosition | null;
-    readonly onSkipped?: (entries: readonly LogEntry[]) => Promise<void>;
-  },
-): Promise<RecoveredLog> {
-  const { storageId, snapshot, onSkipped } = options;
+export async function recoverLog(fileSystem: FileSystem, options: RecoveryOptions): Promise<RecoveredLog> {
+  const { storageId, snapshot, onSkipped, skipsTo = Number.POSITIVE_INFINITY } = options;
+  const keptBytes = options.skipsTo === undefined ? KEPT_BYTES_MAX : 0;
   const { numbers, leftovers } = await listSegments(fileSystem);
   const covered = snapshot ?? { index: 0, term: 0 };
   const needed = snapshot?.segment ?? 1;
@@ -330,7 +336,7 @@ export async function recoverLog(
       const first = record.entries[0];
       if (first !== undefined) for (const before of segments) lower(before, first.index - 1);
       if (onSkipped !== undefined && view.hasGrown)
-        await onSkipped(view.skip(hardState.commitIndex, covered));
+        await onSkipped(view.skip(Math.min(hardState.commitIndex, skipsTo), covered, keptBytes));
     }
     segments.push({ number, size: end, lastIndex: view.lastIndex });
     previous = { header, last, end, tornEnd: tornEndOf(bytes, end), size: bytes.length };

@@ -110,7 +110,7 @@ class Bench {
   }
 }
 
-for (const name of Object.keys(STATES) as (keyof typeof STATES)[]) {
+for (const name of ['values', 'keys', 'sessions', 'grants', 'logs', 'idempotency keys'] as const) {
   test.serial(`${name}: memory during backups and while a follower installs a snapshot`, async (t) => {
     t.timeout(900_000);
     const bench = await Bench.start(t, name);
@@ -126,7 +126,7 @@ for (const name of Object.keys(STATES) as (keyof typeof STATES)[]) {
     });
     await follower.running?.errorLine(/installed a snapshot/);
     await bench.report('transfer');
-    if (name !== 'all limits') t.true(bench.peakMb < PEAK_MB_MAX, `${bench.peakMb} MB`);
+    t.true(bench.peakMb < PEAK_MB_MAX, `${bench.peakMb} MB`);
   });
 }
 
@@ -174,4 +174,19 @@ test.serial('values: a restart replays a log that is as large as the state', asy
   const client = await cluster.connect();
   t.is((await client.kv.get('tiny'))?.value, `${1_000_000 + entries}`);
   t.true(peakMb < PEAK_MB_MAX, `${peakMb} MB`);
+});
+
+test.serial('all limits together: one server starts and is backed up', async (t) => {
+  t.timeout(900_000);
+  const cluster = await Cluster.start(t, 1, { run });
+  const [server] = cluster.members as [Member];
+  await cluster.stop(server);
+  await writeState([server.dataDir], STATES['all limits']());
+  const startedAt = performance.now();
+  await cluster.launch(server);
+  t.log(`restart: ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
+  const bench = new Bench(t, cluster, await cluster.connect(60_000));
+  await bench.report('start');
+  await bench.backUp(1);
+  await bench.report('backup');
 });

@@ -16,6 +16,7 @@ import { Machine } from '../../state-machine/machine.ts';
 import type { Backlog, Recovered, Storage } from '../../storage/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import { decodeMachine, readMachine } from '../../wire/snapshot-codec.ts';
+import { nextTurn } from './capture.ts';
 import { timingFor } from './timing.ts';
 
 /** The newest configuration in a data directory, or null if the directory is new. */
@@ -110,6 +111,8 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
       assert(decoded.ok, () => `entry ${index} cannot be read`);
       storage.applyFiles(machine.apply({ index, term, command: decoded.value }).files, index);
     }
+    // Timers and V8's collector need the event loop.
+    await nextTurn(clock);
     // On a full disk, the deletion that makes room may be among the next entries.
     while (storage.unpersistedBytes > 0 && storage.space !== 'full' && !hasFailed)
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
