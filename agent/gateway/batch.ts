@@ -1,7 +1,7 @@
 /** Transactions over HTTP, and the client ids that make any write safe to retry. */
 
 import { CODES, type Write } from 'bramble';
-import { parseJson } from 'bramble/cli';
+import { BATCH_WRITES_MAX, parseJson } from 'bramble/cli';
 import type * as z from 'zod';
 import { checkRight } from './access.ts';
 import type { Call } from './call.ts';
@@ -31,12 +31,12 @@ function writeOf(call: Call, given: unknown, at: number): Write {
     checkRight(call.holder, 'read', ', so it cannot compare values');
   if (!('append' in write)) return write;
   const { append, data, encoding } = write;
-  if (data === '') throw emptyRefusal(`${what}: a record has at least 1 byte`);
+  if (data === '') throw sizeRefusal(`${what}: a record has at least 1 byte`);
   return { append, data: encoding === undefined ? data : fromBase64(data, what) };
 }
 
-/** The servers' reason for a wrong size would give 413, which says that the content is too large. */
-export const emptyRefusal = (detail: string) => refused(CODES.badRequest, 'bad-size', detail, 400);
+/** The servers' reason for a wrong size would give 413, which is for content with too many bytes. */
+export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-size', detail, 400);
 
 /** Takes both alphabets, with or without padding and line breaks. Node would skip whatever else it finds. */
 function fromBase64(text: string, what: string): Buffer {
@@ -62,7 +62,9 @@ function jsonOf({ request, body }: Call): unknown {
 async function writeAll(call: Call): Promise<Reply> {
   const given = jsonOf(call);
   if (!Array.isArray(given)) throw badRequest('The body must be a JSON array of writes');
-  if (given.length === 0) throw emptyRefusal('A transaction has at least one write');
+  if (given.length === 0 || given.length > BATCH_WRITES_MAX) {
+    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${given.length}`);
+  }
   const writes = given.map((one, at) => writeOf(call, one, at));
   const { results } = await call.client.write(writes, writeOptionsOf(call));
   const isHidden = (at: number): boolean => !call.may('read') && 'add' in (writes[at] as Write);

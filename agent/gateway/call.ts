@@ -8,7 +8,7 @@
 import type { Client, Clock } from 'bramble';
 import { type Access, checkReach } from './access.ts';
 import type { Feeds } from './feed.ts';
-import { checkHeaders } from './headers.ts';
+import { checkDigests, checkHeaders } from './headers.ts';
 import type { LeaseStreams } from './lease-streams.ts';
 import type { Listings } from './listings.ts';
 import type { Request } from './messages.ts';
@@ -94,8 +94,10 @@ export class Call {
     const isIgnored = bodyIgnoredWith !== undefined && this.get(bodyIgnoredWith) !== undefined;
     const bytesMax = body?.bytesMax ?? (isIgnored ? IGNORED_BODY_BYTES_MAX : 0);
     const read = await this.request.body(bytesMax);
-    if (read !== null) this.#body = read;
-    else if (bytesMax > 0) throw problem('too-large', `The body has more than ${bytesMax} bytes`);
+    if (read !== null) {
+      checkDigests(this.request.headers, read);
+      this.#body = read;
+    } else if (bytesMax > 0) throw problem('too-large', `The body has more than ${bytesMax} bytes`);
     else
       throw badRequest(`${method} ${path.replace('+', '')} takes no body${bodyHint ? `; ${bodyHint}` : ''}`);
   }

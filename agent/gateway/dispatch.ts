@@ -48,7 +48,10 @@ export class Dispatcher {
   }
 
   async run(request: Request): Promise<Outcome> {
-    const { method, path } = request;
+    const { method } = request;
+    // The base URL of the API has the index too. The index's relative links would be wrong behind a slash.
+    if (request.path === '/v1/') return { status: 308, headers: { location: '../v1' } };
+    const path = request.path === '/v1' ? '/' : request.path;
     const isServerWide = method === 'OPTIONS' && path === '*';
     const there = this.#known.filter(({ pattern }) => isServerWide || pattern.test(path));
     if (there.length === 0) {
@@ -80,7 +83,9 @@ export class Dispatcher {
   }
 
   async #call({ route, pattern }: Known, request: Request): Promise<Outcome> {
-    const holder = this.#access.admit(request, route.right);
+    // Any page may link to the index, which has no data.
+    const isLink = route.path === '/' && request.headers['sec-fetch-mode'] === 'navigate';
+    const holder = this.#access.admit(isLink ? { host: request.host, headers: {} } : request, route.right);
     const names = pattern.exec(request.path)?.groups ?? {};
     const call = new Call({ route, request, names, parts: this.#parts, holder });
     if (holder.isNamed && !request.signal.aborted) {

@@ -13,16 +13,17 @@
 const KEPT_BYTES_MAX = 1_048_576;
 
 export interface Source<Item> {
-  /** Grows from item to item. If it does not, the source has started again, and the feed ends. */
+  /** Grows from item to item. */
   position(item: Item): number;
   bytes(item: Item): number;
-  /** Iterates over new items for as long as the caller wants; errors end the feed. */
-  news(signal: AbortSignal): AsyncIterable<Item>;
+  /** Iterates over new items for as long as the caller wants; errors end the feed. Calls `onGap` if items are missing. */
+  news(signal: AbortSignal, onGap: () => void): AsyncIterable<Item>;
 }
 
 export class Feed<Item> {
   readonly #source: Source<Item>;
   readonly #over = new AbortController();
+  readonly #gap = new AbortController();
   readonly #waiting = new Set<() => void>();
   #items: Item[] = [];
   #bytes = 0;
@@ -62,6 +63,11 @@ export class Feed<Item> {
     }
   }
 
+  /** Aborts if the source has missed items. Its followers may have missed them too. */
+  get gap(): AbortSignal {
+    return this.#gap.signal;
+  }
+
   /** True if no client follows: the next follower needs a new feed. */
   get isOver(): boolean {
     return this.#over.signal.aborted || this.#hasEnded;
@@ -69,12 +75,11 @@ export class Feed<Item> {
 
   async #run(): Promise<void> {
     try {
-      let position = Number.NEGATIVE_INFINITY;
-      for await (const item of this.#source.news(this.#over.signal)) {
-        if (this.#source.position(item) <= position) break;
-        position = this.#source.position(item);
-        this.#add(item);
-      }
+      const onGap = (): void => {
+        this.#over.abort();
+        this.#gap.abort();
+      };
+      for await (const item of this.#source.news(this.#over.signal, onGap)) this.#add(item);
     } catch {
       // Each follower learns the reason from its own iteration.
     }

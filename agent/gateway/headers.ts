@@ -3,6 +3,7 @@
  * a conditional, partial or fenced write into a plain one.
  */
 
+import { createHash } from 'node:crypto';
 import type { Request } from './messages.ts';
 import { badRequest, problem } from './problem.ts';
 import type { Route } from './route.ts';
@@ -44,6 +45,12 @@ export function checkHeaders(
     const detail = `Content-Encoding is ${shown(coding)}; send the body uncompressed`;
     throw problem('unsupported-content', detail, { 'accept-encoding': 'identity' });
   }
+  if (route.body !== undefined && /^multipart\/form-data/i.test(headers['content-type'] ?? '')) {
+    throw problem(
+      'unsupported-content',
+      'Content-Type is multipart/form-data; send the content itself as the body',
+    );
+  }
   for (const name of Object.keys(headers)) {
     const dashed = name.replaceAll('_', '-');
     if (!BEARING.has(dashed) && !dashed.startsWith('bramble-')) continue;
@@ -70,4 +77,17 @@ export function checkCharset(headers: Request['headers'], body: Uint8Array): voi
   if (charset === undefined || /^utf-?8$/i.test(charset)) return;
   if (/^(us-ascii|ascii|iso|latin|windows|cp125)/i.test(charset) && body.every((byte) => byte < 0x80)) return;
   throw problem('unsupported-content', `Content-Type has the charset ${shown(charset)}; send UTF-8`);
+}
+
+/** Throws if the body does not have a digest that the request states (RFC 9530, and the older Content-MD5). */
+export function checkDigests(headers: Request['headers'], body: Uint8Array): void {
+  const check = (header: string, algorithm: string, digest: string): void => {
+    if (createHash(algorithm).update(body).digest().equals(Buffer.from(digest, 'base64'))) return;
+    throw badRequest(`The body does not have the digest in ${header}`);
+  };
+  const { 'content-md5': md5, 'content-digest': digests = '' } = headers;
+  if (md5 !== undefined) check('Content-MD5', 'md5', String(md5));
+  for (const [, bits, digest = ''] of String(digests).matchAll(/sha-(256|512)=:([^:]*):/g)) {
+    check('Content-Digest', `sha${bits}`, digest);
+  }
 }

@@ -15,6 +15,8 @@ import { decimal, Entry, KeyEventId, Prefix, validate, Whole } from './schemas.t
 
 const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });
 const SINCE = inQuery('since', decimal(Whole), 'For events: begin after this revision.');
+/** A listing of this noncharacter is a cheap way to learn the current revision. */
+const UNUSED_PREFIX = '\uffff';
 const LAST_EVENT_ID = lastEventId(KeyEventId);
 
 async function list(call: Call): Promise<Outcome> {
@@ -48,14 +50,33 @@ const changeBytes = memoize((change: KvChange) =>
  * have not reached that revision, the client gets `reset` and then all keys.
  */
 async function watch(call: Call, prefix: string, since: number | undefined, outlet: Outlet): Promise<void> {
-  // The id 0 replaces the client's, which means nothing any more.
-  const reset = (id?: string) => outlet.write(eventText({ name: 'reset', id, data: { prefix } }));
-  const position = { since };
-  if (since === undefined) await reset();
+  const patiently = <T>(attempt: () => Promise<T>) => outlastOutage(call.parts.clock, outlet.signal, attempt);
+  const startAgain = async (id?: string): Promise<number> => {
+    await outlet.write(eventText({ name: 'reset', id, data: { prefix } }));
+    return patiently(() => sendAll(call, prefix, outlet));
+  };
+  const position = { since: since ?? (await startAgain()) };
   for (;;) {
-    await outlastOutage(call.parts.clock, outlet.signal, () => sendUntilGap(call, prefix, position, outlet));
-    position.since = undefined;
-    await reset('0');
+    await patiently(() => sendUntilGap(call, prefix, position, outlet));
+    // The id 0 replaces the client's, which means nothing any more.
+    position.since = await startAgain('0');
+  }
+}
+
+/** Sends the keys in the order of their revisions, so that a client can resume among them. Returns their revision. */
+async function sendAll({ client, parts }: Call, prefix: string, outlet: Outlet): Promise<number> {
+  const sent = new AbortController();
+  try {
+    const { revision, entries } = await client.kv.snapshot(prefix, {
+      signal: outlet.signal,
+      onProgress: (bytes) => parts.listings.count(sent.signal, bytes),
+    });
+    for (const entry of entries.toSorted((left, right) => left.revision - right.revision)) {
+      await outlet.write(changeBytes(entry));
+    }
+    return revision;
+  } finally {
+    sent.abort();
   }
 }
 
@@ -63,29 +84,32 @@ async function watch(call: Call, prefix: string, since: number | undefined, outl
 async function sendUntilGap(
   { client: { kv }, parts }: Call,
   prefix: string,
-  position: { since: number | undefined },
+  position: { since: number },
   outlet: Outlet,
 ): Promise<void> {
-  const gap = new AbortController();
-  const signal = AbortSignal.any([outlet.signal, gap.signal]);
-  const onOutage = (): void => {};
-  const own = (): AsyncIterable<KvChange> => {
-    const { since } = position;
-    if (since === undefined) return kv.watch(prefix, { signal, onOutage, initial: true });
-    return kv.watch(prefix, { signal, onOutage, since, onGap: () => gap.abort() });
-  };
+  // Only a watch with `since` reports a gap. Any other would bridge it with changes that share a revision.
+  const changes = (since: number, signal: AbortSignal, onGap: () => void) =>
+    kv.watch(prefix, { since, signal, onGap, onOutage: () => {} });
   const feed = parts.feeds.of<KvChange>(`keys ${prefix}`, {
     position: ({ revision }) => revision,
     bytes: ({ key, value }) => key.length + (value?.length ?? 0),
-    news: (ending) => kv.watch(prefix, { signal: ending, onOutage }),
+    async *news(signal, onGap) {
+      const { revision } = await kv.snapshot(UNUSED_PREFIX, { signal });
+      yield* changes(revision, signal, onGap);
+    },
   });
+  const gap = new AbortController();
+  const signal = AbortSignal.any([outlet.signal, gap.signal, feed.gap]);
   try {
-    for await (const change of feed.follow(own, signal)) {
+    for await (const change of feed.follow(
+      () => changes(position.since, signal, () => gap.abort()),
+      signal,
+    )) {
       await outlet.write(changeBytes(change));
       position.since = change.revision;
     }
   } catch (error) {
-    if (!gap.signal.aborted) throw error;
+    if (!gap.signal.aborted && !feed.gap.aborted) throw error;
   }
 }
 

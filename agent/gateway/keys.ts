@@ -11,13 +11,14 @@ import { inHeader, inPath, inQuery, STALE, WRITE, writeOptionsOf } from './param
 import { badRequest, problem, refused } from './problem.ts';
 import { type Form, json, type Route } from './route.ts';
 import {
+  Bytes,
   decimal,
-  duration,
   EntityTags,
   Entry,
   Key,
   KeyRevision,
   KeyTtlMs,
+  longDuration,
   Signed,
   Sum,
   Switch,
@@ -56,7 +57,7 @@ const BOUND = inQuery(
 );
 const TTL = inQuery(
   'ttl',
-  duration(KeyTtlMs),
+  longDuration(KeyTtlMs),
   'The key is deleted after this time, unless it is written again.',
 );
 const ADD = inQuery('add', decimal(Signed), 'How much to add, 1 by default. It may be negative.');
@@ -100,6 +101,8 @@ async function conditionally<T>(
   write: (options: WriteOptions & PutOptions) => Promise<T>,
 ): Promise<T> {
   const options = writeOptionsOf(call);
+  if (call.get(BOUND) && options.token === undefined)
+    throw badRequest('bound needs the lock in the header Bramble-Token');
   const conditions = conditionsOf(call.request);
   const { ifMatch, ifNoneMatch } = conditions;
   if (ifMatch === null && ifNoneMatch === null) return write(options);
@@ -193,7 +196,7 @@ export const KEY_ROUTES: readonly Route[] = [
       help: 'The value',
       bytesMax: VALUE_BODY_BYTES_MAX,
       // Some generators know no bodies of plain text.
-      content: { 'text/plain': Value, 'application/octet-stream': null },
+      content: { 'text/plain': Value, 'application/octet-stream': Bytes },
     },
     responses: { 200: { help: 'The key and its new revision', schema: KeyRevision, headers: ETAG } },
     run: put,

@@ -7,7 +7,7 @@
  * - A stream never takes a lock again for a lease that has lost it. A client that reconnects must learn of the loss.
  */
 
-import { CODES, type Lease as LeaseState } from 'bramble';
+import { CODES, type Lease as LeaseState, RefusedError } from 'bramble';
 import type { Call } from './call.ts';
 import { beforeHead, lockStream, untilAborted } from './lock-lines.ts';
 import type { Reply, Stream } from './messages.ts';
@@ -96,14 +96,21 @@ async function acquire(call: Call): Promise<Reply> {
   const { signal, halfClosed } = call.request;
   const waitMs = Math.min(WAIT_MS, call.get(WAIT) ?? WAIT_MS);
   const { leases } = call.client;
+  const lock = call.need(LOCK);
+  // A client that has closed its sending half may have given up, and released the lease since. So the gateway neither
+  // waits for it, nor acquires a lease again that has ended. The close may show only after the first round trip.
+  if (halfClosed.aborted)
+    return leaseReply(await leases.acquire(lock, { ...options, waitMs: 0, once: true }));
   const ending = AbortSignal.any([signal, halfClosed]);
+  const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: ending, once });
+  const again = (error: unknown) =>
+    error instanceof RefusedError && error.reason === 'lease-ended' ? attempt(false) : Promise.reject(error);
   try {
-    return leaseReply(await leases.acquire(call.need(LOCK), { ...options, waitMs, signal: ending }));
+    return leaseReply(await attempt(true).catch(again));
   } catch (error) {
     if (!ending.aborted || error !== ending.reason) throw error;
     if (signal.aborted) throw afterEffect(error);
-    // The client may have died, so its place in the queue is not renewed for the rest of the wait.
-    return leaseReply(await leases.acquire(call.need(LOCK), { ...options, waitMs: 0 }));
+    return leaseReply(await leases.renew(lease).catch((cause) => Promise.reject(afterEffect(cause))));
   }
 }
 

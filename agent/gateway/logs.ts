@@ -4,7 +4,7 @@ import { CODES, type KeepOptions, RefusedError } from 'bramble';
 import { RECORD_BYTES_MAX } from 'bramble/cli';
 import * as z from 'zod';
 import { checkRight, reaches } from './access.ts';
-import { emptyRefusal } from './batch.ts';
+import { sizeRefusal } from './batch.ts';
 import type { Call } from './call.ts';
 import type { Reply } from './messages.ts';
 import { inHeader, inPath, inQuery, ONCE, onceOf, STALE, WRITE, writeOptionsOf } from './parameters.ts';
@@ -12,12 +12,13 @@ import { badRequest, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import {
   Appended,
+  Bytes,
   CreatedLog,
   DeletedLog,
   decimal,
-  duration,
   Keep,
   Log,
+  longDuration,
   Name,
   Switch,
   Whole,
@@ -28,7 +29,7 @@ const GUARD = inQuery('guard', Name, 'A lock: only its holder can append.', { na
 const KEEP_BYTES = inQuery('keep-bytes', decimal(Keep), 'Retention: the log keeps at most this many bytes.');
 const KEEP_AGE = inQuery(
   'keep-age',
-  duration(Keep),
+  longDuration(Keep),
   'Retention: records are deleted after this time, such as `24h`, in which the cluster had a leader.',
 );
 const KEEP_ALL = inQuery('keep-all', Switch, 'Removes the retention limits of an existing log.');
@@ -61,26 +62,59 @@ function keepOf(call: Call): KeepOptions | undefined {
   return isLimited || call.get(KEEP_ALL) ? keep : undefined;
 }
 
-/** A log that exists as requested is no error: the request may be a retry. */
+const hasReason = (error: unknown, reason: string): error is RefusedError =>
+  error instanceof RefusedError && error.reason === reason;
+
+/** Whether the log exists with the requested guard, and then whether it needs another retention. */
+async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
+  const there = (await call.client.logs.list()).find(({ name }) => name === call.need(LOG));
+  if (there === undefined || there.guard !== (call.get(GUARD) ?? null)) return 'other';
+  const isSame = keep === undefined || (there.keep?.bytes === keep.bytes && there.keep?.ageMs === keep.ageMs);
+  return isSame ? 'same' : 'retention';
+}
+
+/**
+ * A log that exists as requested is no error. An idempotency key stands for one operation: the creation, or the change
+ * of retention. A retry may choose the other one, since the log has changed meanwhile. The servers then refuse it, and
+ * the gateway repeats the first.
+ */
 async function create(call: Call): Promise<Reply> {
+  const { logs } = call.client;
   const log = call.need(LOG);
-  const guard = call.get(GUARD) ?? null;
+  const guard = call.get(GUARD);
   const keep = keepOf(call);
+  const once = onceOf(call);
+  const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
+  const mayKeepOnce =
+    keep !== undefined && once.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
+  let isRetry = false;
+  if (mayKeepOnce && (await compare(call, keep)) === 'retention') {
+    try {
+      await logs.keep(log, keep, once);
+      return reply(200);
+    } catch (error) {
+      if (!hasReason(error, 'key-of-another-request')) throw error;
+      isRetry = true;
+    }
+  }
   try {
-    const limits = call.get(KEEP_ALL) ? undefined : keep;
-    await call.client.logs.create(log, { guard: guard ?? undefined, keep: limits, ...onceOf(call) });
-    return json(CreatedLog, { log, guard }, { status: 201 });
+    await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...once });
+    return reply(201);
   } catch (error) {
-    if (!(error instanceof RefusedError) || error.reason !== 'log-exists') throw error;
+    if (mayKeepOnce && hasReason(error, 'key-of-another-request')) {
+      await logs.keep(log, keep, once);
+      return reply(200);
+    }
+    if (!hasReason(error, 'log-exists')) throw error;
     if (call.get(IF_ABSENT)) throw refused(CODES.comparisonFailed, error.reason, error.message, 412);
-    const there = (await call.client.logs.list()).find(({ name }) => name === log);
-    if (there === undefined || there.guard !== guard) throw error;
-    if (keep !== undefined && (there.keep?.bytes !== keep.bytes || there.keep?.ageMs !== keep.ageMs)) {
+    const found = await compare(call, keep);
+    if (found === 'other') throw error;
+    if (found === 'retention' && !isRetry) {
       // A lower limit deletes records, as a trim does.
       checkRight(call.holder, 'administer', `: log "${log}" exists, and has another retention`);
-      await call.client.logs.keep(log, keep);
+      await logs.keep(log, keep ?? {});
     }
-    return json(CreatedLog, { log, guard });
+    return reply(200);
   }
 }
 
@@ -94,7 +128,7 @@ async function remove(call: Call): Promise<Reply> {
 
 async function append(call: Call): Promise<Reply> {
   const log = call.need(LOG);
-  if (call.body.length === 0) throw emptyRefusal('A record has at least 1 byte, and the body is empty');
+  if (call.body.length === 0) throw sizeRefusal('A record has at least 1 byte, and the body is empty');
   const { offset } = await call.client.append(log, call.body, writeOptionsOf(call));
   // Relative, so that it is right below a proxy's path too.
   const location = `${log}?from=${offset}&limit=1&as=bytes`;
@@ -138,7 +172,11 @@ export const LOG_ROUTES: readonly Route[] = [
       'The body becomes one record of 1 byte to 1 MiB. The response comes when a majority has it on disk.',
     right: 'write',
     parameters: [LOG, ...WRITE],
-    body: { help: 'The record', bytesMax: RECORD_BYTES_MAX, content: { 'application/octet-stream': null } },
+    body: {
+      help: 'The record',
+      bytesMax: RECORD_BYTES_MAX,
+      content: { 'application/octet-stream': Bytes.min(1) },
+    },
     responses: {
       201: {
         help: 'The offset of the record',

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { Form, Parameter, ResponseRow, Route } from './route.ts';
-import { ProblemDetails, Switch } from './schemas.ts';
+import { Bytes, ProblemDetails, Switch } from './schemas.ts';
 
 type JsonSchema = Record<string, unknown>;
 
@@ -15,9 +15,7 @@ const PROBLEM = {
 class Components {
   readonly schemas: Record<string, unknown> = {};
 
-  /** Null: any bytes. */
-  of(schema: z.ZodType | null): JsonSchema {
-    if (schema === null) return { type: 'string', format: 'binary' };
+  of(schema: z.ZodType): JsonSchema {
     // As a field, so that a named schema becomes a reference.
     const converted = z.toJSONSchema(z.object({ schema }), { io: 'input' });
     const { properties, $defs } = JSON.parse(JSON.stringify(converted, forGenerators));
@@ -64,7 +62,7 @@ function formParameter(forms: readonly Form[]): object {
 function responseOf(row: ResponseRow, forms: readonly Form[], components: Components): object {
   const { help, schema, type = 'application/json', headers = {} } = row;
   const content = (schema === undefined ? forms : [{ type, schema }]).map((form) => {
-    const fallback = form.type === 'application/octet-stream' ? null : z.string();
+    const fallback = form.type === 'application/octet-stream' ? Bytes : z.string();
     return [form.type, { schema: components.of(form.schema ?? fallback) }];
   });
   const described = Object.entries(headers).map(([name, description]) => [

@@ -53,8 +53,8 @@ export interface Route {
   readonly body?: {
     readonly help: string;
     readonly bytesMax: number;
-    /** By media type; null: any bytes. */
-    readonly content: Readonly<Record<string, z.ZodType | null>>;
+    /** By media type. */
+    readonly content: Readonly<Record<string, z.ZodType>>;
   };
   readonly bodyHint?: string;
   /** The body is ignored if the request has this parameter. */

@@ -14,6 +14,7 @@ import {
   KEY_TTL_MAX_MS,
   NAME_PATTERN,
   parseDuration,
+  parseLongDuration,
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
@@ -25,9 +26,9 @@ import { badRequest, type Problem, refused } from './problem.ts';
 const RULES: Readonly<Record<string, string>> = {
   'bad-name': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - that do not begin with "."',
   'bad-key': `a key: 1 to ${KEY_CHARACTERS_MAX} characters without [, ], control characters and line breaks`,
-  'bad-ttl': 'a whole number of milliseconds from 1, at most an hour for a lock and a year for a key',
+  'bad-ttl': 'whole milliseconds, at least 1ms, and at most an hour for a lock or a year for a key',
   'bad-slots': `a whole number from 1 to ${SLOTS_MAX}`,
-  'bad-keep': 'a whole number of bytes or milliseconds from 1',
+  'bad-keep': 'whole bytes or milliseconds, at least 1',
   'bad-idempotency-key': '1 to 255 printable ASCII characters',
   malformed: '32 hexadecimal digits in lower case',
 };
@@ -91,6 +92,7 @@ export const EntityTags = matching(
 export const KeyEventId = matching(/^[0-9]{0,16}$/, 'a revision');
 export const RecordEventId = matching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
 export const Text = z.string('a string');
+export const Bytes = Text.meta({ format: 'binary' });
 /** The library checks the size in bytes. */
 export const Value = Text.meta({ maxLength: VALUE_BYTES_MAX });
 
@@ -116,13 +118,21 @@ export const Switch = z.preprocess((text) => {
   return /^(0|false|no)$/i.test(String(text)) ? false : text;
 }, Flag);
 
+const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
+  matching(new RegExp(`^[0-9]{1,10}(\\.[0-9]{1,6})?(${units})$`), form)
+    .meta({ examples: ['10s'] })
+    .refine((text) => parse(text) !== null, form)
+    .transform((text) => parse(text) as number);
+
 /** A duration such as `10s`, in milliseconds. */
 export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
-  matching(/^[0-9]{1,10}(\.[0-9]{1,6})?(ms|s|m|h)$/, DURATION_FORM)
-    .meta({ examples: ['10s'] })
-    .refine((text) => parseDuration(text) !== null, `${DURATION_FORM}, and less than 24 days`)
-    .transform((text) => parseDuration(text) as number)
-    .pipe(milliseconds);
+  timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
+
+/** The same for a time that no timer waits for. It may be in days. */
+export const longDuration = (milliseconds: z.ZodType<number, number>) =>
+  timeSpan('ms|s|m|h|d', 'a number with its unit, such as 30s, 24h or 30d', parseLongDuration).pipe(
+    milliseconds,
+  );
 
 // --- transactions ----------------------------------------------------------------------------------------------------
 
@@ -140,7 +150,11 @@ export const WRITES = {
   cas: z
     .strictObject({
       cas: Key,
-      expect: Value.nullable().describe('The current value; null: the key must be absent.'),
+      expect: z
+        .string('a string or null')
+        .meta({ maxLength: VALUE_BYTES_MAX })
+        .nullable()
+        .describe('The current value; null: the key must be absent.'),
       value: Value,
       ...keyOptions,
     })

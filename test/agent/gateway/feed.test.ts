@@ -106,17 +106,3 @@ test('Feeds: keeps one feed for each name, and makes a new one after all followe
   }
   t.not(feeds.of('a', source), first);
 });
-
-test('Feed: ends if its source starts again with lower positions', async (t) => {
-  const numbers = new Numbers();
-  const feed = new Feed({ ...sourceOf(numbers), position: (one: number) => one % 3 });
-  const { signal } = new AbortController();
-  const first = feed.follow(() => numbers.from(1, signal), signal).next();
-  numbers.add(2);
-  await first;
-  await settled();
-  t.false(feed.isOver);
-  numbers.add();
-  await settled();
-  t.true(feed.isOver);
-});

@@ -24,6 +24,8 @@ test('a request that the gateway cannot honour is refused by name and changes no
     [400, /no body/, 'POST', '/locks/kept', {}, '{"wait":"0s"}'],
     [400, /Content-Range/, 'PUT', '/kv/kept', { 'content-range': 'bytes 0-0/2' }, '1'],
     [415, /Content-Encoding/, 'POST', '/logs/kept', { 'content-encoding': 'gzip' }, '1'],
+    [400, /Content-MD5/, 'PUT', '/kv/kept', { 'content-md5': 'AAAA' }, '1'],
+    [415, /multipart/, 'PUT', '/kv/kept', { 'content-type': 'multipart/form-data; boundary=a' }, '1'],
     [415, /utf-16/, 'PUT', '/kv/kept', { 'content-type': 'text/plain; charset=utf-16' }, '1\0'],
     [
       400,
@@ -145,7 +147,8 @@ test('OPTIONS and 405 list the methods, and the index lists the routes', async (
       [status, 'GET, HEAD, PUT, POST, DELETE, OPTIONS'],
     );
   }
-  t.like(await jsonOf(fetch(gateway().url)), { links: { getDescription: 'v1/openapi.json' } });
+  for (const path of ['/', '/v1', '/v1/'])
+    t.like(await jsonOf(fetch(`${gateway().url}${path}`)), { links: { getDescription: 'v1/openapi.json' } });
   const page = await fetch(gateway().url, { headers: { accept: 'text/html,*/*;q=0.8' } });
   t.regex(await page.text(), /<a href="v1\/status">/);
 });
@@ -218,4 +221,35 @@ test('over HTTP/1.0 a stream that fails ends with a reset', async (t) => {
   const ended = t.throwsAsync(once(socket, 'end'), { code: 'ECONNRESET' });
   await send('DELETE', '/logs/doomed');
   await ended;
+});
+
+test('a retry of a creation or of a change of retention does not undo a later change', async (t) => {
+  const put = async (query: string, headers: Headers = {}) =>
+    (await send('PUT', `/logs/retained?${query}`, headers)).status;
+  const steps = [
+    ['keep-age=30d', 201],
+    ['keep-bytes=100', 200],
+    ['keep-bytes=9000', 200],
+  ] as const;
+  for (const [query, status] of steps) {
+    const once = { 'idempotency-key': query };
+    t.deepEqual([await put(query, once), await put(query, once)], [status, status], query);
+    await put('keep-bytes=9000');
+  }
+  await put('keep-bytes=5000');
+  for (const [query, status] of steps) t.is(await put(query, { 'idempotency-key': query }), status, query);
+  t.regex(await text('/logs'), /"log":"retained"[^}]*"keep":\{"bytes":5000\}/);
+  t.is(await put('keep-bytes=1', { 'idempotency-key': 'keep-bytes=100' }), 422);
+});
+
+test('a lease that has ended is acquired again, but not by an abandoned request or a cancelled wait', async (t) => {
+  const [lease, waiter] = [`/leases/${'a7'.repeat(16)}`, `/leases/${'b8'.repeat(16)}`];
+  const query = '?lock=again&ttl=1m';
+  await send('PUT', `${lease}${query}`);
+  await send('DELETE', lease);
+  t.deepEqual(statusesOf(await sendRaw(gateway(), `PUT /v1${lease}${query} HTTP/1.0\r\n\r\n`)), [409]);
+  t.is((await send('PUT', `${lease}${query}`)).status, 200);
+  const waiting = send('PUT', `${waiter}${query}`);
+  await eventually(async () => (await send('DELETE', waiter)).ok, 'the wait is cancelled');
+  t.false((await waiting).ok);
 });

@@ -5,10 +5,11 @@ import re
 import schemathesis
 
 NUMBERING = ("client-id", "sequence", "Bramble-Client-Id", "Bramble-Sequence")
-# The rules that OpenAPI cannot express: between parameters, against the state, and on a duration's range.
+PUNCTUATED = ("Bramble-Token", "If-None-Match")
+# The rules that OpenAPI cannot express: between parameters, against the state, and on durations and base64.
 RELATIONS = re.compile(
     "not both|together|differ|needs as=events|needs the lock|JSON array has an end|one entity tag"
-    "|its next record|lease holds or awaits|it is one of lock|milliseconds from 1|less than 24 days"
+    "|its next record|lease holds or awaits|it is one of lock|milliseconds, at least|at most 596h|not valid base64"
 )
 
 
@@ -16,15 +17,16 @@ RELATIONS = re.compile(
 def before_call(context, case, kwargs):
     query = case.query
     operation = case.operation.definition.raw["operationId"]
-    # A generated client id is unknown, and the coverage phase cannot generate a header with a colon. Either would get
+    # A generated client id is unknown, and the coverage phase cannot generate a header with punctuation. Either would get
     # every write refused before it reaches anything else, so they stay only in the cases that vary them.
     varied = getattr(case.meta.phase.data, "parameter", None)
-    if case.meta.generation.mode.is_positive or varied not in (None, *NUMBERING, "Bramble-Token"):
+    if case.meta.generation.mode.is_positive or varied not in (None, *NUMBERING, *PUNCTUATED):
         for name in NUMBERING:
             query.pop(name, None)
             case.headers.pop(name, None)
-        if ":" not in case.headers.get("Bramble-Token", ":"):
-            del case.headers["Bramble-Token"]
+        for name in PUNCTUATED:
+            if case.headers.get(name) == "0":
+                del case.headers[name]
     if operation == "listKeys" and query.get("as") == "events":
         query["as"] = "jsonl"
     if operation == "readLog" and (query.get("as") == "events" or "follow" in query):

@@ -152,3 +152,20 @@ print(lock._loss["reason"])
   for (const socket of sockets) socket.destroy();
   t.is((await python.ended).stdout.toString(), 'held\nlease-ended\n');
 });
+
+test('watchers that stay connected while the cluster is replaced get a reset', async (t) => {
+  const server = await startServer(t);
+  const own = await startGateway(t, [server.address]);
+  const put = (key: string) => own.ask(`/kv/${key}`, { method: 'PUT', body: '1' });
+  await put('old/1');
+  const watchers = await Promise.all([events(own, '/kv'), events(own, '/kv')]);
+  for (const key of ['old/2', 'old/3']) {
+    await put(key);
+    await Promise.all(watchers.map((watcher) => watcher.until(new RegExp(key))));
+  }
+  await server.kill();
+  await startServer(t, { listen: server.address });
+  await eventually(async () => (await put('new')).ok, 'the new cluster takes a write');
+  for (const watcher of watchers)
+    t.regex(await watcher.until(/"new"/), /old\/3.*event: reset\nid: 0\n.*"new"/s);
+});

@@ -51,7 +51,8 @@ func main() {
 	equal(writes[4].FromAppendWrite(AppendWrite{Append: "go", Data: "two"}), nil)
 	equal(*ok(c.WriteWithResponse(x, nil, writes)).JSON200.Results[3], 6)
 	equal((*ok(c.ReadLogWithResponse(x, "go", &ReadLogParams{As: new(ReadLogParamsAs("json"))})).JSON200)[1].Data, "two")
-	equal((*ok(c.ListLogsWithResponse(x, nil)).JSON200)[0].Log, "file_1")
+	logs := *ok(c.ListLogsWithResponse(x, nil)).JSON200
+	equal(logs[len(logs)-1].Log, "go")
 	equal(ok(c.DeleteLogWithResponse(x, "go", nil)).JSON200.Log, "go")
 
 	holder, waiter := strings.Repeat("c", 32), strings.Repeat("d", 32)
