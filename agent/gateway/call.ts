@@ -9,6 +9,7 @@ import type { Client, Clock } from 'bramble';
 import { type Access, checkReach } from './access.ts';
 import type { Feeds } from './feed.ts';
 import { checkDigests, checkHeaders } from './headers.ts';
+import type { LeaseAcquires } from './lease-acquires.ts';
 import type { LeaseStreams } from './lease-streams.ts';
 import type { Listings } from './listings.ts';
 import type { Request } from './messages.ts';
@@ -24,6 +25,7 @@ export interface Parts {
   readonly clock: Clock;
   readonly feeds: Feeds;
   readonly listings: Listings;
+  readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;
   /** Aborts when this gateway is told to stop. */
   readonly stopping: AbortSignal;

@@ -114,6 +114,15 @@ async function acquire(call: Call): Promise<Reply> {
   }
 }
 
+function trackedAcquire(call: Call): Promise<Reply> {
+  const { signal, halfClosed } = call.request;
+  return call.parts.leaseAcquires.track(
+    call.need(LEASE),
+    () => signal.aborted || halfClosed.aborted,
+    acquire(call),
+  );
+}
+
 async function renew(call: Call): Promise<Reply> {
   const lease = call.need(LEASE);
   return leaseReply(await call.client.leases.renew(lease, { ...holderOf(call), token: call.get(TOKEN) }));
@@ -121,6 +130,7 @@ async function renew(call: Call): Promise<Reply> {
 
 async function release(call: Call): Promise<Reply> {
   const lease = call.need(LEASE);
+  await call.parts.leaseAcquires.abandoned(lease);
   await call.client.leases.release(lease);
   return json(ReleasedLease, { lease });
 }
@@ -141,7 +151,7 @@ export const LEASE_ROUTES: readonly Route[] = [
       'After 202, send the same request again, to any gateway, to keep the place in the queue. Choose a new lease for each acquisition: one that has ended takes the lock again, with another `token`.',
     parameters: [LOCK, LEASE, WAIT, ...LOCK_OPTIONS],
     responses: HELD_OR_WAITING,
-    run: acquire,
+    run: trackedAcquire,
   },
   {
     ...COMMON,

@@ -25,6 +25,7 @@ import { Dispatcher } from './dispatch.ts';
 import { Feeds } from './feed.ts';
 import { KEY_LIST_ROUTES } from './key-lists.ts';
 import { KEY_ROUTES } from './keys.ts';
+import { LeaseAcquires } from './lease-acquires.ts';
 import { LeaseStreams } from './lease-streams.ts';
 import { LEASE_ROUTES } from './leases.ts';
 import { Listings } from './listings.ts';
@@ -62,6 +63,7 @@ export async function runGateway(context: Context): Promise<number> {
     clock: nodeClock,
     feeds: new Feeds(),
     listings: new Listings(),
+    leaseAcquires: new LeaseAcquires(),
     leaseStreams,
     stopping: stopping.signal,
   });

@@ -1,6 +1,7 @@
 // What the gateway decides from time and from sizes.
 
 import test from 'ava';
+import { LeaseAcquires } from '../../../agent/gateway/lease-acquires.ts';
 import { LeaseStreams } from '../../../agent/gateway/lease-streams.ts';
 import { Listings } from '../../../agent/gateway/listings.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -38,4 +39,18 @@ test('Listings: over the budget, only the oldest listing and small ones continue
   t.throws(() => listings.count(newer.signal, 1e6), { message: /Too many large listings/ });
   oldest.abort();
   t.notThrows(() => listings.count(newer.signal, 200e6));
+});
+
+test('LeaseAcquires: a release waits for an abandoned acquire, and not for one whose client waits', async (t) => {
+  const acquires = new LeaseAcquires();
+  const abandoned = Promise.withResolvers<void>();
+  const order: string[] = [];
+  void acquires.track('a', () => false, new Promise(() => {}));
+  void acquires.track('a', () => true, abandoned.promise);
+  const released = acquires.abandoned('a').then(() => order.push('release'));
+  await new Promise(setImmediate);
+  order.push('acquire');
+  abandoned.resolve();
+  await released;
+  t.deepEqual(order, ['acquire', 'release']);
 });

@@ -1,0 +1,31 @@
+/**
+ * The acquires of leases that are in flight at one gateway. An acquire whose client has left may still be opening the
+ * lease. A release waits for it, or the lease would come back afterwards.
+ */
+
+interface Acquire {
+  readonly hasLeft: () => boolean;
+  readonly result: Promise<unknown>;
+}
+
+export class LeaseAcquires {
+  readonly #inFlight = new Map<string, Set<Acquire>>();
+
+  async track<T>(lease: string, hasLeft: () => boolean, result: Promise<T>): Promise<T> {
+    const acquire = { hasLeft, result };
+    const acquires = this.#inFlight.get(lease) ?? new Set();
+    this.#inFlight.set(lease, acquires.add(acquire));
+    try {
+      return await result;
+    } finally {
+      acquires.delete(acquire);
+      if (acquires.size === 0) this.#inFlight.delete(lease);
+    }
+  }
+
+  /** Resolves when the acquires whose clients have left have ended. */
+  async abandoned(lease: string): Promise<void> {
+    const left = [...(this.#inFlight.get(lease) ?? [])].filter(({ hasLeft }) => hasLeft());
+    await Promise.allSettled(left.map(({ result }) => result));
+  }
+}
