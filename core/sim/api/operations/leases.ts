@@ -1,13 +1,14 @@
 /** Leases by name. Any user may continue with a lease that another one began, but only one at a time. */
 
 import { hex } from '../../../base/bytes.ts';
-import { SESSIONS_MAX, TTL_MAX_MS } from '../../../base/limits.ts';
+import { SESSIONS_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../base/limits.ts';
 import type { Lease, LeaseOptions } from '../../../client/leases.ts';
 import { differs, NEVER } from '../history.ts';
 import type { Grant } from '../model.ts';
 import type { Call, User } from '../user.ts';
 import { LOCKS } from '../workload.ts';
 import { Grants, holdersMax, Tenure } from './grants.ts';
+import { acquire } from './locks.ts';
 
 export interface Named {
   /** Undefined until the library has drawn one. */
@@ -171,6 +172,16 @@ async function releaseLease(user: User, lease: Named, withinMs: number | null): 
     return notHeld(user, lease, call);
   lease.tenure?.releasing(call.fromMs);
   if (call.type === 'ok') lease.tenure?.released(call.toMs);
+}
+
+/** Lets a lease expire while no client waits, and then asks for its lock. Only a single server makes waiting cheap. */
+export async function outwaitLease(user: User): Promise<void> {
+  if (user.workload.plan.servers > 1) return;
+  const lock = user.prng.pick(LOCKS);
+  const call = await acquireLease(user, newLease(user, lock, TTL_MIN_MS), lock, { waitMs: 0 });
+  if (call.type !== 'ok' || call.value.token === null) return;
+  await user.clock.pause(TTL_MIN_MS * user.prng.pick([0.99, 1, 1.01]));
+  await acquire(user, lock, { try: true });
 }
 
 /** Takes more leases than there can be sessions. Other clients must still be served. */

@@ -1,6 +1,6 @@
 /** Locks that a connection holds: every option of `lock`, the calls of a handle, and those of `locks`. */
 
-import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../base/limits.ts';
+import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS } from '../../../base/limits.ts';
 import type { LockHandle } from '../../../client/lock.ts';
 import type { LockOptions } from '../../../client/locks.ts';
 import { NEVER } from '../history.ts';
@@ -74,15 +74,6 @@ export async function acquire(
     });
   }
   return call;
-}
-
-/** Lets a grant expire while no client waits, and then asks for the lock. Only a single server makes waiting cheap. */
-export async function outwaitLease(user: User): Promise<void> {
-  if (user.workload.plan.servers > 1) return;
-  const lock = user.prng.pick(LOCKS);
-  if ((await acquire(user, lock, { try: true, ttlMs: TTL_MIN_MS, autoRenew: false })).type !== 'ok') return;
-  await user.clock.pause(TTL_MIN_MS * user.prng.pick([0.99, 1.01]));
-  await acquire(user, lock, { try: true });
 }
 
 export async function reenter(user: User): Promise<void> {

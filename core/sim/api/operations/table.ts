@@ -8,17 +8,8 @@ import type { User } from '../user.ts';
 import { LOGS } from '../workload.ts';
 import { useCoursework } from './coursework.ts';
 import { callWrongly, misuseSession, requestWrongly } from './invalid.ts';
-import { acquireManyLeases, useLease } from './leases.ts';
-import {
-  acquire,
-  acquireMany,
-  forceRelease,
-  listLocks,
-  outwaitLease,
-  reconnect,
-  reenter,
-  release,
-} from './locks.ts';
+import { acquireManyLeases, outwaitLease, useLease } from './leases.ts';
+import { acquire, acquireMany, forceRelease, listLocks, reconnect, reenter, release } from './locks.ts';
 import {
   changeMembers,
   connectMany,
@@ -73,10 +64,10 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['locks', 4, release],
   ['locks', 1, reenter],
   ['locks', 1, forceRelease],
-  ['locks', 1, outwaitLease],
   ['locks', 1, listLocks],
   ['leases', 10, useLease],
   ['leases', 1, listLocks],
+  ['leases', 1, outwaitLease],
   ['many-grants', 1, acquireMany],
   ['many-grants', 1, acquireManyLeases],
   ['many-grants', 1, reconnect],
