@@ -6,6 +6,7 @@ import { discard, hex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { DamageError } from '../../base/errors.ts';
 import { SPACE_CHECK_MS, UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
+import { atOnce } from '../../base/steps.ts';
 import { nodeClock } from '../../node/clock.ts';
 import { nodeEntropy } from '../../node/crypto.ts';
 import { createLogger } from '../../node/logger.ts';
@@ -15,11 +16,11 @@ import { highestIssued, restoredImage } from '../../state-machine/restore.ts';
 import { isName } from '../../state-machine/validate.ts';
 import { DirectoryInUseError } from '../../storage/directory-lock.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
-import type { Storage } from '../../storage/interface.ts';
+import type { NewSnapshot, Storage } from '../../storage/interface.ts';
 import { OtherThingsError } from '../../storage/own-directory.ts';
 import { realFileSystem } from '../../storage/real-file-system.ts';
 import type { SnapshotPayload } from '../../wire/peer-codec.ts';
-import { decodeMachine, encodeMachine } from '../../wire/snapshot-codec.ts';
+import { captureMachine, decodeMachine } from '../../wire/snapshot-codec.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
@@ -61,7 +62,7 @@ export async function restore(context: Context): Promise<number> {
     checkNames(payload);
     const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
     const old = decodeConfiguration(payload.configuration);
-    // The largest state is in memory twice at most: decoded, and either as read or as written.
+    // The largest state takes hundreds of megabytes, and only its decoded form is needed from here on.
     discard(payload.machine);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
@@ -79,7 +80,7 @@ export async function restore(context: Context): Promise<number> {
     for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
     if ((await file.block()).length > 0)
       throw new CommandError('The backup goes on after its end', EXIT.refused);
-    const machine = encodeMachine({ ...image, logs });
+    const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
     await write(storage, { ...payload, configuration, machine, logs });
     await rm(join(directory, HALF_RESTORED));
     isWhole = true;
@@ -198,7 +199,7 @@ async function report(context: Context, { data, logs, floor }: Restored): Promis
   await output.line(`  ${command}`);
 }
 
-async function write(storage: Storage, payload: SnapshotPayload): Promise<void> {
+async function write(storage: Storage, payload: NewSnapshot): Promise<void> {
   const { term, index } = payload;
   const durable = new Promise<void>((resolve, reject) => {
     storage.onDurable(() => resolve());
