@@ -61,7 +61,7 @@ export class RandomCommands {
     const sessions = machine.sessions();
     if (sessions.length < 2 || rng.chance(0.01)) {
       const number = rng.chance(0.2) ? rng.between(1, this.#nonces + 2) : ++this.#nonces;
-      const profile = rng.pick(['default', 'coursework', 'lease'] as const);
+      const profile = rng.pick(['default', 'coursework', 'lease', 'named-lease'] as const);
       const table = rng.chance(0.5) ? ({ hasTable: true } as const) : {};
       return { type: 'open-session', nonce: nonce(number), profile, ...table };
     }
@@ -79,6 +79,7 @@ export class RandomCommands {
     if (rng.chance(0.01)) return { type: 'pass-over', silent: this.#silent(machine) };
     if (rng.chance(0.01)) return { type: 'trim', log: rng.between(1, 9), before: rng.between(0, 20) };
     if (rng.chance(0.01)) return this.#told();
+    if (rng.chance(0.01)) return { type: 'expire-keys', timeMs: (this.#timeMs += rng.between(0, 60_000)) };
     return this.#request(machine, this.#session(sessions));
   }
 
@@ -121,10 +122,15 @@ export class RandomCommands {
       : this.#operation(machine, session);
     const silent = this.#silent(machine);
     const request = { type: 'request', session, sequence, answeredBelow: 0, slot, silent } as const;
-    if (rng.chance(0.05)) return { ...request, operation: this.#batch(machine) };
-    if (!isWrite(operation) || rng.chance(0.8)) return { ...request, operation };
+    if (rng.chance(0.05)) return { ...request, operation: this.#batch(machine), timeMs: this.#timeMs };
+    if (rng.chance(0.03))
+      return { ...request, operation: { type: 'new-client-id', sender: 1 }, timeMs: this.#timeMs };
+    if (!isWrite(operation) || rng.chance(0.7)) return { ...request, operation };
     this.#timeMs += rng.between(0, 60_000);
-    const key = `${rng.between(0, 40)}`;
+    const clientId = rng.pick([1, ...machine.image().clientIds.map((image) => image.clientId)]);
+    const key = rng.chance(0.5)
+      ? `${rng.between(0, 40)}`
+      : { clientId, sequence: rng.between(1, 12), sender: 1 };
     const digest = hex(new Uint8Array(16).fill(rng.between(0, 3)));
     return { ...request, operation: { type: 'once', key, digest, operation }, timeMs: this.#timeMs };
   }
@@ -140,6 +146,7 @@ export class RandomCommands {
         { type: 'kv-add', key, by: rng.between(-3, 4) },
         { type: 'kv-check', key, revision: rng.chance(0.8) ? revision : 1 },
         { type: 'kv-bind', key },
+        { type: 'kv-expire', key, ttlMs: rng.between(1, 600_000) },
         { type: 'append', log: rng.pick(LOGS), data: rng.bytes(rng.between(1, 20)) },
       ]);
     });
@@ -185,7 +192,8 @@ export class RandomCommands {
       };
     }
     if (choice < 80) {
-      if (rng.chance(0.3)) return { type: 'keep-log', log, keep: { bytes: rng.between(1, 100) } };
+      const ages = rng.chance(0.5) ? ({ keepsAges: true } as const) : {};
+      if (rng.chance(0.3)) return { type: 'keep-log', log, keep: { bytes: rng.between(1, 100) }, ...ages };
       const keep = rng.chance(0.3) ? { keep: { ageMs: 30_000 } } : {};
       return { type: 'create-log', log, guard: rng.pick([null, 'files', 'a', '../a']), ...keep };
     }

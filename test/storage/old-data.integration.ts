@@ -13,7 +13,7 @@ import { collect } from '../support/collect.ts';
 import { openData, stateOf, unpackOldData } from '../support/old-data.ts';
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
 
-const VERSIONS = [1, 2, 3, 4];
+const VERSIONS = [1, 2, 3, 4, 5];
 
 async function boundKeysOf(backup: string): Promise<Set<string>> {
   const file = await BackupReader.open(backup);
@@ -31,6 +31,7 @@ for (const version of VERSIONS) {
     const storage = await openData(join(folder, 'data'));
     t.teardown(() => storage.close());
     const machine = snapshotMachine(storage.recovered);
+    storage.setRetentionSource({ version: () => version, keep: (log) => machine.keeps.get(log) });
     const { entries } = storage.recovered;
     t.is(entries.length, states.length);
     for (const [at, { index, term, data }] of entries.entries()) {

@@ -14,6 +14,7 @@ import { writeBackup } from '#core/cli/backup/backup-file.ts';
 import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { foundingEntry } from '#core/server/replica/initial-state.ts';
+import type { Command, Operation } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
 import type { Storage } from '#core/storage/interface.ts';
@@ -21,10 +22,13 @@ import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeSnapshotPayload, type SnapshotPayload } from '#core/wire/peer-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
+import { nonce } from '../state-machine/kit.ts';
 import { RandomCommands } from '../state-machine/random-commands.ts';
 
 const SNAPSHOT_AT = 100;
 const ENTRIES = 450;
+/** Room for the scripted commands before the snapshot and before the end. */
+const SCRIPTED_ENTRIES = 15;
 
 export interface OldData {
   /** Base64 by path: those of the server under `data/`, and `backup`. */
@@ -52,6 +56,36 @@ export function stateOf(machine: Machine): number {
   return crc32c(encodeMachine(machine.image()));
 }
 
+/** Commands whose state must be in the snapshot and in the log after it, which random ones reach too rarely. */
+function* scripted(machine: Machine, round: number): Generator<Command, void> {
+  const name = nonce(1_000_000 + round);
+  yield { type: 'open-session', nonce: name, profile: 'named-lease' };
+  const session = machine.openedBy(name) as number;
+  let sequence = 0;
+  const request = (operation: Operation): Command => {
+    const numbers = { session, sequence: ++sequence, answeredBelow: sequence };
+    return { type: 'request', ...numbers, operation, silent: [], timeMs: machine.timeMs };
+  };
+  const log = 'segmented';
+  yield request({ type: 'create-log', log, guard: null, keep: { bytes: 100_000 } });
+  const data = new Uint8Array(40_000).fill(round);
+  for (let count = 0; count < 5; count++) yield request({ type: 'append', log, data, fence: null });
+  yield request({ type: 'trim-log', log, before: (machine.log(log)?.count ?? 0) - 4 });
+  yield request({ type: 'keep-log', log, keep: { bytes: 100_000, ageMs: 1e9 }, keepsAges: true });
+  yield request({ type: 'new-client-id', sender: 2 });
+  const key = { clientId: machine.image().clientIds.at(-1)?.clientId ?? 0, sequence: 1, sender: 2 };
+  const writes = [
+    { type: 'kv-put', key: `expiring/${round}`, value: 'x' },
+    { type: 'kv-expire', key: `expiring/${round}`, ttlMs: 1e9 },
+  ] as const;
+  yield request({
+    type: 'once',
+    key,
+    digest: '0'.repeat(32),
+    operation: { type: 'batch', fence: null, writes },
+  });
+}
+
 async function make(folder: string): Promise<OldData> {
   const storage = await openData(join(folder, 'data'));
   const { storageId } = storage.recovered;
@@ -65,6 +99,8 @@ async function make(folder: string): Promise<OldData> {
   const founding = foundingEntry({ ...cluster, members: [self] });
   storage.write({ hardState: hardState(1, 0), entries: [founding] });
   const machine = new Machine();
+  storage.setRetentionSource({ version: () => CLUSTER_VERSION, keep: (log) => machine.keeps.get(log) });
+  let script: Iterator<Command, void> | null = null;
   const commands = new RandomCommands(new Prng(7));
   const payload = (term: number): SnapshotPayload => {
     const { logs } = machine.logsAfter('', Number.POSITIVE_INFINITY);
@@ -74,7 +110,9 @@ async function make(folder: string): Promise<OldData> {
   const states: number[] = [];
   let last = payload(1);
   for (let index = 2; index <= ENTRIES; index++) {
-    const { term, command } = commands.draw(machine);
+    if ([SNAPSHOT_AT, ENTRIES].includes(index + SCRIPTED_ENTRIES)) script = scripted(machine, index);
+    const next = script?.next().value;
+    const { term, command } = next ? { term: last.term, command: next } : commands.draw(machine);
     const entry = { index, term, type: 'command', data: encodeCommand(command) } as const;
     const isNewTerm = term > last.term;
     const written = storage.write({

@@ -62,12 +62,16 @@ export async function restore(context: Context): Promise<number> {
     checkNames(payload);
     const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
     const old = decodeConfiguration(payload.configuration);
+    const version = old.ok ? old.value.version : 1;
+    // Storage may then restore a trimmed log in segments, so that its next trim frees space.
+    const keeps = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
+    storage.setRetentionSource({ version: () => version, keep: (log) => keeps.get(log) ?? {} });
     // The largest state takes hundreds of megabytes, and only its decoded form is needed from here on.
     discard(payload.machine);
     const configuration = encodeConfiguration({
       clusterId: hex(nodeEntropy.bytes(16)),
       clusterName: cluster,
-      version: old.ok ? old.value.version : 1,
+      version,
       members: [self],
     });
     const logs: LogInfo[] = [];
