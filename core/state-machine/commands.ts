@@ -240,6 +240,8 @@ export type Command =
     }
   /** Advances the cluster's time, and deletes keys whose TTL is over. Needs cluster version 5. */
   | { readonly type: 'expire-keys'; readonly timeMs: number }
+  /** Compacts the history of key changes that watchers read. Needs cluster version 5. */
+  | { readonly type: 'compact' }
   /** Removes the records of the log with this id below `before`, since it keeps no more. Needs cluster version 4. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
   /**

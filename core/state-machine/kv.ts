@@ -224,6 +224,13 @@ export class Kv {
     draft.kvChanges.push(change);
   }
 
+  /** Forgets the changes up to the last one that holds a value. Returns whether there were any. */
+  compact(): boolean {
+    const hadValues = this.#changesBytes > 0;
+    while (this.#changesBytes > 0) this.#forgetOldest();
+    return hadValues;
+  }
+
   #forgetOldest(): void {
     const at = this.#oldest % KV_CHANGES_KEPT;
     this.#changesBytes -= utf8Bytes(this.#changes[at]?.value ?? '');

@@ -156,6 +156,9 @@ export class Machine {
         for (const key of this.#expiries.due(this.timeMs)) this.#kv.delete(key, draft);
         draft.executed = draft.kvChanges.length > 0;
         break;
+      case 'compact':
+        draft.executed = this.#kv.compact();
+        break;
       case 'trim':
         this.#logs.trimKept(command.log, command.before, draft);
         draft.executed = draft.files.length > 0;

@@ -13,6 +13,7 @@
  *   9 request that tells the time := timeMs varint, then a request as 3 or 8, with its tag
  *  10 trim          := log varint (its id), before varint
  *  11 expire-keys   := timeMs varint
+ *  12 compact       := nothing
  *   silent          := count varint, count × (lock text, session varint, owner varint)
  *
  * Torn or flipped bytes are found before a command is decoded, by the checksum of the replicated log.
@@ -44,6 +45,7 @@ const TAGS = {
   'pass-over': 6,
   trim: 10,
   'expire-keys': 11,
+  compact: 12,
 } as const satisfies Record<Command['type'], number>;
 
 /** The tags for sessions that have a table of open requests. */
@@ -65,6 +67,7 @@ export function versionOf(command: Command): number {
   if (command.type === 'request' && isOfFifth(command.operation)) return 5;
   if (
     command.type === 'expire-keys' ||
+    command.type === 'compact' ||
     (command.type === 'open-session' && command.profile === 'named-lease')
   )
     return 5;
@@ -164,6 +167,8 @@ export function encodeCommand(command: Command): Uint8Array {
     case 'trim':
       writer.varint(command.log).varint(command.before);
       break;
+    case 'compact':
+      break;
     case 'expire-keys':
       writer.varint(command.timeMs);
       break;
@@ -219,6 +224,8 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
       return { type: 'trim', log: reader.varint(), before: reader.varint() };
     case TAGS['expire-keys']:
       return { type: 'expire-keys', timeMs: reader.varint() };
+    case TAGS.compact:
+      return { type: 'compact' };
     case TIME_TAG: {
       const timeMs = reader.varint();
       const inner = reader.u8();

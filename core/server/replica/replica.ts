@@ -244,6 +244,10 @@ export class Replica {
     return this.#appliedIndex;
   }
 
+  get isAnyDiskShort(): boolean {
+    return this.#room.isAnyShort;
+  }
+
   /** How late this server's timers ring. */
   get lagMs(): number {
     return this.#ticker.lagMs;

@@ -129,6 +129,12 @@ export class Room {
     return raft.progress(node)?.disk.roomy === false || (isFresh && report.bytes < costOf(MESSAGE_BYTES_MAX));
   }
 
+  /** Whether this leader's disk or a follower's may have no room for the largest entry. */
+  get isAnyShort(): boolean {
+    const { members } = this.#options.raft.configuration;
+    return this.#ownBytes() < costOf(MESSAGE_BYTES_MAX) || members.some(({ node }) => this.isShort(node));
+  }
+
   /** Called regularly. A follower that is short of room reports it to the leader. */
   tick(): void {
     const { raft, self, send } = this.#options;

@@ -20,6 +20,7 @@ import type { Telemetry } from '../telemetry.ts';
 import { Backups } from './backups.ts';
 import { ClientNames } from './client-names.ts';
 import { ClientService } from './client-service.ts';
+import { Compactor } from './compactor.ts';
 import { EarlyReleases } from './early-releases.ts';
 import { Faults } from './faults.ts';
 import { Incidents } from './incidents.ts';
@@ -62,6 +63,7 @@ export class Service {
   readonly #turnedAway: TurnedAway;
   readonly #trimmer: Trimmer;
   readonly #timekeeper: Timekeeper;
+  readonly #compactor: Compactor;
   readonly #guard: RequestGuard;
   readonly #usedLeases = new UsedLeases();
 
@@ -86,25 +88,17 @@ export class Service {
     this.#longAnswers = new LongAnswers(endpoint, counters);
     const send = (to: Remote, message: Uint8Array): void => this.#longAnswers.reply(to, message);
     this.#guard = new RequestGuard({ send, counters, logger, clock });
-    this.reads = new Reads({
-      guard: this.#guard,
-      ...replica.offer,
-      storage,
-      clusterId: server.clusterId,
-      onDamage: (problem) => replica.policy.handOverDamaged(problem),
-      leases: this.keeper.leases,
-      isReleased: (token) => early.isAcknowledged(token),
-      memory,
-      names: this.#names,
-      clock: patience,
-      counters,
-      logger,
-    });
+    this.reads = this.#makeReads();
     const hands = server.faultHands ?? null;
     this.#faults = new Faults({ hands, clock, logger, self: node, configuration: () => raft.configuration });
     this.#requests = this.#makeRequests();
     this.#trimmer = new Trimmer({ ...this.#offer, storage, clock: patience, time: this.#time });
     this.#timekeeper = new Timekeeper({ ...this.#offer, clock: patience, time: this.#time });
+    this.#compactor = new Compactor({
+      ...this.#offer,
+      clock: patience,
+      isAnyDiskShort: () => replica.isAnyDiskShort,
+    });
     this.serving = new Serving({
       self: node,
       raft,
@@ -119,6 +113,7 @@ export class Service {
         this.#requests,
         this.#trimmer,
         this.#timekeeper,
+        this.#compactor,
         replica.membership,
         replica.snapshots,
       ],
@@ -138,6 +133,25 @@ export class Service {
     const proposed = this.early.propose(command, growing);
     if ('index' in proposed) this.#trimmer.proposed(command, proposed.index);
     return proposed;
+  }
+
+  #makeReads(): Reads {
+    const { server, replica, counters, patience } = this.#options;
+    const { storage, logger } = server;
+    return new Reads({
+      guard: this.#guard,
+      ...replica.offer,
+      storage,
+      clusterId: server.clusterId,
+      onDamage: (problem) => replica.policy.handOverDamaged(problem),
+      leases: this.keeper.leases,
+      isReleased: (token) => this.early.isAcknowledged(token),
+      memory: this.#memory,
+      names: this.#names,
+      clock: patience,
+      counters,
+      logger,
+    });
   }
 
   #makeKeeper(): LeaseKeeper {
@@ -214,6 +228,7 @@ export class Service {
     this.#names.keep((session) => machine.hasSession(session));
     this.serving.begin(index);
     this.#trimmer.startServing();
+    this.#compactor.startServing();
     this.#timekeeper.schedule();
   }
 
@@ -242,6 +257,7 @@ export class Service {
     this.reads.stopServing();
     this.#trimmer.stopServing();
     this.#timekeeper.stopServing();
+    this.#compactor.stopServing();
     this.#faults.stop();
   }
 }
