@@ -113,7 +113,7 @@ export class Workload {
         // With its headers, such a request just fits one datagram or just does not.
         return prng.between(1_080, 1_240);
       case 'fragments':
-        return prng.between(1_300, 4_000);
+        return prng.between(1_300, Math.min(limit, 4_000));
       case 'limit':
         return limit - prng.between(0, 2);
     }

@@ -7,7 +7,7 @@ const MUTATIONS: readonly Mistake[] = [
     title: 'a large request that is freed before its refusal is confirmed',
     file: 'core/server/server.ts',
     from: 'this.#service.receive(remote, message));',
-    to: '{ this.#service.receive(remote, message); if (message.length === message.buffer.byteLength) message.buffer.transfer(0); });',
+    to: '{ this.#service.receive(remote, message); if (message.length > 0 && message.length === message.buffer.byteLength) message.buffer.transfer(0); });',
     within: 1_000,
   },
   {
