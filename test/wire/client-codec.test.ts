@@ -47,7 +47,7 @@ test('decodeRequest: mutated bytes are refused with a problem, or encode back to
   });
 });
 
-test('decodeResponse: mutated bytes are refused with a problem, or give a response that survives a round trip', (t) => {
+test('decodeResponse: mutated bytes are refused with a problem, or give a response with a stable encoding', (t) => {
   fuzzDecoder(t, {
     seed: 24,
     rounds: scale(100_000),

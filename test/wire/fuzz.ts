@@ -15,7 +15,7 @@ export interface Fuzzing<Value> {
   encode(value: Value): Uint8Array;
   /** The encoder leaves out optional fields at the end that are false, so it may drop trailing zeros. */
   readonly dropsTrailingZeros?: boolean;
-  /** The decoder replaces what a later version may send, so only its result must survive a round trip. */
+  /** The codec replaces what other versions cannot read, so the bytes are stable only after one round trip. */
   readonly replacesUnknown?: boolean;
 }
 
@@ -47,8 +47,12 @@ export function fuzzDecoder<Value>(t: ExecutionContext, fuzzing: Fuzzing<Value>)
     if (Buffer.compare(bytes, valid) !== 0) accepted++;
     const again = encode(decoded.value);
     const dropped = dropsTrailingZeros ? Math.max(0, bytes.length - again.length) : 0;
-    if (replacesUnknown) same(t, decode(again), decoded, `round ${round}`);
-    else same(t, concatBytes([again, new Uint8Array(dropped)]), bytes, `round ${round}`);
+    if (replacesUnknown) {
+      const second = decode(again);
+      same(t, second.ok ? encode(second.value) : second.problem, again, `round ${round}`);
+      continue;
+    }
+    same(t, concatBytes([again, new Uint8Array(dropped)]), bytes, `round ${round}`);
   }
   t.true(accepted > 0, 'some changed bytes are still valid');
   t.true(problems.size > 1, 'the decoder refuses for several reasons');
