@@ -1,2 +1,2 @@
 // Tries many more seeds.
-import './record-faults.test.ts';
+import './record-faults.integration.ts';
