@@ -35,64 +35,248 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterable, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping, Sequence
 from typing import Any, Generic, NamedTuple, Protocol, TYPE_CHECKING, TypeVar, Union, cast
 from urllib.parse import quote, urlsplit
 
 
 # ----------------------------------------------------------------------------------------------------------------------
-# Checks the caller's arguments and encodes them for a request.
+# How the client waits: by blocking the thread, or on an asyncio event loop.
+#
+# All logic is written once, as coroutines that wait only through a Runtime. The blocking runtime never suspends a
+# coroutine, so `run_blocking` completes it in one step, without an event loop.
 
-def body_of(data: object, name: str) -> bytes:
-    if isinstance(data, str):
-        return data.encode("utf-8")
-    if isinstance(data, (bytes, bytearray, memoryview)):
-        return bytes(data)
-    raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
+T = TypeVar("T")
 
-
-def milliseconds_of(seconds: float, name: str) -> int:
-    if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
-        raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
-    if not 0 <= seconds < math.inf:
-        raise ValueError(f"{name} must be a finite number of seconds from 0, not {seconds}")
-    return round(seconds * 1000)
+# Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
+_WAIT_MAX_S = 86_400.0
+_BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
 
 
-def duration_of(seconds: float | None, name: str) -> str | None:
-    return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
+def now() -> float:
+    """Monotonic seconds. On Linux they include a suspend, during which leases keep expiring."""
+    return time.monotonic() if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
 
 
-def condition_of(revision: int | None) -> dict[str, str]:
-    if revision is None:
-        return {}
-    return {"If-None-Match": "*"} if revision == 0 else {"If-Match": f'"{operator.index(revision)}"'}
+def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return cast(T, end.value)
+    raise AssertionError("a coroutine of the blocking runtime was suspended")
 
 
-def path_of(collection: str, name: str) -> str:
-    """The path of a key, log or lock."""
-    if not isinstance(name, str):
-        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
-    # Some proxies refuse an encoded slash, and others rewrite "a//b" and "a/../b". So only such keys encode theirs.
-    keeps_slashes = collection == "kv" and {"", ".", ".."}.isdisjoint(name.split("/"))
-    return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
+class PerProcess(Generic[T]):
+    """State that a forked child must not share with its parent. The child gets a new value."""
+
+    def __init__(self, create: Callable[[], T]) -> None:
+        self._create = create
+        self._values = {os.getpid(): create()}
+
+    def get(self) -> T:
+        pid = os.getpid()
+        if pid not in self._values:
+            self._values.setdefault(pid, self._create())
+            for other in set(self._values) - {pid}:
+                self._values.pop(other, None)
+        return self._values[pid]
 
 
-def with_query(path: str, query: Mapping[str, object]) -> str:
-    """Appends parameters. None and False are left out."""
-    for name, value in query.items():
-        if value is not None and value is not False:
-            text = "true" if value is True else quote(str(value), safe="")
-            path += f"{'&' if '?' in path else '?'}{name}={text}"
-    return path
+class Flag(Protocol):
+    """An event that is set once, from any thread."""
+
+    def set(self) -> None: ...
+    async def wait(self, timeout: float) -> None: ...
 
 
-def header_lines(headers: Mapping[str, str]) -> bytes:
-    for name, value in headers.items():
-        if not value.isprintable():
-            # The value may be a secret, so the message leaves it out.
-            raise ValueError(f"the value for the header {name} contains a control character")
-    return "".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode("utf-8")
+class Runtime(Protocol):
+    def flag(self) -> Flag: ...
+    def caller(self) -> object:
+        """Identifies the current thread or task."""
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None: ...
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        """Runs `cleanup` to its end, even if the caller is cancelled."""
+
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        """Runs `work`. If the caller is cancelled, `work` gets so many seconds to end first."""
+
+    async def sleep(self, seconds: float) -> None: ...
+    async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        """Waits until the socket is readable or writable. Returns False after the timeout."""
+
+
+class _ThreadFlag:
+    def __init__(self) -> None:
+        self._event = threading.Event()
+
+    def set(self) -> None:
+        self._event.set()
+
+    async def wait(self, timeout: float) -> None:
+        self._event.wait(min(timeout, _WAIT_MAX_S))
+
+
+class BlockingRuntime:
+    def flag(self) -> Flag:
+        return _ThreadFlag()
+
+    def caller(self) -> object:
+        return threading.get_ident()
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
+        threading.Thread(target=run_blocking, args=(work,), name=name, daemon=True).start()
+
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        return await cleanup
+
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        return await work
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
+
+    async def resolve(self, host: str, port: int) -> Sequence[Any]:
+        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        timeout = min(timeout, _WAIT_MAX_S)
+        if not hasattr(select, "poll"):
+            return any(select.select([] if writing else [sock], [sock] if writing else [], [sock], timeout))
+        poll = select.poll()
+        poll.register(sock, select.POLLOUT if writing else select.POLLIN)
+        return bool(poll.poll(timeout * 1000))
+
+
+def _settle(future: asyncio.Future[bool], result: bool) -> None:
+    if not future.done():
+        future.set_result(result)
+
+
+def ignore_outcome(task: asyncio.Future[Any]) -> None:
+    """Keeps asyncio from logging the exception of a task that nothing awaits."""
+    if not task.cancelled():
+        task.exception()
+
+
+class _LoopFlag:
+    def __init__(self) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._future: asyncio.Future[bool] = self._loop.create_future()
+
+    def set(self) -> None:
+        with contextlib.suppress(RuntimeError):  # The loop is closed, so nothing waits.
+            self._loop.call_soon_threadsafe(_settle, self._future, True)
+
+    async def wait(self, timeout: float) -> None:
+        await asyncio.wait([self._future], timeout=min(timeout, _WAIT_MAX_S))
+
+
+class AsyncioRuntime:
+    """Sockets are registered with the loop only while a task waits, so a client outlives any one loop."""
+
+    def __init__(self) -> None:
+        self._tasks: set[asyncio.Task[Any]] = set()
+
+    def flag(self) -> Flag:
+        return _LoopFlag()
+
+    def caller(self) -> object:
+        return asyncio.current_task()
+
+    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
+        self._start(work).set_name(name)
+
+    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
+        return await asyncio.shield(self._start(cleanup))
+
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        task = self._start(work)
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            task.add_done_callback(ignore_outcome)
+            try:
+                await asyncio.wait([task], timeout=seconds)
+            finally:
+                task.cancel()
+            raise
+        return task.result()
+
+    def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)  # The loop keeps only weak references.
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def resolve(self, host: str, port: int) -> Sequence[Any]:
+        # A numeric address skips the loop's thread pool, which the program may keep busy.
+        with contextlib.suppress(socket.gaierror):
+            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        return await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
+
+    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
+        loop = asyncio.get_running_loop()
+        add, remove = (loop.add_writer, loop.remove_writer) if writing else (loop.add_reader, loop.remove_reader)
+        future: asyncio.Future[bool] = loop.create_future()
+        descriptor = sock.fileno()
+        add(descriptor, _settle, future, True)
+        timer = loop.call_later(min(timeout, _WAIT_MAX_S), _settle, future, False)
+        try:
+            return await future
+        finally:
+            timer.cancel()
+            remove(descriptor)
+
+
+# ----------------------------------------------------------------------------------------------------------------------
+# The asynchronous iterator of followers and watchers. Unlike an async generator, it survives a cancellation.
+
+class AsyncStream(Generic[T]):
+    """A cancelled wait, such as a timeout of asyncio.wait_for, loses nothing: the next one gets the item."""
+
+    def __init__(self, read: Callable[[], Coroutine[Any, Any, T]], close: Callable[[], None]) -> None:
+        self._read = read
+        self._close = close
+        self._reading: asyncio.Task[T] | None = None
+        self._is_closed = False
+
+    def __aiter__(self) -> AsyncStream[T]:
+        return self
+
+    async def __anext__(self) -> T:
+        while not self._is_closed:
+            if self._reading is None:
+                self._reading = asyncio.create_task(self._read())
+                self._reading.add_done_callback(ignore_outcome)
+            reading = self._reading
+            await asyncio.wait([reading])
+            if reading is self._reading:  # Otherwise another task has taken this item, or closed the stream.
+                self._reading = None
+                return reading.result()
+        raise StopAsyncIteration
+
+    async def aclose(self) -> None:
+        """Closes the connection and ends the iteration."""
+        self._stop()
+
+    def _stop(self) -> None:
+        self._is_closed = True
+        reading, self._reading = self._reading, None
+        close = self._close
+        if reading is None or reading.done():
+            close()
+            return
+        # The socket must stay open until the task has unregistered it from the loop.
+        reading.add_done_callback(lambda _: close())
+        with contextlib.suppress(RuntimeError):  # The loop is closed.
+            reading.get_loop().call_soon_threadsafe(reading.cancel)
+
+    __del__ = _stop
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -165,171 +349,66 @@ def refusal(problem: Mapping[str, Any]) -> Error:
 
 
 # ----------------------------------------------------------------------------------------------------------------------
-# How the client waits: by blocking the thread, or on an asyncio event loop.
-#
-# All logic is written once, as coroutines that wait only through a Runtime. The blocking runtime never suspends a
-# coroutine, so `run_blocking` completes it in one step, without an event loop.
+# Checks the caller's arguments and encodes them for a request.
 
-T = TypeVar("T")
-
-# Longer waits overflow the system calls. Callers that wait longer check their condition in a loop.
-_WAIT_MAX_S = 86_400.0
-_BOOTTIME: int | None = getattr(time, "CLOCK_BOOTTIME", None)
+def body_of(data: object, name: str) -> bytes:
+    if isinstance(data, str):
+        return data.encode("utf-8")
+    if isinstance(data, (bytes, bytearray, memoryview)):
+        return bytes(data)
+    raise TypeError(f"{name} must be str or bytes, not {type(data).__name__}")
 
 
-def now() -> float:
-    """Monotonic seconds. On Linux they include a suspend, during which leases keep expiring."""
-    return time.monotonic() if _BOOTTIME is None else time.clock_gettime(_BOOTTIME)
+def milliseconds_of(seconds: float, name: str) -> int:
+    if isinstance(seconds, bool) or not hasattr(seconds, "__float__"):
+        raise TypeError(f"{name} must be a number of seconds, not {type(seconds).__name__}")
+    if not 0 <= seconds < math.inf:
+        raise ValueError(f"{name} must be a finite number of seconds from 0, not {seconds}")
+    return round(seconds * 1000)
 
 
-def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
-    try:
-        coroutine.send(None)
-    except StopIteration as end:
-        return cast(T, end.value)
-    raise AssertionError("a coroutine of the blocking runtime was suspended")
+def duration_of(seconds: float | None, name: str) -> str | None:
+    return None if seconds is None else f"{milliseconds_of(seconds, name)}ms"
 
 
-class PerProcess(Generic[T]):
-    """State that a forked child must not share with its parent. The child gets a new value."""
-
-    def __init__(self, create: Callable[[], T]) -> None:
-        self._create = create
-        self._values = {os.getpid(): create()}
-
-    def get(self) -> T:
-        pid = os.getpid()
-        if pid not in self._values:
-            self._values.setdefault(pid, self._create())
-            for other in set(self._values) - {pid}:
-                self._values.pop(other, None)
-        return self._values[pid]
+def condition_of(revision: int | None) -> dict[str, str]:
+    if revision is None:
+        return {}
+    return {"If-None-Match": "*"} if revision == 0 else {"If-Match": f'"{operator.index(revision)}"'}
 
 
-class Flag(Protocol):
-    """An event that is set once, from any thread."""
-
-    def set(self) -> None: ...
-    async def wait(self, timeout: float) -> None: ...
+def has_dot_segment(name: str) -> bool:
+    """A proxy may resolve "." and ".." in a path, even encoded ones, and so send the request to another route."""
+    return isinstance(name, str) and not {".", ".."}.isdisjoint(name.split("/"))
 
 
-class Runtime(Protocol):
-    def flag(self) -> Flag: ...
-    def caller(self) -> object:
-        """Identifies the current thread or task."""
-
-    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None: ...
-    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
-        """Runs `cleanup` to its end, even if the caller is cancelled."""
-
-    async def sleep(self, seconds: float) -> None: ...
-    async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
-    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
-        """Waits until the socket is readable or writable. Returns False after the timeout."""
+def path_of(collection: str, name: str) -> str:
+    """The path of a key, log or lock."""
+    if not isinstance(name, str):
+        raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
+    if not name or has_dot_segment(name):
+        reason = "bad-key" if collection == "kv" else "bad-name"
+        raise Error(own_problem(reason, f"{name!r} is not a valid name of a key, log or lock", 400))
+    # Some proxies refuse an encoded slash, and others merge two slashes. So only keys with such a pair encode theirs.
+    keeps_slashes = collection == "kv" and "" not in name.split("/")
+    return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
 
 
-class _ThreadFlag:
-    def __init__(self) -> None:
-        self._event = threading.Event()
-
-    def set(self) -> None:
-        self._event.set()
-
-    async def wait(self, timeout: float) -> None:
-        self._event.wait(min(timeout, _WAIT_MAX_S))
+def with_query(path: str, query: Mapping[str, object]) -> str:
+    """Appends parameters. None and False are left out."""
+    for name, value in query.items():
+        if value is not None and value is not False:
+            text = "true" if value is True else quote(str(value), safe="")
+            path += f"{'&' if '?' in path else '?'}{name}={text}"
+    return path
 
 
-class BlockingRuntime:
-    def flag(self) -> Flag:
-        return _ThreadFlag()
-
-    def caller(self) -> object:
-        return threading.get_ident()
-
-    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
-        threading.Thread(target=run_blocking, args=(work,), name=name, daemon=True).start()
-
-    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
-        return await cleanup
-
-    async def sleep(self, seconds: float) -> None:
-        time.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-
-    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
-        timeout = min(timeout, _WAIT_MAX_S)
-        if not hasattr(select, "poll"):
-            return any(select.select([] if writing else [sock], [sock] if writing else [], [sock], timeout))
-        poll = select.poll()
-        poll.register(sock, select.POLLOUT if writing else select.POLLIN)
-        return bool(poll.poll(timeout * 1000))
-
-
-def _settle(future: asyncio.Future[bool], result: bool) -> None:
-    if not future.done():
-        future.set_result(result)
-
-
-class _LoopFlag:
-    def __init__(self) -> None:
-        self._loop = asyncio.get_running_loop()
-        self._future: asyncio.Future[bool] = self._loop.create_future()
-
-    def set(self) -> None:
-        with contextlib.suppress(RuntimeError):  # The loop is closed, so nothing waits.
-            self._loop.call_soon_threadsafe(_settle, self._future, True)
-
-    async def wait(self, timeout: float) -> None:
-        await asyncio.wait([self._future], timeout=min(timeout, _WAIT_MAX_S))
-
-
-class AsyncioRuntime:
-    """Sockets are registered with the loop only while a task waits, so a client outlives any one loop."""
-
-    def __init__(self) -> None:
-        self._tasks: set[asyncio.Task[Any]] = set()
-
-    def flag(self) -> Flag:
-        return _LoopFlag()
-
-    def caller(self) -> object:
-        return asyncio.current_task()
-
-    def spawn(self, work: Coroutine[Any, Any, None], name: str) -> None:
-        self._start(work).set_name(name)
-
-    async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
-        return await asyncio.shield(self._start(cleanup))
-
-    def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        task = asyncio.create_task(work)
-        self._tasks.add(task)  # The loop keeps only weak references.
-        task.add_done_callback(self._tasks.discard)
-        return task
-
-    async def sleep(self, seconds: float) -> None:
-        await asyncio.sleep(seconds)
-
-    async def resolve(self, host: str, port: int) -> Sequence[Any]:
-        # A numeric address skips the loop's thread pool, which the program may keep busy.
-        with contextlib.suppress(socket.gaierror):
-            return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-        return await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
-
-    async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
-        loop = asyncio.get_running_loop()
-        add, remove = (loop.add_writer, loop.remove_writer) if writing else (loop.add_reader, loop.remove_reader)
-        future: asyncio.Future[bool] = loop.create_future()
-        descriptor = sock.fileno()
-        add(descriptor, _settle, future, True)
-        timer = loop.call_later(min(timeout, _WAIT_MAX_S), _settle, future, False)
-        try:
-            return await future
-        finally:
-            timer.cancel()
-            remove(descriptor)
+def header_lines(headers: Mapping[str, str]) -> bytes:
+    for name, value in headers.items():
+        if not value.isprintable():
+            # The value may be a secret, so the message leaves it out.
+            raise ValueError(f"the value for the header {name} contains a control character")
+    return "".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode("utf-8")
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -945,8 +1024,19 @@ for line in sys.stdin.buffer:
     else:
         leases.pop(lease, None)
 if leases:
-    import http.client, json, signal, ssl
+    import http.client, json, os, signal, ssl, time
     signal.alarm(20)
+    # The pipe also closes if a living holder closes all its descriptors. The alarm then ends this wait.
+    while True:
+        try:
+            os.kill(int(sys.argv[1]), 0)
+            if open("/proc/" + sys.argv[1] + "/stat", "rb").read().rpartition(b") ")[2][:1] == b"Z":
+                break
+        except ProcessLookupError:
+            break
+        except OSError:
+            pass
+        time.sleep(0.01)
 for lease, where in leases.items():
     addresses, headers, cafile = json.loads(where)
     for host, port, is_tls, _, prefix in addresses * 2:
@@ -972,6 +1062,7 @@ class Watchdog:
         self._has_started = False
         # The read end stays open too, so that a write never raises SIGPIPE.
         self._pipe: tuple[int, int] | None = None
+        self._inode = 0
 
     def register(self, lease: str, gateways: Gateways) -> None:
         with self._mutex:
@@ -990,7 +1081,8 @@ class Watchdog:
         """A child that kept the pipe open would hide its parent's death."""
         for descriptor in self._pipe or ():
             with contextlib.suppress(OSError):
-                os.close(descriptor)
+                if os.fstat(descriptor).st_ino == self._inode:
+                    os.close(descriptor)
         self._mutex, self._has_started, self._pipe = threading.Lock(), False, None
 
     def _start(self) -> None:
@@ -998,9 +1090,21 @@ class Watchdog:
         is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
         if os.name != "posix" or not is_python or getattr(sys, "frozen", False):
             return
-        command = ["/bin/sh", "-c", _DETACH, "sh", sys.executable, "-I", "-S", "-c", _WATCHDOG_PROGRAM]
+        command = [
+            "/bin/sh",
+            "-c",
+            _DETACH,
+            "sh",
+            sys.executable,
+            "-I",
+            "-S",
+            "-c",
+            _WATCHDOG_PROGRAM,
+            str(os.getpid()),
+        ]
         try:
             self._pipe = reader, writer = os.pipe()
+            self._inode = os.fstat(writer).st_ino
             os.set_blocking(writer, False)
             null = subprocess.DEVNULL
             subprocess.run(command, stdin=reader, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True)
@@ -1010,7 +1114,9 @@ class Watchdog:
     def _write(self, line: str) -> None:
         if self._pipe is not None:
             with contextlib.suppress(OSError):
-                os.write(self._pipe[1], line.encode())
+                # A program that closed all its descriptors may have reused the number.
+                if os.fstat(self._pipe[1]).st_ino == self._inode:
+                    os.write(self._pipe[1], line.encode())
 
 
 WATCHDOG = Watchdog()
@@ -1124,20 +1230,24 @@ class Lease:
 
     async def _wait_in_queue(self, until: float) -> bool:
         timeout = self._gateways.settings.timeout
-        has_ended = False
+        has_ended = is_queued = False
         while True:
             # The TTL counts from the start of the request, so a short poll leaves most of it.
-            wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S))
+            wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S)) if is_queued else 0
             deadline = min(now() + wait + timeout, max(until, now()) + _FAILOVER_S)
             try:
-                grant = await self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+                sending = self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+                # The request that creates the lease does not wait, so a cancellation can let it end. A release that
+                # overtook it would find nothing, and the lock would then be held by nobody.
+                grant = await (sending if is_queued else self._gateways.runtime.linger(sending, _FAILOVER_S))
             except Error as error:
                 if error.reason not in ("lease-ended", "waiter-not-heard") or (has_ended and now() >= until):
                     raise
                 # The lease expired during a pause or an outage. A new one queues again.
-                has_ended = True
+                has_ended, is_queued = True, False
                 await self._replace()
                 continue
+            is_queued = True
             if grant.token is None:
                 if now() >= until:
                     return False
@@ -1430,6 +1540,10 @@ class BaseLock:
             raise LockLost(dict(loss, mayHaveHappened=False))
         if lease is None or lease.is_released:
             raise ValueError(f'lock "{self.name}" is not held: acquire it first')
+
+    @property
+    def _is_released(self) -> bool:
+        return self._lease is None or self._lease.is_released
 
     def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
         """The servers have refused a write with this fencing token."""
@@ -1724,7 +1838,7 @@ class Operations:
         self._gateways = gateways
         self._writer = Writer(gateways)
 
-    # Keys
+    # Keys. Those that are not safe in a path travel in a query or a body.
 
     async def get(self, key: str, *, stale: bool = False) -> str | None:
         """The value of a key, or None. With `stale`, any server may respond from its own, possibly older state."""
@@ -1732,6 +1846,8 @@ class Operations:
 
     async def entry(self, key: str, *, stale: bool = False) -> Entry:
         """The value and the revision of a key; (None, 0) if it is absent."""
+        if has_dot_segment(key):
+            return (await self.entries(key, stale=stale)).get(key, Entry(None, 0))
         request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
         try:
             return await self._gateways.send(request, _entry_of)
@@ -1763,6 +1879,9 @@ class Operations:
         With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
         `lock` ends. A key with a `ttl` is deleted after so many seconds.
         """
+        if has_dot_segment(key):
+            write = Put(key, value, revision, bound, ttl)
+            return (await self.transaction([write], lock, idempotency_key=idempotency_key))[0]
         target = with_query(path_of("kv", key), {"bound": bool(bound), "ttl": duration_of(ttl, "ttl")})
         request = Request("PUT", target, condition_of(revision), body_of(value, "value"))
         return int(await self._write(request, "revision", lock, idempotency_key))
@@ -1771,6 +1890,8 @@ class Operations:
         self, key: str, number: int = 1, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
     ) -> int | Any:
         """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read."""
+        if has_dot_segment(key):
+            return (await self.transaction([Add(key, number)], lock, idempotency_key=idempotency_key))[0]
         request = Request("POST", with_query(path_of("kv", key), {"add": str(number)}))
         return await self._write(request, "value", lock, idempotency_key)
 
@@ -1783,8 +1904,8 @@ class Operations:
         idempotency_key: str | None = None,
     ) -> None:
         """Deletes a key, or raises NotFound. With `revision`, the key must have that revision."""
-        if revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
-            await self.transaction([Delete(key, 0)], lock, idempotency_key=idempotency_key)
+        if has_dot_segment(key) or revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
+            await self.transaction([Delete(key, revision)], lock, idempotency_key=idempotency_key)
             return
         request = Request("DELETE", path_of("kv", key), condition_of(revision))
         await self._write(request, "revision", lock, idempotency_key)
@@ -1955,6 +2076,8 @@ class KeyWatcher:
     """
 
     def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str]) -> None:
+        if isinstance(known, str):
+            raise TypeError("known must be a collection of keys, not one str")
         self._operations = operations
         self._prefix = prefix
         # For each key that the caller knows, a fingerprint of its last change.
@@ -2010,63 +2133,71 @@ class BaseSemaphore(Generic[L]):
     """What Semaphore and AsyncSemaphore share."""
 
     def __init__(self, new_slot: Callable[[], L], runtime: Runtime) -> None:
-        self.name = new_slot().name
+        first = new_slot()
+        if first._options.slots is None:
+            raise TypeError("slots must be an integer, not None")
+        self.name = first.name
         self._new_slot = new_slot
         self._runtime = runtime
         self._mutex = PerProcess(threading.Lock)
-        self._held: list[tuple[object, L]] = []
+        # Slots with their callers. They are kept apart, so that `release` never ends another caller's `with` block.
+        self._acquired: list[tuple[object, L]] = []
+        self._entered: list[tuple[object, L]] = []
 
-    def _add(self, slot: L) -> L:
+    def _add(self, held: list[tuple[object, L]], slot: L) -> L:
         with self._mutex.get():
-            self._held.append((self._runtime.caller(), slot))
+            # A caller may have released its slot directly.
+            self._acquired[:] = [one for one in self._acquired if not one[1]._is_released]
+            held.append((self._runtime.caller(), slot))
         return slot
 
-    def _take(self) -> L:
-        """The caller's newest slot. A caller without one releases the oldest slot of this object."""
+    def _take(self, held: list[tuple[object, L]], slot: L | None = None) -> L:
+        """The given slot, or else the caller's newest, or else the oldest."""
         caller = self._runtime.caller()
         with self._mutex.get():
-            if not self._held:
+            self._acquired[:] = [one for one in self._acquired if not one[1]._is_released]
+            fitting = [at for at, (_, one) in enumerate(held) if slot in (None, one)]
+            if not fitting:
                 raise RuntimeError(f'cannot release semaphore "{self.name}": it is not acquired')
-            own = (at for at, (owner, _) in enumerate(self._held) if owner == caller)
-            return self._held.pop(max(own, default=0))[1]
+            return held.pop(max((at for at in fitting if held[at][0] == caller), default=fitting[0]))[1]
 
 
 class Semaphore(BaseSemaphore[Lock]):
     """Made by `Client.semaphore`. Threads may share it; `with` yields the slot as a Lock."""
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> Lock | None:
-        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(slot) if slot.acquire(blocking, timeout) else None
+        return self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None
 
-    def release(self) -> None:
-        """Releases the calling thread's slot. Raises like `Lock.release`."""
-        self._take().release()
+    def release(self, slot: Lock | None = None) -> None:
+        """Releases a slot from `acquire`: by default the calling thread's, or else the oldest."""
+        self._take(self._acquired, slot).release()
 
     def __enter__(self) -> Lock:
-        return self._add(self._new_slot().__enter__())
+        return self._add(self._entered, self._new_slot().__enter__())
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self._take().__exit__(kind)
+        self._take(self._entered).__exit__(kind)
 
 
 class AsyncSemaphore(BaseSemaphore[AsyncLock]):
     """Made by `AsyncClient.semaphore`. Tasks may share it; `async with` yields the slot as an AsyncLock."""
 
     async def acquire(self, blocking: bool = True, timeout: float | None = None) -> AsyncLock | None:
-        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(slot) if await slot.acquire(blocking, timeout) else None
+        return self._add(self._acquired, slot) if await slot.acquire(blocking, timeout) else None
 
-    async def release(self) -> None:
-        """Releases the calling task's slot. Raises like `AsyncLock.release`."""
-        await self._take().release()
+    async def release(self, slot: AsyncLock | None = None) -> None:
+        """Releases a slot from `acquire`: by default the calling task's, or else the oldest."""
+        await self._take(self._acquired, slot).release()
 
     async def __aenter__(self) -> AsyncLock:
-        return self._add(await self._new_slot().__aenter__())
+        return self._add(self._entered, await self._new_slot().__aenter__())
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await self._take().__aexit__(kind)
+        await self._take(self._entered).__aexit__(kind)
 
 
 # ----------------------------------------------------------------------------------------------------------------------
@@ -2088,27 +2219,17 @@ class AsyncClient(Operations):
         super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()))
         self._has_watchdog = watchdog
 
-    async def watch(
-        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
-    ) -> AsyncGenerator[Change, None]:
+    def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
         watcher = KeyWatcher(self, prefix, since, known)
-        try:
-            while True:
-                yield await watcher.next()
-        finally:
-            watcher.stream.close()
+        return AsyncStream(watcher.next, watcher.stream.close)
 
-    async def follow(
+    def follow(
         self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
-    ) -> AsyncGenerator[Record, None]:
+    ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
         follower = LogFollower(self, log, after, last, start)
-        try:
-            while True:
-                yield await follower.next()
-        finally:
-            follower.stream.close()
+        return AsyncStream(follower.next, follower.stream.close)
 
     def lock(
         self,
@@ -2301,6 +2422,7 @@ __all__ = [
     "AsyncClient",
     "AsyncLock",
     "AsyncSemaphore",
+    "AsyncStream",
     "Change",
     "Client",
     "CompareAndSwap",

@@ -35,13 +35,12 @@ test('Python clients sustain 1,000 writes per second in every minute', async (t)
   });
   const before = cpu();
   const writers = Array.from({ length: PROCESSES }, async (_, at) => {
-    const urls = [...fleet.urls.slice(at), ...fleet.urls.slice(0, at)];
     const args = [
       join(import.meta.dirname, 'writer.py'),
       `writer-${at}`,
       seconds,
       OFFERED / PROCESSES,
-      ...urls,
+      ...fleet.urls,
     ];
     const running = startProgram(t, 'python3', args.map(String), { environment: { PYTHONPATH: folder } });
     const { code, stdout, stderr } = await running.ended;

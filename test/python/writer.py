@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 import bramble
 
 NAME, SECONDS, RATE, URLS = sys.argv[1], int(sys.argv[2]), float(sys.argv[3]), sys.argv[4:]
-THREADS = 8
+THREADS = 24
 
 client = bramble.Client(URLS)
 client.create_log(NAME)

@@ -105,3 +105,56 @@ def test_the_blocking_client_works_inside_a_coroutine(client: bramble.Client, na
         assert next(client.watch(name)).value == "v"
 
     asyncio.run(main())
+
+
+def test_a_cancelled_acquire_of_a_free_lock_leaves_no_holder(url: str, name: str) -> None:
+    async def main() -> None:
+        client = bramble.AsyncClient(url)
+
+        async def hold(number: int) -> None:
+            async with client.lock(f"{name}-{number}", ttl=3600):
+                await asyncio.Event().wait()
+
+        for number in range(20):
+            task = asyncio.create_task(hold(number))
+            await asyncio.sleep(number / 4000)
+            task.cancel()
+            await asyncio.wait([task])
+        async with client.lock(name):
+            assert [info.name for info in await client.locks() if info.name.startswith(name)] == [name]
+
+    asyncio.run(main())
+
+
+def test_a_release_from_another_task_spares_the_slots_of_with_blocks(url: str, name: str) -> None:
+    async def main() -> None:
+        semaphore = bramble.AsyncClient(url).semaphore(name, 3)
+        async with semaphore as entered:
+            first, second = [await asyncio.create_task(semaphore.acquire()) for _ in range(2)]
+            assert first
+            assert second
+            await semaphore.release(second)
+            assert (first.locked(), second.locked()) == (True, False)
+            await semaphore.release()
+            assert (entered.locked(), first.locked()) == (True, False)
+
+    asyncio.run(main())
+
+
+def test_a_follower_survives_timeouts(url: str, name: str) -> None:
+    async def main() -> None:
+        client = bramble.AsyncClient(url)
+        await client.create_log(name)
+        records = client.follow(name)
+        for text in "ab":
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(records.__anext__(), 0.05)
+            await client.append(name, text)
+            assert (await records.__anext__()).text == text
+        waiting = asyncio.create_task(records.__anext__())
+        await asyncio.sleep(0)
+        await records.aclose()
+        with pytest.raises(StopAsyncIteration):
+            await waiting
+
+    asyncio.run(main())

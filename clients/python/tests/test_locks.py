@@ -179,3 +179,14 @@ def test_an_interrupted_acquire_leaves_the_queue(client: bramble.Client, name: s
             client.lock(name, ttl=3600).acquire()
         assert lock_info(client, name).waiters == ()
     signal.signal(signal.SIGUSR1, previous)
+
+
+def test_a_holder_that_closes_its_descriptors_keeps_its_lock(url: str, name: str) -> None:
+    def holder() -> None:
+        client = bramble.Client(url)
+        client.lock(name, ttl=3600).acquire()
+        client.close()
+        os.closerange(3, 1024)
+        assert not client.lock(name).acquire(timeout=1)
+
+    in_child(holder)()

@@ -191,6 +191,8 @@ def test_a_bad_configuration_is_refused_without_the_secret(url: str, token: str 
         lambda client: client.put("k", "v", lock="name"),
         lambda client: client.put("k", "v", revision=1.5),
         lambda client: client.append("log", None),
+        lambda client: client.semaphore("a", None),
+        lambda client: next(client.watch(known="key")),
         lambda client: client.transaction([{"put": "k"}]),
         lambda client: client.transaction([bramble.Put("k", None)]),  # type: ignore[arg-type]
     ],
@@ -199,3 +201,13 @@ def test_an_argument_of_a_wrong_type_sends_nothing(fake: FakeGateway, call: Call
     with pytest.raises(TypeError):
         call(bramble.Client(fake.url))
     assert fake.seen == []
+
+
+def test_a_name_with_dot_segments_never_enters_a_path(fake: FakeGateway) -> None:
+    fake.script = [response(200, []), response(200, {"results": [1]})]
+    client, key = bramble.Client(fake.url), "../logs/a"
+    assert (client.get(key), client.put(key, "v"), client.add(key)) == (None, 1, 1)
+    client.delete(key)
+    with pytest.raises(bramble.Error, match="not a valid name"):
+        client.delete_log("../locks/a")
+    assert {seen.target.partition("?")[0] for seen in fake.seen} == {"/v1/kv", "/v1/writes"}

@@ -12,6 +12,7 @@ AsyncClient has the same methods for asyncio. Both need only the standard librar
 """
 
 from ._async_client import AsyncClient
+from ._async_stream import AsyncStream
 from ._client import Client
 from ._errors import (
     AccessDenied,
@@ -36,6 +37,7 @@ __all__ = [
     "AsyncClient",
     "AsyncLock",
     "AsyncSemaphore",
+    "AsyncStream",
     "Change",
     "Client",
     "CompareAndSwap",

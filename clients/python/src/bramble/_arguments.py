@@ -7,6 +7,8 @@ import operator
 from collections.abc import Mapping
 from urllib.parse import quote
 
+from ._errors import Error, own_problem
+
 
 def body_of(data: object, name: str) -> bytes:
     if isinstance(data, str):
@@ -34,12 +36,20 @@ def condition_of(revision: int | None) -> dict[str, str]:
     return {"If-None-Match": "*"} if revision == 0 else {"If-Match": f'"{operator.index(revision)}"'}
 
 
+def has_dot_segment(name: str) -> bool:
+    """A proxy may resolve "." and ".." in a path, even encoded ones, and so send the request to another route."""
+    return isinstance(name, str) and not {".", ".."}.isdisjoint(name.split("/"))
+
+
 def path_of(collection: str, name: str) -> str:
     """The path of a key, log or lock."""
     if not isinstance(name, str):
         raise TypeError(f"the name of a key, log or lock must be str, not {type(name).__name__}")
-    # Some proxies refuse an encoded slash, and others rewrite "a//b" and "a/../b". So only such keys encode theirs.
-    keeps_slashes = collection == "kv" and {"", ".", ".."}.isdisjoint(name.split("/"))
+    if not name or has_dot_segment(name):
+        reason = "bad-key" if collection == "kv" else "bad-name"
+        raise Error(own_problem(reason, f"{name!r} is not a valid name of a key, log or lock", 400))
+    # Some proxies refuse an encoded slash, and others merge two slashes. So only keys with such a pair encode theirs.
+    keeps_slashes = collection == "kv" and "" not in name.split("/")
     return f"/v1/{collection}/{quote(name, safe='/' if keeps_slashes else '')}"
 
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncGenerator, Callable, Iterable
+from collections.abc import Callable, Iterable
 
+from ._async_stream import AsyncStream
 from ._followers import KeyWatcher, LogFollower
 from ._gateways import Gateways
 from ._lock import AsyncLock
@@ -31,27 +32,17 @@ class AsyncClient(Operations):
         super().__init__(Gateways(Settings(gateways, token, timeout, cafile, name), AsyncioRuntime()))
         self._has_watchdog = watchdog
 
-    async def watch(
-        self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()
-    ) -> AsyncGenerator[Change, None]:
+    def watch(self, prefix: str = "", *, since: int | None = None, known: Iterable[str] = ()) -> AsyncStream[Change]:
         """Like `Client.watch`, for `async for`."""
         watcher = KeyWatcher(self, prefix, since, known)
-        try:
-            while True:
-                yield await watcher.next()
-        finally:
-            watcher.stream.close()
+        return AsyncStream(watcher.next, watcher.stream.close)
 
-    async def follow(
+    def follow(
         self, log: str, after: str | int | None = None, last: int | None = None, *, start: int | None = None
-    ) -> AsyncGenerator[Record, None]:
+    ) -> AsyncStream[Record]:
         """Like `Client.follow`, for `async for`."""
         follower = LogFollower(self, log, after, last, start)
-        try:
-            while True:
-                yield await follower.next()
-        finally:
-            follower.stream.close()
+        return AsyncStream(follower.next, follower.stream.close)
 
     def lock(
         self,

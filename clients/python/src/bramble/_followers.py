@@ -48,6 +48,8 @@ class KeyWatcher:
     """
 
     def __init__(self, operations: Operations, prefix: str, since: int | None, known: Iterable[str]) -> None:
+        if isinstance(known, str):
+            raise TypeError("known must be a collection of keys, not one str")
         self._operations = operations
         self._prefix = prefix
         # For each key that the caller knows, a fingerprint of its last change.

@@ -118,20 +118,24 @@ class Lease:
 
     async def _wait_in_queue(self, until: float) -> bool:
         timeout = self._gateways.settings.timeout
-        has_ended = False
+        has_ended = is_queued = False
         while True:
             # The TTL counts from the start of the request, so a short poll leaves most of it.
-            wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S))
+            wait = max(0.0, min(until - now(), self._options.ttl / 4, _LONG_POLL_MAX_S)) if is_queued else 0
             deadline = min(now() + wait + timeout, max(until, now()) + _FAILOVER_S)
             try:
-                grant = await self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+                sending = self._gateways.send(self._acquire_request(wait), _grant_of, deadline)
+                # The request that creates the lease does not wait, so a cancellation can let it end. A release that
+                # overtook it would find nothing, and the lock would then be held by nobody.
+                grant = await (sending if is_queued else self._gateways.runtime.linger(sending, _FAILOVER_S))
             except Error as error:
                 if error.reason not in ("lease-ended", "waiter-not-heard") or (has_ended and now() >= until):
                     raise
                 # The lease expired during a pause or an outage. A new one queues again.
-                has_ended = True
+                has_ended, is_queued = True, False
                 await self._replace()
                 continue
+            is_queued = True
             if grant.token is None:
                 if now() >= until:
                     return False

@@ -115,6 +115,10 @@ class BaseLock:
         if lease is None or lease.is_released:
             raise ValueError(f'lock "{self.name}" is not held: acquire it first')
 
+    @property
+    def _is_released(self) -> bool:
+        return self._lease is None or self._lease.is_released
+
     def _refused(self, token: int, problem: Mapping[str, Any]) -> None:
         """The servers have refused a write with this fencing token."""
         lease = self._lease

@@ -6,12 +6,12 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ._arguments import body_of, condition_of, duration_of, path_of, with_query
+from ._arguments import body_of, condition_of, duration_of, has_dot_segment, path_of, with_query
 from ._errors import Error, LockLost, NotFound, own_problem
 from ._gateways import Gateways, Request, Response
 from ._lock import BaseLock
 from ._results import Entry, Fence, LockInfo, LogInfo, Record, lock_info_from, log_info_from, record_from
-from ._transaction import CompareAndSwap, Delete, Put, Write, transaction_body
+from ._transaction import Add, CompareAndSwap, Delete, Put, Write, transaction_body
 from ._writer import Writer
 
 
@@ -22,7 +22,7 @@ class Operations:
         self._gateways = gateways
         self._writer = Writer(gateways)
 
-    # Keys
+    # Keys. Those that are not safe in a path travel in a query or a body.
 
     async def get(self, key: str, *, stale: bool = False) -> str | None:
         """The value of a key, or None. With `stale`, any server may respond from its own, possibly older state."""
@@ -30,6 +30,8 @@ class Operations:
 
     async def entry(self, key: str, *, stale: bool = False) -> Entry:
         """The value and the revision of a key; (None, 0) if it is absent."""
+        if has_dot_segment(key):
+            return (await self.entries(key, stale=stale)).get(key, Entry(None, 0))
         request = Request("GET", with_query(path_of("kv", key), {"stale": stale}))
         try:
             return await self._gateways.send(request, _entry_of)
@@ -61,6 +63,9 @@ class Operations:
         With `revision`, the key must have that revision; 0 means absent. A `bound` (ephemeral) key is deleted when
         `lock` ends. A key with a `ttl` is deleted after so many seconds.
         """
+        if has_dot_segment(key):
+            write = Put(key, value, revision, bound, ttl)
+            return (await self.transaction([write], lock, idempotency_key=idempotency_key))[0]
         target = with_query(path_of("kv", key), {"bound": bool(bound), "ttl": duration_of(ttl, "ttl")})
         request = Request("PUT", target, condition_of(revision), body_of(value, "value"))
         return int(await self._write(request, "revision", lock, idempotency_key))
@@ -69,6 +74,8 @@ class Operations:
         self, key: str, number: int = 1, lock: BaseLock | Fence | None = None, *, idempotency_key: str | None = None
     ) -> int | Any:
         """Adds to the integer in a key (0 if absent). Returns the sum, or None if the API token may not read."""
+        if has_dot_segment(key):
+            return (await self.transaction([Add(key, number)], lock, idempotency_key=idempotency_key))[0]
         request = Request("POST", with_query(path_of("kv", key), {"add": str(number)}))
         return await self._write(request, "value", lock, idempotency_key)
 
@@ -81,8 +88,8 @@ class Operations:
         idempotency_key: str | None = None,
     ) -> None:
         """Deletes a key, or raises NotFound. With `revision`, the key must have that revision."""
-        if revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
-            await self.transaction([Delete(key, 0)], lock, idempotency_key=idempotency_key)
+        if has_dot_segment(key) or revision == 0:  # Older gateways ignore If-None-Match on a DELETE.
+            await self.transaction([Delete(key, revision)], lock, idempotency_key=idempotency_key)
             return
         request = Request("DELETE", path_of("kv", key), condition_of(revision))
         await self._write(request, "revision", lock, idempotency_key)

@@ -68,6 +68,9 @@ class Runtime(Protocol):
     async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
         """Runs `cleanup` to its end, even if the caller is cancelled."""
 
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        """Runs `work`. If the caller is cancelled, `work` gets so many seconds to end first."""
+
     async def sleep(self, seconds: float) -> None: ...
     async def resolve(self, host: str, port: int) -> Sequence[Any]: ...
     async def ready(self, sock: socket.socket, writing: bool, timeout: float) -> bool:
@@ -98,6 +101,9 @@ class BlockingRuntime:
     async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
         return await cleanup
 
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        return await work
+
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)
 
@@ -116,6 +122,12 @@ class BlockingRuntime:
 def _settle(future: asyncio.Future[bool], result: bool) -> None:
     if not future.done():
         future.set_result(result)
+
+
+def ignore_outcome(task: asyncio.Future[Any]) -> None:
+    """Keeps asyncio from logging the exception of a task that nothing awaits."""
+    if not task.cancelled():
+        task.exception()
 
 
 class _LoopFlag:
@@ -148,6 +160,19 @@ class AsyncioRuntime:
 
     async def finish(self, cleanup: Coroutine[Any, Any, T]) -> T:
         return await asyncio.shield(self._start(cleanup))
+
+    async def linger(self, work: Coroutine[Any, Any, T], seconds: float) -> T:
+        task = self._start(work)
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            task.add_done_callback(ignore_outcome)
+            try:
+                await asyncio.wait([task], timeout=seconds)
+            finally:
+                task.cancel()
+            raise
+        return task.result()
 
     def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         task = asyncio.create_task(work)

@@ -16,60 +16,68 @@ class BaseSemaphore(Generic[L]):
     """What Semaphore and AsyncSemaphore share."""
 
     def __init__(self, new_slot: Callable[[], L], runtime: Runtime) -> None:
-        self.name = new_slot().name
+        first = new_slot()
+        if first._options.slots is None:
+            raise TypeError("slots must be an integer, not None")
+        self.name = first.name
         self._new_slot = new_slot
         self._runtime = runtime
         self._mutex = PerProcess(threading.Lock)
-        self._held: list[tuple[object, L]] = []
+        # Slots with their callers. They are kept apart, so that `release` never ends another caller's `with` block.
+        self._acquired: list[tuple[object, L]] = []
+        self._entered: list[tuple[object, L]] = []
 
-    def _add(self, slot: L) -> L:
+    def _add(self, held: list[tuple[object, L]], slot: L) -> L:
         with self._mutex.get():
-            self._held.append((self._runtime.caller(), slot))
+            # A caller may have released its slot directly.
+            self._acquired[:] = [one for one in self._acquired if not one[1]._is_released]
+            held.append((self._runtime.caller(), slot))
         return slot
 
-    def _take(self) -> L:
-        """The caller's newest slot. A caller without one releases the oldest slot of this object."""
+    def _take(self, held: list[tuple[object, L]], slot: L | None = None) -> L:
+        """The given slot, or else the caller's newest, or else the oldest."""
         caller = self._runtime.caller()
         with self._mutex.get():
-            if not self._held:
+            self._acquired[:] = [one for one in self._acquired if not one[1]._is_released]
+            fitting = [at for at, (_, one) in enumerate(held) if slot in (None, one)]
+            if not fitting:
                 raise RuntimeError(f'cannot release semaphore "{self.name}": it is not acquired')
-            own = (at for at, (owner, _) in enumerate(self._held) if owner == caller)
-            return self._held.pop(max(own, default=0))[1]
+            return held.pop(max((at for at in fitting if held[at][0] == caller), default=fitting[0]))[1]
 
 
 class Semaphore(BaseSemaphore[Lock]):
     """Made by `Client.semaphore`. Threads may share it; `with` yields the slot as a Lock."""
 
     def acquire(self, blocking: bool = True, timeout: float | None = None) -> Lock | None:
-        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(slot) if slot.acquire(blocking, timeout) else None
+        return self._add(self._acquired, slot) if slot.acquire(blocking, timeout) else None
 
-    def release(self) -> None:
-        """Releases the calling thread's slot. Raises like `Lock.release`."""
-        self._take().release()
+    def release(self, slot: Lock | None = None) -> None:
+        """Releases a slot from `acquire`: by default the calling thread's, or else the oldest."""
+        self._take(self._acquired, slot).release()
 
     def __enter__(self) -> Lock:
-        return self._add(self._new_slot().__enter__())
+        return self._add(self._entered, self._new_slot().__enter__())
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self._take().__exit__(kind)
+        self._take(self._entered).__exit__(kind)
 
 
 class AsyncSemaphore(BaseSemaphore[AsyncLock]):
     """Made by `AsyncClient.semaphore`. Tasks may share it; `async with` yields the slot as an AsyncLock."""
 
     async def acquire(self, blocking: bool = True, timeout: float | None = None) -> AsyncLock | None:
-        """Returns the slot, or None if there was none in time. Release it through the semaphore."""
+        """Returns the slot, or None if there was none in time."""
         slot = self._new_slot()
-        return self._add(slot) if await slot.acquire(blocking, timeout) else None
+        return self._add(self._acquired, slot) if await slot.acquire(blocking, timeout) else None
 
-    async def release(self) -> None:
-        """Releases the calling task's slot. Raises like `AsyncLock.release`."""
-        await self._take().release()
+    async def release(self, slot: AsyncLock | None = None) -> None:
+        """Releases a slot from `acquire`: by default the calling task's, or else the oldest."""
+        await self._take(self._acquired, slot).release()
 
     async def __aenter__(self) -> AsyncLock:
-        return self._add(await self._new_slot().__aenter__())
+        return self._add(self._entered, await self._new_slot().__aenter__())
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await self._take().__aexit__(kind)
+        await self._take(self._entered).__aexit__(kind)

@@ -29,8 +29,19 @@ for line in sys.stdin.buffer:
     else:
         leases.pop(lease, None)
 if leases:
-    import http.client, json, signal, ssl
+    import http.client, json, os, signal, ssl, time
     signal.alarm(20)
+    # The pipe also closes if a living holder closes all its descriptors. The alarm then ends this wait.
+    while True:
+        try:
+            os.kill(int(sys.argv[1]), 0)
+            if open("/proc/" + sys.argv[1] + "/stat", "rb").read().rpartition(b") ")[2][:1] == b"Z":
+                break
+        except ProcessLookupError:
+            break
+        except OSError:
+            pass
+        time.sleep(0.01)
 for lease, where in leases.items():
     addresses, headers, cafile = json.loads(where)
     for host, port, is_tls, _, prefix in addresses * 2:
@@ -56,6 +67,7 @@ class Watchdog:
         self._has_started = False
         # The read end stays open too, so that a write never raises SIGPIPE.
         self._pipe: tuple[int, int] | None = None
+        self._inode = 0
 
     def register(self, lease: str, gateways: Gateways) -> None:
         with self._mutex:
@@ -74,7 +86,8 @@ class Watchdog:
         """A child that kept the pipe open would hide its parent's death."""
         for descriptor in self._pipe or ():
             with contextlib.suppress(OSError):
-                os.close(descriptor)
+                if os.fstat(descriptor).st_ino == self._inode:
+                    os.close(descriptor)
         self._mutex, self._has_started, self._pipe = threading.Lock(), False, None
 
     def _start(self) -> None:
@@ -82,9 +95,21 @@ class Watchdog:
         is_python = os.path.basename(sys.executable or "").lower().startswith(("python", "pypy"))
         if os.name != "posix" or not is_python or getattr(sys, "frozen", False):
             return
-        command = ["/bin/sh", "-c", _DETACH, "sh", sys.executable, "-I", "-S", "-c", _WATCHDOG_PROGRAM]
+        command = [
+            "/bin/sh",
+            "-c",
+            _DETACH,
+            "sh",
+            sys.executable,
+            "-I",
+            "-S",
+            "-c",
+            _WATCHDOG_PROGRAM,
+            str(os.getpid()),
+        ]
         try:
             self._pipe = reader, writer = os.pipe()
+            self._inode = os.fstat(writer).st_ino
             os.set_blocking(writer, False)
             null = subprocess.DEVNULL
             subprocess.run(command, stdin=reader, stdout=null, stderr=null, cwd="/", start_new_session=True, check=True)
@@ -94,7 +119,9 @@ class Watchdog:
     def _write(self, line: str) -> None:
         if self._pipe is not None:
             with contextlib.suppress(OSError):
-                os.write(self._pipe[1], line.encode())
+                # A program that closed all its descriptors may have reused the number.
+                if os.fstat(self._pipe[1]).st_ino == self._inode:
+                    os.write(self._pipe[1], line.encode())
 
 
 WATCHDOG = Watchdog()
