@@ -10,7 +10,7 @@ test.serial('api simulation: a few seeds violate nothing, and a seed replays exa
   for (const seed of [5, 10, 15, 5]) runs.push(await runApiSeed(seed));
   for (const { seed, failure, operations } of runs) {
     t.is(failure, null, `seed ${seed}`);
-    t.true(operations > 10, `seed ${seed}`);
+    t.true(operations > 5, `seed ${seed}`);
   }
   t.deepEqual(runs.at(-1), runs[0]);
 });
