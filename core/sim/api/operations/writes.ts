@@ -176,11 +176,9 @@ export async function createManyLogs(user: User): Promise<void> {
 /** Sends many of the largest records at once. */
 export async function burst(user: User): Promise<void> {
   const { workload, prng } = user;
+  // Only a slow disk lets the server's queue overflow, and a calm cluster must not refuse anything.
+  const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isCalm;
+  const most = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
   const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });
-  await Promise.all(
-    Array.from(
-      { length: prng.between(2, workload.plan.disks === 'full' ? 20 : prng.chance(0.05) ? 60 : 6) },
-      () => perform(user, request),
-    ),
-  );
+  await Promise.all(Array.from({ length: prng.between(2, most) }, () => perform(user, request)));
 }
