@@ -69,8 +69,8 @@ export class RecordSplitter {
     }
     if (keptBytes === 0) return waste.bytes >= layout.segmentBytesMin / 4;
     if (isSegmented) return waste.bytes >= this.#pieceBytes(log, waste) / 4;
-    // The ballast lends up to one chunk.
-    const fits = keptBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + FILE_CHUNK_BYTES);
+    const lentBytes = Math.min(FILE_CHUNK_BYTES, space.ballastBytes);
+    const fits = keptBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + lentBytes);
     return fits && waste.bytes >= Math.max(layout.segmentBytesMin, keptBytes) / 4;
   }
 

@@ -109,6 +109,10 @@ export class Space {
     return this.#freeBytes;
   }
 
+  get ballastBytes(): number {
+    return this.#ballast;
+  }
+
   get isShort(): boolean {
     if (this.#spareBytes >= this.#neededBytes) this.#neededBytes = 0;
     return this.state !== 'ok' || this.#neededBytes > 0;

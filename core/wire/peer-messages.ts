@@ -91,7 +91,7 @@ export type PeerMessage =
     }
   /**
    * A follower that is short of disk space reports how many bytes it has left once its log up to `index` is written and
-   * applied. From cluster version 5 on.
+   * applied. Earlier releases drop this message as malformed.
    */
   | { readonly type: 'room'; readonly from: ServerId; readonly index: number; readonly bytes: number }
   /**

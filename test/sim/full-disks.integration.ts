@@ -1,6 +1,7 @@
 // From any full state, a deletion or a trim is accepted and the space comes back.
 
 import test, { type ExecutionContext } from 'ava';
+import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import type { Client } from '#core/client/client.ts';
 import type { ServerProcess } from '#core/sim/world/server-process.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
@@ -20,8 +21,9 @@ function run(cluster: Cluster, work: (client: Client) => Promise<unknown>): void
   if (failure !== null) throw failure;
 }
 
-function start(times: Partial<Times> = {}): Cluster {
+function start(times: Partial<Times> = {}, version = CLUSTER_VERSION): Cluster {
   const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.5, 1], ...times });
+  for (const server of cluster.servers) server.foundingVersion = version;
   run(cluster, (client) => client.logs.create('bulk'));
   return cluster;
 }
@@ -155,10 +157,14 @@ test.serial('deleting keys frees disks that values have filled', (t) =>
   }),
 );
 
-for (const where of ['servers', 'followers'] as const) {
-  test.serial(`a burst leaves the reserves of the ${where} whole`, (t) =>
+for (const [where, version] of [
+  ['servers', CLUSTER_VERSION],
+  ['followers', CLUSTER_VERSION],
+  ['followers', 4],
+] as const) {
+  test.serial(`at cluster version ${version} a burst leaves the reserves of the ${where} whole`, (t) =>
     simulated(() => {
-      const cluster = start({ syncMs: [50, 100] });
+      const cluster = start({ syncMs: [50, 100] }, version);
       const reserves = (): unknown[] => cluster.servers.map(({ disk }) => disk.read('/data/reserve')?.length);
       const whole = reserves();
       limit(cluster, cluster[where], 200_000);
@@ -198,5 +204,30 @@ test.serial('sessions that come and go do not use up the reserve', (t) =>
     }
     run(cluster, deleteLog);
     recovers(t, cluster, ROOM_BYTES / 2);
+  }),
+);
+
+test.serial('a server that has no room for the snapshot that would free a deleted log says so', (t) =>
+  simulated(() => {
+    const logged: string[] = [];
+    const cluster = start({ snapshotAfterEntries: 10, log: (_who, message) => void logged.push(message) });
+    run(cluster, async (client) => {
+      for (let count = 0; count < 5; count++) await client.kv.put(`key-${count}`, 'v'.repeat(10_000));
+      for (let count = 0; count < 20; count++) await append(client);
+    });
+    cluster.pass(() => false, 2_000);
+    // The ballast of an earlier release does not cover the next snapshot.
+    for (const server of cluster.servers) {
+      const { disk } = server;
+      server.kill();
+      disk.truncate(disk.node('/data/reserve', 'truncate'), 16_384);
+      disk.capacityBytes = disk.usedBytes + 16_384;
+      server.start();
+    }
+    run(cluster, deleteLog);
+    cluster.pass(() => false, 2_000);
+    const warning = logged.findLast((message) => message.includes('no room for a snapshot'));
+    limit(cluster, cluster.servers, Number(/"neededBytes":(\d+)/.exec(warning ?? '')?.[1] ?? 0));
+    recovers(t, cluster, 200_000);
   }),
 );

@@ -151,6 +151,15 @@ for (const [version, before] of [
   });
 }
 
+test('below cluster version 5 a remainder that cannot fit is not copied, and the ballast stays whole', async (t) => {
+  const { disk, book, storage, pass, fill } = await withLog({ version: 4 });
+  await fill();
+  t.is(await writtenBy(storage, [book.trim(1, 50)]), 0);
+  await pass();
+  t.is(disk.get(`${DIRECTORY}/reserve`).length, RESERVE_BYTES_MIN);
+  await storage.close();
+});
+
 test('a write that waits for space does not hold up the deletion that frees it', async (t) => {
   const { disk, book, storage, pass, fill } = await withLog({});
   await writtenBy(storage, [book.create(2, 'b'), ...appends(book, 50, 2)]);

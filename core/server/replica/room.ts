@@ -22,8 +22,6 @@ import { isGrowing } from './admission.ts';
 const PLENTY_BYTES = 256 * 1_048_576;
 /** What an entry takes beside its data: its headers in the write-ahead log, or a record's place in the index. */
 const OVERHEAD_BYTES = 48;
-/** The cluster version from which followers report their room. */
-const REPORTS_VERSION = 5;
 /** A follower's report, and its last reply, count for this long. */
 const FRESH_MS = 1_000;
 /** If an entry that a follower has refused stays uncommitted for this long, the majority needs that follower. */
@@ -135,13 +133,13 @@ export class Room {
     return this.#ownBytes() < costOf(MESSAGE_BYTES_MAX) || members.some(({ node }) => this.isShort(node));
   }
 
-  /** Called regularly. A follower that is short of room reports it to the leader. */
+  /** Called regularly. A follower that is short of room reports it. A leader of an earlier release drops the report. */
   tick(): void {
     const { raft, self, send } = this.#options;
-    const { leader, log, commitIndex } = raft;
+    const { leader, log } = raft;
     if (leader === null || leader === self.node) return;
     const bytes = Math.max(0, Math.floor(this.#ownBytes()));
-    if (bytes >= PLENTY_BYTES || log.configurationAt(commitIndex).version < REPORTS_VERSION) return;
+    if (bytes >= PLENTY_BYTES) return;
     send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
   }
 

@@ -242,10 +242,15 @@ export class Snapshots {
    * snapshot.
    */
   async #save(head: SnapshotHead): Promise<void> {
-    const { raft, storage, clock, hasEnded } = this.#options;
+    const { raft, storage, clock, logger, hasEnded } = this.#options;
     const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
     this.#schedule.attempted(saved);
-    if (saved && !hasEnded()) raft.compact(head.index, clock.now());
+    if (hasEnded()) return;
+    if (saved) return raft.compact(head.index, clock.now());
+    logger.log('warn', 'the disk has no room for a snapshot, so deleted data stays on it', {
+      neededBytes: this.#schedule.stateBytes,
+      do: 'delete other files on this disk until that much is free',
+    });
   }
 
   #head(): SnapshotHead {
