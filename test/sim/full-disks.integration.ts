@@ -118,6 +118,22 @@ for (const name of ['deletion', 'trim'] as const) {
   }
 }
 
+test.serial(
+  'a follower that values have filled catches up once they are deleted, although a log has grown',
+  (t) =>
+    simulated(() => {
+      const cluster = start();
+      limit(cluster, cluster.followers.slice(0, 1), 400_000);
+      run(cluster, async (client) => {
+        for (let count = 0; count < 30; count++)
+          await client.kv.put(`key-${count}`, 'v'.repeat(5_000)).then(() => sleep(client, 150));
+        for (let count = 0; count < 6; count++) await append(client);
+        for (let count = 0; count < 30; count++) await client.kv.delete(`key-${count}`);
+      });
+      recovers(t, cluster, 200_000);
+    }),
+);
+
 test.serial('a backup in progress does not keep a deleted log on a full disk', (t) =>
   simulated(() => {
     const cluster = start();

@@ -86,6 +86,8 @@ export class Snapshots {
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
   #isStateless = false;
+  /** How much smaller the offered state is than this server's own. Its records may use that part of the ballast. */
+  #savedBytes = 0;
   /** How many captures and installations need the state machine to stay as it is. */
   #freezes = 0;
   /** The full followers that lack committed entries: how far each has come, and since when it stands there. */
@@ -290,6 +292,7 @@ export class Snapshots {
     if (decoded.ok && !supports(decoded.value)) return false;
     // The reserve covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
+    this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
     const { least, most } = missingBytes(storage, logs);
     const fits = most + addedBytes <= room.followerBytes;
     storage.needRoom(fits ? 0 : most + addedBytes);
@@ -303,7 +306,7 @@ export class Snapshots {
 
   #hasRoom(bytes: number): boolean {
     const { room, logger } = this.#options;
-    const roomBytes = Math.floor(room.followerBytes);
+    const roomBytes = Math.floor(room.followerBytes + this.#savedBytes);
     if (bytes <= roomBytes) return true;
     logger.log('warn', 'the disk has no room for the leader’s snapshot', {
       missingBytes: bytes - roomBytes,
