@@ -66,6 +66,10 @@ export class LocalLog {
     this.#stash.clear();
   }
 
+  limitStash(bytesMax: number): void {
+    if (this.#stash.bytes > bytesMax) this.#stash.clear();
+  }
+
   /** Takes an append from this term's leader and returns the answer. */
   receive(append: Append): RaftBody {
     const { previousIndex, previousTerm } = append;

@@ -536,6 +536,11 @@ export class Raft {
     this.#local.compact(Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX)));
   }
 
+  /** Drops the appends that have overtaken others if they are larger than this. The leader retransmits them. */
+  limitStash(bytesMax: number): void {
+    this.#local.limitStash(bytesMax);
+  }
+
   /**
    * Drops entries up to `index` from memory without a snapshot; the write-ahead log still has them. They are applied,
    * so a member that lacks them gets a snapshot of the applied state. The newest `keptBytes` stay, and as in `compact`

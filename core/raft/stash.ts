@@ -38,6 +38,10 @@ export class Stash {
     return null;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   clear(): void {
     this.#appends.clear();
     this.#bytes = 0;

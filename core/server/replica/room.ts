@@ -39,7 +39,9 @@ export interface RoomOptions {
 }
 
 /** An entry goes into the write-ahead log. A record also goes into its file, and a value twice into a snapshot. */
-export const costOf = (dataBytes: number): number => 3 * (dataBytes + OVERHEAD_BYTES);
+const COPIES = 3;
+
+export const costOf = (dataBytes: number): number => COPIES * (dataBytes + OVERHEAD_BYTES);
 
 /** The cost of the log's entries after one index. It follows the log as that grows. */
 class Tail {
@@ -158,14 +160,14 @@ export class Room {
     const { lastIndex } = this.#options.raft.log;
     let bytes = this.followerBytes;
     if (bytes >= PLENTY_BYTES) return append;
-    // Appends that overtake others wait in memory, where they are not counted. So they must fit several times.
-    if (append.previousIndex > lastIndex) bytes /= 8;
     const refused = append.entries.findIndex((entry) => {
       if (entry.index <= lastIndex) return false;
       bytes -= costOf(entry.data.length);
       if (bytes >= 0 || !grows(entry)) return false;
       return append.previousIndex > lastIndex || !this.#isNeededFor(entry.index, append.commitIndex);
     });
+    // Stashed appends enter the log right after this one, so they must fit into what it leaves.
+    this.#options.raft.limitStash(bytes / COPIES);
     return refused < 0 ? append : { ...append, entries: append.entries.slice(0, refused) };
   }
 
