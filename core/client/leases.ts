@@ -284,6 +284,9 @@ export class Leases {
     signal?.throwIfAborted();
     if (outcome.type === 'withdrawn' && isQueued && !this.#channel.closed) return;
     if (outcome.type === 'withdrawn' && outcome.inDoubt) throw failure(about, outcome, this.#timeoutMs);
+    // Whatever an earlier attempt obtained has ended with the lease's session.
+    if (outcome.type === 'refused' && outcome.code === CODES.sessionEnded)
+      throw refusal(about, CODES.notHolder, 'lease-ended');
     if (outcome.type !== 'response' || outcome.body.type !== 'answer') throw this.#failure(about, outcome);
     const { code, reason, value } = outcome.body.answer;
     if (code !== CODES.done) throw refusal({ ...about, currentToken: value }, code, reason);

@@ -122,3 +122,14 @@ test('an acquire without a wait gets a free lock although slow disks delay its e
   });
   t.deepEqual(tokens, [1, 2, 3]);
 });
+
+test('a waiting acquire fails with lease-ended when another client releases its lease', async (t) => {
+  const reason = await inCluster(async ({ a, b, pause }) => {
+    await b.lock('oven');
+    const waiting = reasonOf(a.leases.acquire('oven', { lease }));
+    await pause(500);
+    await b.leases.release(lease);
+    return waiting;
+  });
+  t.is(reason, 'lease-ended');
+});
