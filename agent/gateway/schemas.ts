@@ -14,6 +14,7 @@ import {
   KEY_TTL_MAX_MS,
   NAME_PATTERN,
   parseDuration,
+  parseLongDuration,
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
@@ -126,11 +127,6 @@ const timeSpan = (units: string, form: string, parse: (text: string) => number |
 /** A duration such as `10s`, in milliseconds. */
 export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
   timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
-
-function parseLongDuration(text: string): number {
-  const unitMs = parseDuration(text.replace(/^[\d.]+/, '1').replace('1d', '24h')) as number;
-  return Math.round(Number.parseFloat(text) * unitMs * 1_000) / 1_000;
-}
 
 /** The same for a time that no timer waits for. It may be in days. */
 export const longDuration = (milliseconds: z.ZodType<number, number>) =>

@@ -22,7 +22,7 @@ export { columns, recordJson, recordLine } from './io/record-text.ts';
 export { main } from './main.ts';
 export { ADDRESS_FORM, parseAddress } from './parsing/addresses.ts';
 export type { Command, Context, Flag, Surroundings } from './parsing/command.ts';
-export { DURATION_FORM, humanDuration, parseDuration } from './parsing/durations.ts';
+export { DURATION_FORM, humanDuration, parseDuration, parseLongDuration } from './parsing/durations.ts';
 export { CONFIG_FLAG, JSON_FLAG } from './parsing/flags.ts';
 export { row } from './parsing/help.ts';
 export { fromFolder, makeOwn, makeUsable, shellWord } from './parsing/paths.ts';
