@@ -22,13 +22,14 @@ export class Faults {
     this.#left = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
   }
 
-  /** Called when a user begins a call. */
-  maybeStrike(user: User): void {
+  /** Called when a user begins a call. `isFencedRetry`: the library may retry it in a new session, without its lock. */
+  maybeStrike(user: User, isFencedRetry: boolean): void {
     const { plan, cluster, environment } = this.#workload;
     const prng = this.#prng;
-    if (this.#left === 0 || !prng.chance(3 / (plan.users * plan.callsPerUser))) return;
+    const sleeps = isFencedRetry && plan.faults.includes('client-sleeps');
+    if (this.#left === 0 || !(sleeps || prng.chance(3 / (plan.users * plan.callsPerUser)))) return;
     this.#left -= 1;
-    const fault = prng.pick(plan.faults);
+    const fault = sleeps ? 'client-sleeps' : prng.pick(plan.faults);
     const isOfClient = fault === 'lost-response' || fault === 'client-sleeps';
     const cancel = cluster.clock.after(isOfClient ? 0 : prng.fraction() * 2 * plan.syncMs[1], () => {
       this.#reverts.delete(revert);

@@ -1,7 +1,7 @@
 /** What must become possible once the faults are over: the model says only what must never happen. */
 
 import { CLUSTER_VERSION } from '../../base/cluster-version.ts';
-import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX } from '../../base/limits.ts';
+import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../base/limits.ts';
 import { agreed, difference, positions } from '../checks/agreement.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { acquireLease, Leases } from './operations/leases.ts';
@@ -63,11 +63,33 @@ export async function reuseLease(user: User): Promise<void> {
 export async function freeDisks(user: User): Promise<void> {
   const logs = await eventually(user, () => listLogs(user, {}));
   const isTrimming = user.prng.chance(0.3);
+  // Another program may take all the space that is left, until the deletions are done.
+  const disks = user.prng.chance(0.5)
+    ? user.workload.cluster.servers
+        .filter(({ isUp }) => isUp)
+        .map(({ disk }) => ({ disk, bytes: disk.capacityBytes }))
+    : [];
+  for (const { disk } of disks) disk.capacityBytes = disk.usedBytes;
+  if (disks.length > 0) await user.clock.pause(2 * SPACE_CHECK_MS);
   for (const { name, count } of logs.type === 'ok' ? logs.value : [])
     await eventually(user, () => perform(user, isTrimming ? trimLog(name, count) : deleteLog(name)));
   const keys = await eventually(user, () => list(user, '', {}));
   for (const { key } of keys.type === 'ok' ? keys.value : [])
     await eventually(user, () => perform(user, single(user, { delete: key })));
+  for (const { disk, bytes } of disks) disk.capacityBytes = bytes;
+}
+
+/** A follower comes back to a log that does not fit its disk. It must catch up once that log is deleted. */
+export async function outgrowFollower(user: User): Promise<void> {
+  const { workload } = user;
+  const { cluster } = workload;
+  const follower = cluster.servers.find((server) => server !== cluster.leader) as ServerProcess;
+  follower.kill();
+  for (let bytes = 0; bytes < 5 * RESERVE_BYTES_MAX; bytes += RECORD_BYTES_MAX)
+    await perform(user, single(user, { append: 'bulk', data: workload.text(RECORD_BYTES_MAX) }));
+  follower.disk.capacityBytes = follower.disk.usedBytes + 3 * RESERVE_BYTES_MAX;
+  follower.start();
+  await user.clock.pause(1_000);
 }
 
 /** A log that keeps 70 % of the free space never fills the disk, however much is appended. */

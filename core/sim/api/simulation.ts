@@ -19,6 +19,7 @@ import {
   converge,
   eventually,
   freeDisks,
+  outgrowFollower,
   readAll,
   restartAfterTrims,
   reuseLease,
@@ -198,7 +199,9 @@ async function prepare(workload: Workload): Promise<User> {
   if (workload.has('logs')) await Promise.all(LOGS.map((name) => perform(user, drawCreateLog(user, name))));
   if (plan.disks === 'retention') await streamRecords(user);
   else if (workload.has('bursts')) await perform(user, createLog('bulk'));
-  if (plan.disks === 'full') {
+  if (plan.disks === 'full' && plan.servers > 1 && plan.snapshotAfterEntries < 10)
+    await outgrowFollower(user);
+  else if (plan.disks === 'full') {
     const draw = (): number => Math.floor(RESERVE_BYTES_MAX * (3 + 3 * prng.fraction()));
     const roomBytes = draw();
     for (const { disk } of cluster.servers.slice(0, plan.servers))
@@ -213,7 +216,7 @@ async function work(user: User, faults: Faults): Promise<void> {
   const { workload, prng, clock } = user;
   const { plan, outcomes } = workload;
   const operations = operationsOf(plan);
-  user.onCall = () => faults.maybeStrike(user);
+  user.onCall = (isFencedRetry) => faults.maybeStrike(user, isFencedRetry);
   for (let calls = 0; calls < plan.callsPerUser && outcomes.unknown < UNKNOWN_MAX; calls++) {
     await clock.pause(prng.fraction() * plan.pauseMs);
     await prng.pick(operations)(user);

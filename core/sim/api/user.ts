@@ -30,6 +30,8 @@ export interface CallOptions {
   readonly needs?: number;
   /** The reasons for which the state may refuse the call. */
   readonly refusals?: readonly Reason[];
+  /** True for a write under a handle that has an idempotency key or a sequence number. */
+  readonly isFencedRetry?: boolean;
 }
 
 /** The reason of every signal that a user aborts. */
@@ -44,7 +46,7 @@ export class User {
   /** The locks that this user has acquired and not released. */
   handles: LockHandle[] = [];
   /** Called when a call begins, so that a fault can strike while it is in flight. */
-  onCall: () => void = () => {};
+  onCall: (isFencedRetry: boolean) => void = () => {};
 
   constructor(workload: Workload, name: string) {
     this.workload = workload;
@@ -81,12 +83,12 @@ export class User {
   ): Promise<Call<T>> {
     const { workload } = this;
     const { log, fail } = workload.environment;
-    const { needs = 1, refusals = [] } = options;
+    const { needs = 1, refusals = [], isFencedRetry = false } = options;
     const label = `${this.life.name} ${what[0]}(${what.slice(1).map(shown).join(', ')})`;
     const version = workload.cluster.version;
     const fromMs = workload.now();
     log?.(label);
-    this.onCall();
+    this.onCall(isFencedRetry);
     let outcome: Outcome<T>;
     try {
       outcome = { type: 'ok', value: await run() };
@@ -104,7 +106,10 @@ export class User {
   }
 
   /** Returns null for an error that nothing justifies. `version`: the cluster version when the call began. */
-  #classify(error: unknown, call: Required<CallOptions> & { version: number }): Outcome<never> | null {
+  #classify(
+    error: unknown,
+    call: { needs: number; refusals: readonly Reason[]; version: number },
+  ): Outcome<never> | null {
     const { workload } = this;
     if (error === ABORTED) return { type: 'failed', reason: 'none' };
     if (!(error instanceof BrambleError)) return null;

@@ -48,7 +48,11 @@ export async function perform(
   const isFencedKey = fence !== null && request.what[0] !== 'append';
   const needs = Math.max(request.needs, isFencedKey ? 2 : 1, isOnce ? 4 : 1, clientId === undefined ? 1 : 5);
   const what = [...request.what, { ...options, lock: lock?.token }];
-  const call = await user.call(what, () => request.run(user.client, options), { needs, refusals: REFUSALS });
+  const call = await user.call(what, () => request.run(user.client, options), {
+    needs,
+    refusals: REFUSALS,
+    isFencedRetry: isOnce && lock !== undefined,
+  });
   if (call.type === 'failed') return call;
   const toMs = call.type === 'unknown' ? NEVER : call.toMs;
   const number = isOnce ? workload.part(Retries).numberOf(request, fence) : 0;
