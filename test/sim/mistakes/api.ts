@@ -27,8 +27,8 @@ const MUTATIONS: readonly Mistake[] = [
   {
     title: 'a full follower that waits for a snapshot whose log was deleted',
     file: 'core/server/replica/snapshots.ts',
-    from: 'this.#offerToStuck();',
-    to: '',
+    from: 'if (bytes <= roomBytes) return true;',
+    to: 'return true;',
     within: 1_000,
   },
   {
@@ -74,7 +74,7 @@ const MUTATIONS: readonly Mistake[] = [
     file: 'core/client/sessions.ts',
     from: 'isInDoubt ||= outcome.inDoubt;',
     to: '',
-    within: 3_000,
+    within: 1_000,
   },
   {
     title: 'a listing whose pages are of different moments',
