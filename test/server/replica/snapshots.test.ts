@@ -133,6 +133,7 @@ test('Snapshots: a server takes none while an aborted fetch has left its files a
   const snapshots = new Snapshots({
     raft: { snapshotIndex: 0, log: { term: () => 1, configurationAt: () => CONFIGURATION } },
     storage: { ...ROOMY, fileStates: () => files, saveSnapshot },
+    logger: SILENT_LOGGER,
     clock,
     patience: clock,
     machine: () => new Machine(),
