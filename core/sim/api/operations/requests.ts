@@ -143,7 +143,10 @@ export function drawTransaction(user: User): Request {
     return transaction(Array.from({ length: BATCH_WRITES_MAX }, () => ({ add: 'count' })));
   const draw = (): Write => (workload.has('logs') && prng.chance(0.4) ? drawAppend(user) : drawChange(user));
   const writes = Array.from({ length: prng.between(1, 5) }, draw);
-  while (writes.length > 1 && utf8Bytes(JSON.stringify(writes)) > RECORD_BYTES_MAX) writes.pop();
+  // Each of a write's three options counts its key again.
+  const keys = (): string => writes.map((write) => Object.values(write)[0]).join('');
+  while (writes.length > 1 && utf8Bytes(JSON.stringify(writes)) + 3 * utf8Bytes(keys()) > RECORD_BYTES_MAX)
+    writes.pop();
   const fits = 'append' in (writes[0] as Write) || utf8Bytes(JSON.stringify(writes)) <= RECORD_BYTES_MAX;
   return transaction(fits ? writes : [{ add: 'count' }]);
 }
