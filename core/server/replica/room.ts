@@ -95,6 +95,12 @@ export class Room {
     return this.#ownBytes() + this.#options.storage.room.reserveBytes / 2;
   }
 
+  /** The same for the leader's snapshot. It replaces the entries that are not applied, so they need no further room. */
+  get snapshotBytes(): number {
+    const { bytes, reserveBytes } = this.#options.storage.room;
+    return bytes + reserveBytes / 2;
+  }
+
   /** Whether the leader and a majority have room for a command of this size. */
   admits(dataBytes: number): boolean {
     const { raft, clock, self } = this.#options;

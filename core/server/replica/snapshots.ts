@@ -306,7 +306,7 @@ export class Snapshots {
 
   #hasRoom(bytes: number): boolean {
     const { room, logger } = this.#options;
-    const roomBytes = Math.floor(room.followerBytes + this.#savedBytes);
+    const roomBytes = Math.floor(room.snapshotBytes + this.#savedBytes);
     if (bytes <= roomBytes) return true;
     logger.log('warn', 'the disk has no room for the leader’s snapshot', {
       missingBytes: bytes - roomBytes,

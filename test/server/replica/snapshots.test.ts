@@ -68,7 +68,7 @@ async function install(
       },
     },
     storage: { ...ROOMY, fileStates: () => [], saveSnapshot },
-    room: { followerBytes: ROOMY.room.bytes },
+    room: { followerBytes: ROOMY.room.bytes, snapshotBytes: ROOMY.room.bytes },
     pump: () => {},
     machine: () => new Machine(),
     afterEntries: 1,

@@ -52,3 +52,10 @@ test('judge: a write with an unknown outcome takes effect late or never, but not
   t.not(judge(new Model(), [...history, get('doubt', 2, 3)]), null);
   t.not(judge(new Model(), [...history, get('doubt', 7, 8), put('b', 9, 10), get('doubt', 11, 12)]), null);
 });
+
+test.serial(
+  'api simulation: a deposed leader with a full disk and uncommitted entries takes the snapshot',
+  async (t) => {
+    t.is((await runApiSeed(7_001_662)).failure, null);
+  },
+);
