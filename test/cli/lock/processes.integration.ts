@@ -190,7 +190,9 @@ test.serial(
 );
 
 onLinux('when CMD exits, its background jobs end, and a daemon that it started goes on', async (t) => {
-  const script = 'setsid sleep 600 >/dev/null 2>&1 & echo $!; set -m; sleep 600 >/dev/null 2>&1 & echo $!';
+  // The substitution ends when the daemon has closed its output, and so has a session of its own.
+  const detach = "echo $(setsid sh -c 'echo $$; exec sleep 600 >/dev/null 2>&1' &)";
+  const script = `${detach}; set -m; sleep 600 >/dev/null 2>&1 & echo $!`;
   const { code, stdout } = await server().run(['lock', 'leftover', '--', 'bash', '-c', script]);
   t.is(code, 0);
   const [daemon, left] = stdout.toString().trim().split('\n').map(Number) as [number, number];
