@@ -103,8 +103,11 @@ async function acquire(call: Call): Promise<Reply> {
     return leaseReply(await leases.acquire(lock, { ...options, waitMs: 0, once: true }));
   const ending = AbortSignal.any([signal, halfClosed]);
   const attempt = (once: boolean) => leases.acquire(lock, { ...options, waitMs, signal: ending, once });
-  const again = (error: unknown) =>
-    error instanceof RefusedError && error.reason === 'lease-ended' ? attempt(false) : Promise.reject(error);
+  // A lease that ends during this request stays ended.
+  const again = (error: Error) =>
+    error.cause instanceof RefusedError && error.cause.reason === 'lease-used'
+      ? attempt(false)
+      : Promise.reject(error);
   try {
     return leaseReply(await attempt(true).catch(again));
   } catch (error) {

@@ -46,7 +46,7 @@ export interface LeaseOptions extends HolderOptions {
   readonly lease?: string | undefined;
   /**
    * True: refuse with `lease-ended` if this name has held a lock and lost it. The servers remember the last 10,000 such
-   * names until they restart; servers of earlier releases remember none.
+   * names until they restart; servers of earlier releases remember none. The error's `cause` has the reason `lease-used`.
    */
   readonly once?: boolean | undefined;
   /** How long the lease lasts without a renewal, in milliseconds; 2,000 by default, and 1,600 at least. */
@@ -249,7 +249,8 @@ export class Leases {
     } catch (error) {
       const reason = error instanceof RefusedError ? error.reason : null;
       if (reason === 'lease-ended') return null;
-      throw reason === 'lease-used' ? refusal(about, CODES.notHolder, 'lease-ended') : error;
+      if (reason !== 'lease-used') throw error;
+      throw Object.assign(refusal(about, CODES.notHolder, 'lease-ended'), { cause: error });
     }
   }
 
