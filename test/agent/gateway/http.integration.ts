@@ -247,7 +247,7 @@ test('a lease that has ended is acquired again, but not by an abandoned request 
   const query = '?lock=again&ttl=1m';
   await send('PUT', `${lease}${query}`);
   await send('DELETE', lease);
-  t.deepEqual(statusesOf(await sendRaw(gateway(), `PUT /v1${lease}${query} HTTP/1.0\r\n\r\n`)), [409]);
+  t.deepEqual(statusesOf(await sendRaw(gateway(), `PUT /v1${lease}${query} HTTP/1.0\r\n\r\n`, true)), [409]);
   t.is((await send('PUT', `${lease}${query}`)).status, 200);
   const waiting = send('PUT', `${waiter}${query}`);
   await eventually(async () => (await send('DELETE', waiter)).ok, 'the wait is cancelled');

@@ -9,9 +9,15 @@ export function connectTo({ url }: TestGateway, localAddress = '127.0.0.1'): Soc
   return connect({ host: '127.0.0.1', port, localAddress }).on('error', () => {});
 }
 
-/** Sends the bytes, closes the sending half, and resolves to all that the gateway sends. */
-export async function sendRaw(gateway: TestGateway, request: string): Promise<string> {
+/**
+ * Sends the bytes, closes the sending half, and resolves to all that the gateway sends. An abandoned request and its
+ * close reach the gateway together.
+ */
+export async function sendRaw(gateway: TestGateway, request: string, isAbandoned = false): Promise<string> {
+  // Otherwise the gateway may respond before this process has closed its half.
+  if (isAbandoned) gateway.running.kill('SIGSTOP');
   const socket = connectTo(gateway).end(request);
+  if (isAbandoned) socket.once('finish', () => gateway.running.kill('SIGCONT'));
   const parts: Buffer[] = [];
   socket.on('data', (part: Buffer) => parts.push(part));
   await once(socket, 'close');
