@@ -58,7 +58,7 @@ test('--idempotency-key: a command that runs twice happens once', async (t) => {
   t.deepEqual(await run(), await run());
   const { code, stderr } = await server.run(['kv', 'put', 'k', '9', '--idempotency-key', 'kv put k 1']);
   t.is(code, 4);
-  t.regex(stderr, /take a new key for each request.*\[key-of-another-request\]/);
+  t.regex(stderr, /use a new one for each request.*\[key-of-another-request\]/);
 });
 
 test('idempotencyKey: below cluster version 4 the refusal names the command that raises it', async (t) => {

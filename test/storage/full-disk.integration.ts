@@ -75,8 +75,12 @@ test('server: on a full disk it refuses new data until there is room, but serves
   const next = await waiting;
   t.true(next.token > held.token);
   await next.release();
-  for (let key = 0; key < keys && server.storage.counters.noSpace === 0; key++)
+  for (let key = 0; key < keys && server.storage.counters.noSpace === 0; key++) {
+    // Another program takes what a snapshot has freed.
+    const { freeBytes } = await disk.space();
+    disk.capacityBytes -= freeBytes;
     await client.kv.delete(`key-${key}`);
+  }
   t.true(server.storage.counters.noSpace > 0, 'the ballast was needed');
 
   disk.capacityBytes += ROOM_BYTES;
