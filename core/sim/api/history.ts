@@ -21,6 +21,8 @@ export interface Step {
   readonly isRead: boolean;
   /** Optional steps with the same group are interchangeable, so the search tries only the first one that is left. */
   readonly group?: unknown;
+  /** The fencing token that the step grants. Tokens grow, so the search tries no step ahead of a lower one. */
+  readonly token?: number | undefined;
   /** Returns why the step is impossible in this state, or null. */
   readonly apply: (model: Model) => string | null;
 }
@@ -40,7 +42,9 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
     const position = (): string => left.map((step) => numbers.get(step)).join();
     if (deadEnds.size > 0 && deadEnds.get(position())?.has(model.fingerprint()) === true) return false;
     const groups = new Set<unknown>();
+    const lowest = Math.min(...left.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)));
     for (const step of left) {
+      if ((step.token ?? 0) > lowest) continue;
       if (step.isRead || step.fromMs > due.toMs || groups.has(step.group)) continue;
       if (step.group !== undefined) groups.add(step.group);
       if (++tries > TRIES_MAX) return false;
@@ -48,7 +52,8 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
       const others = (): Step[] => left.filter((other) => other !== step);
       if (step.apply(next) === null && search(next, others())) return true;
     }
-    const problem = due.apply(model.copy());
+    const isAhead = (due.token ?? 0) > lowest;
+    const problem = due.apply(model.copy()) ?? (isAhead ? `it precedes the grant of token ${lowest}` : null);
     if (problem !== null && due.toMs > furthest.toMs)
       furthest = { toMs: due.toMs, problem: `${due.label}, at ${due.toMs.toFixed(3)} ms: ${problem}` };
     deadEnds.set(position(), (deadEnds.get(position()) ?? new Set<string>()).add(model.fingerprint()));

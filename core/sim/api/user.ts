@@ -146,8 +146,8 @@ export class User {
 
   /** Notes a step that changes the model. */
   change(step: Omit<Step, 'isRead'>): Step {
-    const { label, fromMs, toMs, group, apply } = step;
-    const noted = { label, fromMs, toMs, group, apply, isRead: false };
+    const { label, fromMs, toMs, group, token, apply } = step;
+    const noted = { label, fromMs, toMs, group, token, apply, isRead: false };
     this.workload.steps.push(noted);
     return noted;
   }

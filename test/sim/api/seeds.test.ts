@@ -59,3 +59,18 @@ test.serial(
     t.is((await runApiSeed(7_001_662)).failure, null);
   },
 );
+
+const grant = (token: number, fromMs: number, toMs: number): Step => ({
+  label: `grant ${token}`,
+  fromMs,
+  toMs,
+  token,
+  isRead: false,
+  apply: (model) => model.grant(token, { lock: `lock-${token}`, holdersMax: 1 }),
+});
+
+test('judge: many concurrent grants find their order, and a token that shrinks has none', (t) => {
+  const falling = Array.from({ length: 40 }, (_, at) => grant(40 - at, 0, 1));
+  t.is(judge(new Model(), falling), null);
+  t.regex(judge(new Model(), [grant(2, 0, 1), grant(1, 2, 3)]) ?? '', /cannot explain: grant 2.*token 1/);
+});

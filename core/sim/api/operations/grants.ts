@@ -23,7 +23,7 @@ export class Tenure {
     this.grant = grant;
     this.knownMs = call.toMs;
     this.#deadlineMs = call.fromMs;
-    user.change({ ...call, apply: (model) => model.grant(token, grant) });
+    user.change({ ...call, token, apply: (model) => model.grant(token, grant) });
     this.#end = user.change({
       label: `the end of token ${token}`,
       fromMs: call.fromMs,
