@@ -16,7 +16,7 @@ export interface Listing<T> extends Iterable<T> {
 const STEP_WEIGHT = 512;
 /** Scanning this many bytes of a string takes as long as handling a small item. */
 export const BYTES_PER_WEIGHT = 128;
-/** One turn of the event loop runs steps for this long, and at most this many: a simulated clock stands still. */
+/** One turn of the event loop runs steps for this long, and at most this many: simulated time does not pass. */
 const TURN_MS = 4;
 const TURN_STEPS = 32;
 

@@ -83,7 +83,7 @@ export async function restore(context: Context): Promise<number> {
     };
     for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
     if ((await file.block()).length > 0)
-      throw new CommandError('The backup goes on after its end', EXIT.refused);
+      throw new CommandError('The backup has data after its end', EXIT.refused);
     const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
     await write(storage, { ...payload, configuration, machine, logs });
     await rm(join(directory, HALF_RESTORED));
@@ -158,7 +158,7 @@ function checkNames({ logs }: SnapshotPayload): void {
  */
 async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Uint8Array>): Promise<LogInfo> {
   const { id, name, start, count } = log;
-  // If the log was trimmed, its chain of checksums begins anew, since the records that it was computed from are gone.
+  // If the log was trimmed, its chain of checksums restarts, since the records that it was computed from are gone.
   // Their length is unknown as well: each counts as one byte, the least that a record has.
   let chain = 0;
   let bytes = start;
