@@ -10,7 +10,7 @@ import {
   fromFolder,
   parseAddress,
   readInsecure,
-} from 'bramble/cli';
+} from '../core/cli/index.ts';
 
 import { agentAddress, readAgents } from './commands/agents-flags.ts';
 import { readToken, tokenWarning } from './token.ts';

@@ -1,6 +1,6 @@
 /** Connects the routes of an agent's HTTP server to the agent's parts. */
 
-import { nodeClock } from 'bramble/cli';
+import { nodeClock } from '../core/cli/index.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';

@@ -18,7 +18,7 @@
  * differ.
  */
 
-import type { FaultKind } from 'bramble/faults';
+import type { FaultKind } from '../core/base/fault-kinds.ts';
 
 export type { FaultKind };
 

@@ -22,7 +22,7 @@ if (!isSea()) {
 
 const words = process.argv.slice(2);
 if ((words[0] === 'lock' || words[0] === 'elect') && words.includes('--')) {
-  const { startWrapper } = await import('bramble/wrapper');
+  const { startWrapper } = await import('../core/cli/start-wrapper.ts');
   await startWrapper({ argv: words, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
 }
 

@@ -1,6 +1,6 @@
 /** The time line: says in words what has changed between two looks at the cluster. Does no IO. */
 
-import { kindsWhere } from 'bramble/faults';
+import { kindsWhere } from '../../core/base/fault-kinds.ts';
 import type {
   ClusterView,
   FaultView,

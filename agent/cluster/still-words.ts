@@ -1,6 +1,6 @@
 /** Says how writes fared around a fault, in the same words in the terminal and in the console. */
 
-import { humanDuration } from 'bramble/cli';
+import { humanDuration } from '../../core/cli/index.ts';
 
 /** People notice a longer pause in writing. */
 const NOTICED_MS = 300;

@@ -5,7 +5,7 @@
  * Invariant: if reports of a node arrive out of order, the one that was requested last counts.
  */
 
-import { nodeClock } from 'bramble/cli';
+import { nodeClock } from '../../core/cli/index.ts';
 import type { NodeReport } from '../api.ts';
 import type { Heard } from '../cluster/view.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';

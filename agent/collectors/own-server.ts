@@ -5,7 +5,7 @@
  */
 
 import { type Client, connect, type LockIncident, RefusedError, type ServerStatus } from 'bramble';
-import { nodeClock } from 'bramble/cli';
+import { nodeClock } from '../../core/cli/index.ts';
 import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
 import { Numbers, RecentNumbers } from './numbers.ts';

@@ -3,7 +3,7 @@
  * commands start faster.
  */
 
-import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from 'bramble/cli';
+import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../core/cli/index.ts';
 
 import { SEND_TOKEN_FLAG } from '../token.ts';
 

@@ -1,7 +1,15 @@
 /** `bramble fault list | add | clear`: faults on purpose, injected through the nodes' agents. */
 
-import { type Command, CommandError, type Context, columns, EXIT, JSON_FLAG, wrongUsage } from 'bramble/cli';
-import { FAULT_KINDS, kindsWhere, type Parameter } from 'bramble/faults';
+import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
+import {
+  type Command,
+  CommandError,
+  type Context,
+  columns,
+  EXIT,
+  JSON_FLAG,
+  wrongUsage,
+} from '../../core/cli/index.ts';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
 import { folded } from '../faults/plan/sides.ts';

@@ -4,7 +4,7 @@
 import { basename, dirname } from 'node:path';
 import { isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
-import { COMMANDS, type Command, runProgram } from 'bramble/cli';
+import { COMMANDS, type Command, runProgram } from '../../core/cli/index.ts';
 import { LAB } from '../experiments/lab/lab.ts';
 import { CHAOS } from '../experiments/scenarios/chaos.ts';
 import { GATEWAY_COMMANDS } from '../gateway/command.ts';

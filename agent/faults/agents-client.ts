@@ -1,6 +1,6 @@
 /** The agents as a command sees them: finds those that answer, and sends them requests. */
 
-import { CommandError, EXIT } from 'bramble/cli';
+import { CommandError, EXIT } from '../../core/cli/index.ts';
 import type { ApiError, NodeReport } from '../api.ts';
 import { byAddress, MISDIRECTED } from '../http/by-address.ts';
 import { askForChange, EarlierAgentError, type Secret } from '../http/proof.ts';

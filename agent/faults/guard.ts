@@ -13,7 +13,7 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger, Timer } from 'bramble';
-import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from 'bramble/cli';
+import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } from '../../core/cli/index.ts';
 import type { GuardAnswer, GuardedFault, GuardQuestion } from './guard-protocol.ts';
 import { NftHand } from './nft.ts';
 import { bootId, hold, isGone, isStopped, letGo, signal, whenStopped, writeNote } from './process.ts';

@@ -1,7 +1,7 @@
 /** Tells whether an address belongs to this machine, and through which network device its datagrams leave. */
 
 import { networkInterfaces } from 'node:os';
-import { parseAddress } from 'bramble/cli';
+import { parseAddress } from '../../core/cli/index.ts';
 import { askTool } from './run-tool.ts';
 
 /** The host of `host:port`, without an IPv6 address's brackets. */

@@ -1,6 +1,6 @@
 /** `bramble agent hold`: waits until the node's server may be started. */
 
-import { type Context, EXIT, fromFolder, nodeClock } from 'bramble/cli';
+import { type Context, EXIT, fromFolder, nodeClock } from '../../core/cli/index.ts';
 import { heldForMs } from './process.ts';
 
 /** If a fault is ended early, the command notices it this soon. */

@@ -1,6 +1,6 @@
 /** Cuts servers off from each other by nft. The kernel itself ends each cut in time. */
 
-import { nodeClock } from 'bramble/cli';
+import { nodeClock } from '../../core/cli/index.ts';
 import { droppedBy, type NftListing, nftScript, TABLE } from './plan/nft.ts';
 import { runTool } from './run-tool.ts';
 import type { NetworkFault } from './tc-device.ts';

@@ -14,7 +14,7 @@ import {
   UnknownOutcomeError,
   UnreachableError,
 } from 'bramble';
-import { FAULT_KINDS, type FaultKind } from 'bramble/faults';
+import { FAULT_KINDS, type FaultKind } from '../../core/base/fault-kinds.ts';
 import type { FaultView, Split } from '../api.ts';
 import { Numbers } from '../collectors/numbers.ts';
 import type { OtherAgents } from '../collectors/other-agents.ts';

@@ -3,7 +3,7 @@
  * agent run in separate containers, the server's process id belongs to another process on the agent's side.
  */
 
-import { ownPidNamespace, startOfProcess } from 'bramble/cli';
+import { ownPidNamespace, startOfProcess } from '../../core/cli/index.ts';
 import type { Numbers } from '../collectors/numbers.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 

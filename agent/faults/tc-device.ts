@@ -5,7 +5,7 @@
  * removing it. The root qdisc of another program is never touched.
  */
 
-import { FAULT_KINDS } from 'bramble/faults';
+import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
 import {
   banded,

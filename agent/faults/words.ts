@@ -1,6 +1,6 @@
 /** Describes a fault to people in the same words everywhere: in the console, on the command line and in reports. */
 
-import { FAULT_KINDS } from 'bramble/faults';
+import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
 import type { FaultHand, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
 
 /** What carries out the fault. */

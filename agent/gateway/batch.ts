@@ -1,8 +1,8 @@
 /** Transactions over HTTP, and the client ids that make any write safe to retry. */
 
 import { CODES, type Write } from 'bramble';
-import { BATCH_WRITES_MAX, parseJson } from 'bramble/cli';
 import type * as z from 'zod';
+import { BATCH_WRITES_MAX, parseJson } from '../../core/cli/index.ts';
 import { checkRight } from './access.ts';
 import type { Call } from './call.ts';
 import { checkCharset } from './headers.ts';

@@ -1,6 +1,6 @@
 /** The command lines of `bramble gateway` and of the commands for its API tokens. Each loads its code only when it runs. */
 
-import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from 'bramble/cli';
+import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../core/cli/index.ts';
 
 const GATEWAY: Command = {
   words: ['gateway'],

@@ -8,7 +8,7 @@ import {
   fromFolder,
   parseAddress,
   readInsecure,
-} from 'bramble/cli';
+} from '../../core/cli/index.ts';
 import type { Certificate } from './server.ts';
 
 export interface GatewayConfig {

@@ -1,8 +1,8 @@
 /** Reads a log over HTTP, to its present end or for as long as the client stays. */
 
 import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
-import { recordJson, recordLine } from 'bramble/cli';
 import * as z from 'zod';
+import { recordJson, recordLine } from '../../core/cli/index.ts';
 import type { Call } from './call.ts';
 import { jsonArray, jsonLine, mapped } from './collections.ts';
 import { eventStream, eventText, outlastOutage } from './events.ts';

@@ -1,8 +1,8 @@
 /** Logs over HTTP: lists, creates, trims and deletes them, and appends a body as one record. */
 
 import { CODES, type KeepOptions, RefusedError } from 'bramble';
-import { RECORD_BYTES_MAX } from 'bramble/cli';
 import * as z from 'zod';
+import { RECORD_BYTES_MAX } from '../../core/cli/index.ts';
 import { checkRight, reaches } from './access.ts';
 import { sizeRefusal } from './batch.ts';
 import type { Call } from './call.ts';

@@ -1,7 +1,7 @@
 /** Requests and responses as the HTTP server and the handlers pass them to each other. */
 
 import type { IncomingMessage } from 'node:http';
-import { escapeControls } from 'bramble/cli';
+import { escapeControls } from '../../core/cli/index.ts';
 import type { Outlet } from './outlet.ts';
 
 export type Headers = Readonly<Record<string, string | string[]>>;

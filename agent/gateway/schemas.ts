@@ -6,6 +6,7 @@
  */
 
 import { CODES } from 'bramble';
+import * as z from 'zod';
 import {
   BATCH_WRITES_MAX,
   DURATION_FORM,
@@ -18,8 +19,7 @@ import {
   SLOTS_MAX,
   TTL_MAX_MS,
   VALUE_BYTES_MAX,
-} from 'bramble/cli';
-import * as z from 'zod';
+} from '../../core/cli/index.ts';
 import { badRequest, type Problem, refused } from './problem.ts';
 
 /** Rules that the servers have too. The gateway refuses with the servers' reason. */

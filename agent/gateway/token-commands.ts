@@ -12,7 +12,7 @@ import {
   escapeControls,
   fromFolder,
   wrongUsage,
-} from 'bramble/cli';
+} from '../../core/cli/index.ts';
 import { parseEntries, parseTokens, RIGHTS, type Right, readTokensFile, type TokenEntry } from './tokens.ts';
 
 /** How long a command waits for another one that edits the file. */

@@ -1,6 +1,6 @@
 // The faults that a person can inject on this page: their names, their settings, and sentences about them.
 
-import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from 'bramble/faults';
+import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from '../../../core/base/fault-kinds.ts';
 import type { FaultKind, FaultRequest, FaultView } from '../../api.ts';
 import { faultWords } from '../../faults/words.ts';
 import { measure } from './format.ts';

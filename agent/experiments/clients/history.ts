@@ -13,7 +13,7 @@
 import { createReadStream, createWriteStream, renameSync, type WriteStream, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { HistoryRecorder, type LostLine, type OperationLine } from 'bramble/sim';
+import { HistoryRecorder, type LostLine, type OperationLine } from '../../../core/sim/index.ts';
 
 export type Operation = OperationLine;
 

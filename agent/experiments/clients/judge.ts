@@ -4,7 +4,7 @@ import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HistoryReader, judge, type Verdict } from 'bramble/sim';
+import { HistoryReader, judge, type Verdict } from '../../../core/sim/index.ts';
 
 /** The checker works for this long between two turns of the event loop, so that Ctrl-C has its turn. */
 const TURN_MS = 50;

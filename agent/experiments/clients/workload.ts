@@ -6,7 +6,15 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
-import { type Ends, logsOf, type Mix, type Names, Prng, RecordedClient, Worker } from 'bramble/sim';
+import {
+  type Ends,
+  logsOf,
+  type Mix,
+  type Names,
+  Prng,
+  RecordedClient,
+  Worker,
+} from '../../../core/sim/index.ts';
 import { type Access, connectTo } from './access.ts';
 import type { History } from './history.ts';
 

@@ -10,7 +10,7 @@ import { setPriority } from 'node:os';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { spawnSelf } from 'bramble/cli';
+import { spawnSelf } from '../../../core/cli/index.ts';
 import type { ClusterView, ScenarioView } from '../../api.ts';
 import type { History } from '../clients/history.ts';
 import { withoutOwnSettings } from '../local/child.ts';

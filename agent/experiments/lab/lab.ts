@@ -1,6 +1,6 @@
 /** The command line of `bramble lab`. It loads its code only when it runs, so that other commands start faster. */
 
-import { type Command, EXIT, JSON_FLAG } from 'bramble/cli';
+import { type Command, EXIT, JSON_FLAG } from '../../../core/cli/index.ts';
 import { PORT_DEFAULT } from '../local/ports.ts';
 
 export const LAB: Command = {

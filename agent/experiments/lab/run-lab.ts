@@ -5,7 +5,7 @@
 
 import { dirname } from 'node:path';
 import process from 'node:process';
-import { CommandError, type Context, EXIT, shellWord, wrongUsage } from 'bramble/cli';
+import { CommandError, type Context, EXIT, shellWord, wrongUsage } from '../../../core/cli/index.ts';
 import type { LabCluster } from '../local/cluster.ts';
 import { Stop } from '../local/stop.ts';
 import { withLab } from '../local/with-lab.ts';

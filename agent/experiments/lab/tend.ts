@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path';
-import { EXIT } from 'bramble/cli';
+import { EXIT } from '../../../core/cli/index.ts';
 import type { ClusterView, ScenarioView } from '../../api.ts';
 import { Monitoring } from '../local/monitoring.ts';
 import { type Stop, untilAborted } from '../local/stop.ts';

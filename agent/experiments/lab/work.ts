@@ -11,7 +11,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError } from 'bramble';
-import type { Names } from 'bramble/sim';
+import type { Names } from '../../../core/sim/index.ts';
 import type { ScenarioView } from '../../api.ts';
 import { History, outcomeOf, setAside } from '../clients/history.ts';
 import { isWritten } from '../clients/tally.ts';

@@ -11,7 +11,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Context, EXIT, main } from 'bramble/cli';
+import { type Context, EXIT, main } from '../../../core/cli/index.ts';
 import { heldForMs } from '../../faults/process.ts';
 import { Child, StartError } from './child.ts';
 import { labVariable } from './lab-command.ts';

@@ -1,6 +1,6 @@
 /** Prints what happens: a line each with the seconds since the start, or with --json an object each. */
 
-import type { Context } from 'bramble/cli';
+import type { Context } from '../../../core/cli/index.ts';
 
 export class EventPrinter {
   readonly #context: Context;

@@ -8,7 +8,7 @@ import { mkdtempSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { badConfiguration } from 'bramble/cli';
+import { badConfiguration } from '../../../core/cli/index.ts';
 
 /** A guard that has just woken a server may still be writing, so the shell tries twice. */
 const KEEPER = 'cat >/dev/null; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';

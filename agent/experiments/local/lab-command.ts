@@ -4,7 +4,7 @@
  */
 
 import process from 'node:process';
-import { shellWord } from 'bramble/cli';
+import { shellWord } from '../../../core/cli/index.ts';
 
 export const LAB_VARIABLE = 'BRAMBLE_LAB_COMMAND';
 

@@ -1,7 +1,7 @@
 /** The agents as chaos and the lab use them: they start and end faults, and take a scenario's reports. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CommandError, EXIT } from 'bramble/cli';
+import { CommandError, EXIT } from '../../../core/cli/index.ts';
 import type { FaultRequest, FaultView, ScenarioAnswer, ScenarioView } from '../../api.ts';
 import type { AgentsClient } from '../../faults/agents-client.ts';
 

@@ -3,7 +3,7 @@
  * faster.
  */
 
-import { type Command, EXIT, JSON_FLAG } from 'bramble/cli';
+import { type Command, EXIT, JSON_FLAG } from '../../../core/cli/index.ts';
 import { AGENTS_FLAGS } from '../../commands/agents-flags.ts';
 
 export const CHAOS: Command = {

@@ -7,8 +7,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from 'bramble';
-import { CommandError } from 'bramble/cli';
-import { type Names, Prng, type Verdict } from 'bramble/sim';
+import { CommandError } from '../../../core/cli/index.ts';
+import { type Names, Prng, type Verdict } from '../../../core/sim/index.ts';
 import type { ScenarioView } from '../../api.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import { History } from '../clients/history.ts';

@@ -4,7 +4,7 @@
  */
 
 import { type Client, RefusedError } from 'bramble';
-import { RecordedClient } from 'bramble/sim';
+import { RecordedClient } from '../../../core/sim/index.ts';
 import type { Access } from '../clients/access.ts';
 import type { History } from '../clients/history.ts';
 import { StoppedHolder } from '../clients/stopped-holder.ts';

@@ -1,7 +1,7 @@
 /** The report's time line as SVG: a row for each server, and below them how long the clients waited. */
 
-import { humanDuration } from 'bramble/cli';
-import { escaped } from 'bramble/sim';
+import { humanDuration } from '../../../core/cli/index.ts';
+import { escaped } from '../../../core/sim/index.ts';
 import type { Sample } from '../clients/tally.ts';
 import type { Result } from './experiment.ts';
 

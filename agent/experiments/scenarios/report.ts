@@ -4,8 +4,8 @@
  * It follows the reader's light or dark setting.
  */
 
-import { humanDuration } from 'bramble/cli';
-import { DRAWING_STYLE, escaped, figure } from 'bramble/sim';
+import { humanDuration } from '../../../core/cli/index.ts';
+import { DRAWING_STYLE, escaped, figure } from '../../../core/sim/index.ts';
 import { HANDS } from '../../faults/words.ts';
 import type { Result } from './experiment.ts';
 import { reportTimeline } from './report-timeline.ts';

@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { appendFile, unlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { badConfiguration, CommandError, type Context, EXIT, row } from 'bramble/cli';
+import { badConfiguration, CommandError, type Context, EXIT, row } from '../../../core/cli/index.ts';
 import { openAgents } from '../../commands/agents-flags.ts';
 import { connectTo } from '../clients/access.ts';
 import type { LabDescription } from '../local/cluster.ts';

@@ -3,8 +3,8 @@
 import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { type Context, EXIT, wrongUsage } from 'bramble/cli';
-import { verdictJson } from 'bramble/sim';
+import { type Context, EXIT, wrongUsage } from '../../../core/cli/index.ts';
+import { verdictJson } from '../../../core/sim/index.ts';
 import { AgentsClient } from '../../faults/agents-client.ts';
 import type { Access } from '../clients/access.ts';
 import { compareFiles } from '../clients/judge.ts';

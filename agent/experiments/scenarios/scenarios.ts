@@ -1,7 +1,7 @@
 /** The scenarios of `bramble chaos` by name. Each describes one round, which the run repeats until its time is over. */
 
-import { wrongUsage } from 'bramble/cli';
-import { FAULT_KINDS, kindsWhere } from 'bramble/faults';
+import { FAULT_KINDS, kindsWhere } from '../../../core/base/fault-kinds.ts';
+import { wrongUsage } from '../../../core/cli/index.ts';
 import type { Stage } from './stage.ts';
 
 export interface Scenario {

@@ -8,8 +8,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
-import { CommandError, EXIT, humanDuration } from 'bramble/cli';
-import { type Prng, RecordedClient } from 'bramble/sim';
+import { CommandError, EXIT, humanDuration } from '../../../core/cli/index.ts';
+import { type Prng, RecordedClient } from '../../../core/sim/index.ts';
 import type { FaultRequest } from '../../api.ts';
 import { stillWords } from '../../cluster/still-words.ts';
 import { faultWords } from '../../faults/words.ts';

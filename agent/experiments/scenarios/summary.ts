@@ -1,6 +1,6 @@
 /** Describes a finished run in plain words, for the terminal and for the report. */
 
-import { humanDuration } from 'bramble/cli';
+import { humanDuration } from '../../../core/cli/index.ts';
 import type { Result } from './experiment.ts';
 
 /** What a linearizable history proves about the faults. */

@@ -1,6 +1,6 @@
 /** Decides which faults cannot be in force together, whatever hand carries them out. Does no IO. */
 
-import { FAULT_KINDS } from 'bramble/faults';
+import { FAULT_KINDS } from '../../../core/base/fault-kinds.ts';
 import type { FaultView } from '../../api.ts';
 import type { Fault } from './request.ts';
 

@@ -11,7 +11,13 @@
  * handles are touched.
  */
 
-import { FAULT_KINDS, kindsWhere, NETEM_OPTIONS, type NetemOptions, valuesOf } from 'bramble/faults';
+import {
+  FAULT_KINDS,
+  kindsWhere,
+  NETEM_OPTIONS,
+  type NetemOptions,
+  valuesOf,
+} from '../../../core/base/fault-kinds.ts';
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
 import { type Way, ways } from './way.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { ServerFault } from 'bramble';
-import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from 'bramble/faults';
+import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from '../../../core/base/fault-kinds.ts';
 import type { FaultKind, FaultRequest, FaultView, Sides } from '../../api.ts';
 import { readSides, readSplit } from './sides.ts';
 
