@@ -1,6 +1,7 @@
 /** Connects the routes of an agent's HTTP server to the agent's parts. */
 
 import { nodeClock } from '../core/cli/index.ts';
+import { labCommand } from '../lab/local/lab-command.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
@@ -11,8 +12,6 @@ import type { OwnServer } from './collectors/own-server.ts';
 import { Pi } from './collectors/pi.ts';
 import type { Recorder } from './collectors/recorder.ts';
 import { socketDrops } from './collectors/socket-drops.ts';
-import { consolePage } from './console/page.ts';
-import { labCommand } from './experiments/local/lab-command.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Events } from './http/events.ts';
 import { Gate } from './http/gate.ts';
@@ -21,7 +20,8 @@ import { routes } from './http/routes.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
 import { type Labels, sampleOf } from './metrics/sample.ts';
-import { playgroundPage } from './playground/page.ts';
+import { consolePage } from './pages/console.ts';
+import { playgroundPage } from './pages/playground.ts';
 
 export interface AgentParts {
   readonly config: AgentConfig;

@@ -343,7 +343,7 @@ export interface RecordedSeries {
   readonly peer: string;
   /** A type of core/raft/messages.ts. */
   readonly message: string;
-  /** Four numbers for each message: its time, and `term`, `first` and `last` as in core/wire/raft-notes.ts. */
+  /** Four numbers for each message: its time, and `term`, `first` and `last` as in core/wire/raft-trace.ts. */
   readonly notes: readonly number[];
 }
 

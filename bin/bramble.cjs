@@ -7,6 +7,6 @@ const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
-const sources = join(__dirname, '..', 'agent', 'main.js');
+const sources = join(__dirname, 'main.js');
 if (existsSync(sources) && process.features.typescript) import(pathToFileURL(sources).href);
 else require('./program/main.js');

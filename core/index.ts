@@ -38,6 +38,8 @@ export {
   type StandingFault,
 } from './base/faults.ts';
 export type { Clock, LogFields, Logger, LogLevel, Timer } from './base/ports.ts';
+export type { ClusterStatus, Pinged, ServerView, StatusOptions } from './client/admin/status.ts';
+export { Client } from './client/client.ts';
 export type {
   CreateLogOptions,
   KeepOptions,
@@ -45,24 +47,22 @@ export type {
   ReadOptions,
   ReadResult,
   TailOptions,
-} from './client/append-log.ts';
-export type { PutOptions, RevisionOptions, Write } from './client/batch.ts';
-export { Client } from './client/client.ts';
-export { afterDoubt } from './client/doubt.ts';
-export type { FenceOptions, WriteOptions } from './client/fence.ts';
-export type { KeyValues } from './client/kv.ts';
-export type { HolderOptions, Lease, LeaseOptions, Leases, RenewOptions } from './client/leases.ts';
-export type { KvSnapshot, SnapshotOptions } from './client/listing.ts';
-export type { LockHandle } from './client/lock.ts';
-export type { ReleaseOptions } from './client/lock-handle.ts';
-export type { LockOptions } from './client/locks.ts';
-export { LogRecord } from './client/log-record.ts';
-export type { OnceOptions, SenderOptions } from './client/once.ts';
-export type { ClusterStatus, Pinged, ServerView, StatusOptions } from './client/status.ts';
+} from './client/data/append-log.ts';
+export type { FenceOptions, WriteOptions } from './client/data/fence.ts';
+export type { OnceOptions, SenderOptions } from './client/data/idempotent-writes.ts';
+export type { KeyValues } from './client/data/kv.ts';
+export type { KvSnapshot, SnapshotOptions } from './client/data/listing.ts';
+export { LogRecord } from './client/data/log-record.ts';
+export type { PutOptions, RevisionOptions, Write } from './client/data/transaction.ts';
+export type { HolderOptions, Lease, LeaseOptions, Leases, RenewOptions } from './client/lock/leases.ts';
+export type { LockHandle } from './client/lock/lock.ts';
+export type { ReleaseOptions } from './client/lock/lock-handle.ts';
+export type { LockOptions } from './client/lock/locks.ts';
+export { afterDoubt } from './client/request/indefinite-errors.ts';
 export { KeyFileError } from './node/keys-file.ts';
 export type { KvChange, LockMode, LogInfo } from './state-machine/commands.ts';
 export type { KvEntry, LockIncident, LockInfo, MemberStatus, ServerStatus } from './wire/client-messages.ts';
-export type { RaftNote, RaftNotes } from './wire/raft-notes.ts';
+export type { RaftNote, RaftNotes } from './wire/raft-trace.ts';
 
 export interface ConnectOptions {
   /**

@@ -15,9 +15,9 @@
 import type { Code } from './base/codes.ts';
 import { UsageError } from './base/errors.ts';
 import { type Logger, SILENT_LOGGER } from './base/ports.ts';
-import { checkClientName } from './client/introductions.ts';
 import { knownOptions } from './client/options.ts';
 import { RpcCalls, type RpcProfile } from './client/rpc.ts';
+import { checkClientName } from './client/session/name-announcer.ts';
 import { openClientEndpoint } from './node/client-endpoint.ts';
 import { nodeClock } from './node/clock.ts';
 import { nodeEntropy } from './node/crypto.ts';

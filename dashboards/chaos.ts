@@ -1,9 +1,9 @@
 // The dashboard "Chaos": what was broken on purpose, and on the same time axis how the cluster took it.
 
 import { CLUSTER_SCOPE, expressions, ofEveryNode } from './expressions.ts';
+import { FAULT, ROLES } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { lines, stat, states } from './panels.ts';
-import { FAULT, ROLES } from './words.ts';
 
 /** Leaves room for the names of faults. It is the same in all panels, so that a moment has the same place in each. */
 const WHOLE_LINE = { width: 24, axisWidth: 190 };

@@ -1,9 +1,9 @@
 // The dashboard "Cluster": does the service work, how much may still fail, and what is slow.
 
 import { CLUSTER_SCOPE, expressions, ofEveryNode } from './expressions.ts';
+import { ALERT, ROLES } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { lines, matrix, stat, states } from './panels.ts';
-import { ALERT, ROLES } from './words.ts';
 
 const ask = expressions(CLUSTER_SCOPE);
 const all = (expression: string): string => ofEveryNode(CLUSTER_SCOPE, expression);

@@ -2,9 +2,9 @@
 
 import { VariableHide, type VariableModel } from '@grafana/grafana-foundation-sdk/dashboard';
 import { expressions, NODE_SCOPE } from './expressions.ts';
+import { OFF_ON_BAD } from './labels.ts';
 import { dashboard, NODE_VARIABLES } from './layout.ts';
 import { heat, lines, stat, states } from './panels.ts';
-import { OFF_ON_BAD } from './words.ts';
 
 const ask = expressions(NODE_SCOPE);
 

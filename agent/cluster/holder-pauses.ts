@@ -5,7 +5,7 @@
 
 import type { Clock } from 'bramble';
 import type { ScenarioView } from '../api.ts';
-import { askFarAgent, type FarAgent } from '../faults/far-agent.ts';
+import { askFarAgent, type FarAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 

@@ -9,7 +9,7 @@ import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '.
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { OwnServer } from '../collectors/own-server.ts';
 import type { Recorder } from '../collectors/recorder.ts';
-import { type Look, newsBetween, Timeline } from './happenings.ts';
+import { type Look, newsBetween, Timeline } from './events.ts';
 import { nodeReport } from './report.ts';
 import { aged, clusterView, FRESH_MS } from './view.ts';
 

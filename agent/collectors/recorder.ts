@@ -6,7 +6,7 @@
 import { type Client, type Clock, RefusedError, type ServerStatus } from 'bramble';
 import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
-import { Tape } from './tape.ts';
+import { Tape } from './trace-ring.ts';
 
 /** More pages than a server has. The rest waits for the next look. */
 const PAGES_MAX = 12;

@@ -12,8 +12,8 @@ import {
 } from '../../core/cli/index.ts';
 import type { FaultRequest, FaultView } from '../api.ts';
 import type { Agent, AgentsClient } from '../faults/agents-client.ts';
+import { faultWords, idleWords, insteadWords } from '../faults/describe.ts';
 import { folded } from '../faults/plan/sides.ts';
-import { faultWords, idleWords, insteadWords } from '../faults/words.ts';
 import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
 
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];

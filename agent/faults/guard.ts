@@ -17,7 +17,7 @@ import { type Context, createLogger, EXIT, fromFolder, makeUsable, nodeClock } f
 import type { GuardAnswer, GuardedFault, GuardQuestion } from './guard-protocol.ts';
 import { NftHand } from './nft.ts';
 import { bootId, hold, isGone, isStopped, letGo, signal, whenStopped, writeNote } from './process.ts';
-import { RoutedHand } from './routed-hand.ts';
+import { RoutedHand } from './routing-injector.ts';
 import { isSame } from './server-process.ts';
 import type { NetworkFault } from './tc-device.ts';
 

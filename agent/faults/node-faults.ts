@@ -21,13 +21,13 @@ import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { OwnServer } from '../collectors/own-server.ts';
 import { ApiProblem, badRequest, conflict as conflictProblem, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
-import { askFarAgent, type FarQuestion } from './far-agent.ts';
 import type { GuardedFault, NetworkTarget } from './guard-protocol.ts';
-import type { GuardedHand } from './guarded-hand.ts';
-import { isHere } from './here.ts';
+import type { GuardedHand } from './guarded-injector.ts';
+import { isHere } from './local-address.ts';
 import { conflict } from './plan/combine.ts';
 import { asServerFault, type Fault, readFault, readSideRequest } from './plan/request.ts';
 import { cutsOf, isSplitId } from './plan/sides.ts';
+import { askFarAgent, type FarQuestion } from './remote-agent.ts';
 import { serverProcess } from './server-process.ts';
 
 /** NodeFaults asks only agents that it has heard within this time. */

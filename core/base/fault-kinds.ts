@@ -129,7 +129,7 @@ export interface KindRow extends Offer {
   readonly substitute?: { readonly kind: string; readonly words: string };
   /**
    * How often the simulator draws this kind relative to others, and what its network then does. Faults that need a
-   * simulated machine, such as a power cut, are in core/sim/faults/schedule.ts.
+   * simulated machine, such as a power cut, are in sim/faults/schedule.ts.
    */
   readonly simulator?: { readonly weight: number; readonly conditions: (prng: Prng) => Partial<Conditions> };
 }

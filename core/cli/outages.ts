@@ -3,7 +3,7 @@
 import { UnknownOutcomeError, UnreachableError } from '../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../base/limits.ts';
 import type { Clock } from '../base/ports.ts';
-import { keepingDoubt } from '../client/doubt.ts';
+import { keepingDoubt } from '../client/request/indefinite-errors.ts';
 
 export interface OutageOptions {
   readonly clock: Pick<Clock, 'now' | 'sleptMs'>;

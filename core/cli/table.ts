@@ -1,7 +1,6 @@
 /** The command table of core, in the order in which help lists it. */
 
 import { BACKUP, RESTORE } from './commands/backup.ts';
-import { CHECK } from './commands/check.ts';
 import { PING, STATUS } from './commands/cluster.ts';
 import { CLUSTER_VERSION_RAISE, CLUSTER_VERSION_SHOW } from './commands/cluster-version.ts';
 import { DOCTOR } from './commands/doctor.ts';
@@ -52,7 +51,6 @@ export const COMMANDS: readonly Command[] = [
   MEMBERS_ADD,
   MEMBERS_REMOVE,
   TRANSFER_LEADER,
-  CHECK,
   KEY_NEW,
   KEY_DERIVE,
   DOCTOR,

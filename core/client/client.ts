@@ -20,7 +20,13 @@ import { ANSWER_TIMEOUT_MS, SERVERS_MAX } from '../base/limits.ts';
 import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/ports.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import type { LockIncident, LockInfo } from '../wire/client-messages.ts';
-import type { RaftNotes } from '../wire/raft-notes.ts';
+import type { RaftNotes } from '../wire/raft-trace.ts';
+import { readRecords, readState } from './admin/backups.ts';
+import { ServerFaults } from './admin/faults.ts';
+import { Members } from './admin/members.ts';
+import { fetchRaftNotes } from './admin/raft-trace.ts';
+import { type ClusterStatus, type Pinged, pingAll, type StatusOptions, statusOfAll } from './admin/status.ts';
+import { shown } from './arguments.ts';
 import {
   AppendLogs,
   type CreateLogOptions,
@@ -30,28 +36,22 @@ import {
   type ReadOptions,
   type ReadResult,
   type TailOptions,
-} from './append-log.ts';
-import { shown } from './arguments.ts';
-import { readRecords, readState } from './backups.ts';
-import { type Write, writeAll } from './batch.ts';
-import { Channel } from './channel.ts';
-import { ServerFaults } from './faults.ts';
-import type { WriteOptions } from './fence.ts';
-import { checkClientName, Introductions } from './introductions.ts';
-import { KeyValues } from './kv.ts';
-import { LeaderTracker, type ServerAddresses } from './leader-tracker.ts';
-import { Leases } from './leases.ts';
-import type { LockHandle } from './lock.ts';
-import { listIncidents, listLocks } from './lock-list.ts';
-import { type LockOptions, Locks } from './locks.ts';
-import type { LogRecord } from './log-record.ts';
-import { Members } from './members.ts';
-import { followNames, type LookUp } from './names.ts';
-import { newClientId, type OnceOptions, type SenderOptions } from './once.ts';
-import { fetchRaftNotes } from './raft-notes.ts';
-import { Reader } from './reader.ts';
-import { Sessions } from './sessions.ts';
-import { type ClusterStatus, type Pinged, pingAll, type StatusOptions, statusOfAll } from './status.ts';
+} from './data/append-log.ts';
+import type { WriteOptions } from './data/fence.ts';
+import { newClientId, type OnceOptions, type SenderOptions } from './data/idempotent-writes.ts';
+import { KeyValues } from './data/kv.ts';
+import type { LogRecord } from './data/log-record.ts';
+import { type Write, writeAll } from './data/transaction.ts';
+import { Leases } from './lock/leases.ts';
+import type { LockHandle } from './lock/lock.ts';
+import { listIncidents, listLocks } from './lock/lock-list.ts';
+import { type LockOptions, Locks } from './lock/locks.ts';
+import { Channel } from './request/channel.ts';
+import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
+import { Reader } from './request/reader.ts';
+import { followNames, type LookUp } from './request/server-names.ts';
+import { checkClientName, Introductions } from './session/name-announcer.ts';
+import { Sessions } from './session/sessions.ts';
 
 export interface ClientOptions {
   readonly endpoint: Endpoint;

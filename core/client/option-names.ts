@@ -1,16 +1,22 @@
 /** The options of each call of the library (options.ts). The compiler keeps these lists equal to the interfaces. */
 
-import type { CreateLogOptions, KeepOptions, ListOptions, ReadOptions, TailOptions } from './append-log.ts';
-import type { PutOptions, RevisionOptions, Write } from './batch.ts';
-import type { WriteOptions } from './fence.ts';
-import type { WatchOptions } from './kv-watch.ts';
-import type { LeaseOptions, RenewOptions } from './leases.ts';
-import type { SnapshotOptions } from './listing.ts';
-import type { ReenterOptions, ReleaseOptions } from './lock-handle.ts';
-import type { LockOptions } from './locks.ts';
-import type { OnceOptions, SenderOptions } from './once.ts';
+import type { StatusOptions } from './admin/status.ts';
+import type {
+  CreateLogOptions,
+  KeepOptions,
+  ListOptions,
+  ReadOptions,
+  TailOptions,
+} from './data/append-log.ts';
+import type { WriteOptions } from './data/fence.ts';
+import type { OnceOptions, SenderOptions } from './data/idempotent-writes.ts';
+import type { WatchOptions } from './data/kv-watch.ts';
+import type { SnapshotOptions } from './data/listing.ts';
+import type { PutOptions, RevisionOptions, Write } from './data/transaction.ts';
+import type { LeaseOptions, RenewOptions } from './lock/leases.ts';
+import type { ReenterOptions, ReleaseOptions } from './lock/lock-handle.ts';
+import type { LockOptions } from './lock/locks.ts';
 import { knownOptions, type OptionKinds } from './options.ts';
-import type { StatusOptions } from './status.ts';
 
 const each = (names: readonly string[], reason: string): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, reason]));

@@ -19,15 +19,15 @@ import { type Clock, type Entropy, type Logger, SILENT_LOGGER } from '../base/po
 import type { Operation } from '../state-machine/commands.ts';
 import type { Endpoint } from '../transport/interface.ts';
 import { isWellFormed } from './arguments.ts';
-import { COURSEWORK_PACE } from './backoff.ts';
-import { Channel } from './channel.ts';
 import { Client } from './client.ts';
-import { Introductions } from './introductions.ts';
-import { LeaderTracker, type ServerAddresses } from './leader-tracker.ts';
-import type { LockHandle } from './lock.ts';
-import { followNames, type LookUp } from './names.ts';
-import { type About, failure, refusal } from './outcome.ts';
-import { Sessions } from './sessions.ts';
+import type { LockHandle } from './lock/lock.ts';
+import { COURSEWORK_PACE } from './request/backoff.ts';
+import { Channel } from './request/channel.ts';
+import { LeaderTracker, type ServerAddresses } from './request/leader-tracker.ts';
+import { type About, failure, refusal } from './request/outcome.ts';
+import { followNames, type LookUp } from './request/server-names.ts';
+import { Introductions } from './session/name-announcer.ts';
+import { Sessions } from './session/sessions.ts';
 
 export type RpcProfile = 'coursework' | 'default';
 

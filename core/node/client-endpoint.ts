@@ -9,7 +9,7 @@ import { openUdpSocket } from '../transport/udp.ts';
 import { type AskingRole, clientKeyRing, type KeyRing, parseKeyFile } from '../wire/keys.ts';
 import { nodeClock } from './clock.ts';
 import { nodeCrypto, nodeEntropy } from './crypto.ts';
-import { cannotBind, EitherFamily, isIPv6 } from './either-family.ts';
+import { cannotBind, EitherFamily, isIPv6 } from './dual-stack.ts';
 import { readKeyFile } from './keys-file.ts';
 import { packetBytesMax } from './packet-size.ts';
 

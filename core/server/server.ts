@@ -12,7 +12,7 @@ import type { Machine } from '../state-machine/machine.ts';
 import type { Remote } from '../transport/interface.ts';
 import { Counters } from './counters.ts';
 import { Inbox } from './inbox.ts';
-import { Patience } from './patience.ts';
+import { Patience } from './pause-aware-clock.ts';
 import { Replica } from './replica/replica.ts';
 import type { ServerOptions } from './server-options.ts';
 import { Service } from './service/service.ts';

@@ -7,13 +7,13 @@ import { assert } from '../base/assert.ts';
 import { utf8Bytes } from '../base/bytes.ts';
 import { CODES, type Code, type Reason } from '../base/codes.ts';
 import { KEYS_MAX, VALUES_BYTES_MAX } from '../base/limits.ts';
-import { done, refused } from './answers.ts';
 import type { Answer, BatchWrite } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeyExpiryImage } from './image.ts';
 import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Logs } from './logs.ts';
+import { done, refused } from './results.ts';
 
 /** A key as the earlier writes of the batch leave it. */
 interface Seen {

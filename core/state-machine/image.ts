@@ -7,8 +7,8 @@
 
 import { BYTES_PER_WEIGHT, type Listing } from '../base/steps.ts';
 import type { Answer, Grant, Keep, KvChange, LogInfo, SessionProfile, Waiter } from './commands.ts';
-import type { Mark } from './keeps.ts';
 import type { KeptRequest } from './requests.ts';
+import type { Mark } from './retention.ts';
 
 export interface SessionImage {
   readonly session: number;

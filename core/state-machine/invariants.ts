@@ -25,7 +25,7 @@ import {
 } from '../base/limits.ts';
 import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { Grant, KvChange, LogInfo, Waiter } from './commands.ts';
-import { sizeOf } from './first-answers.ts';
+import { sizeOf } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type SessionImage, WEIGHTS } from './image.ts';
 import { allowedByAll, fitsWith, type HolderKey, holderKey } from './lock-records.ts';
 

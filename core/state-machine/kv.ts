@@ -22,11 +22,11 @@ import {
   PAGE_BYTES_MAX,
   VALUES_BYTES_MAX,
 } from '../base/limits.ts';
-import { done, refused } from './answers.ts';
 import type { Answer, KeyOperation, KvChange } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { BoundKeyImage, KvEntryImage } from './image.ts';
 import { type KvPage, KvView, pageOf, sizeBound } from './kv-view.ts';
+import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
 export class Kv {

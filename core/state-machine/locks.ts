@@ -19,7 +19,6 @@ import { ChurnMap, ChurnSet } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { COUNTER_MAX, GRANTS_PER_SESSION_MAX, WAITERS_PER_LOCK_MAX } from '../base/limits.ts';
 import { each, type Listing, type Steps } from '../base/steps.ts';
-import { done, refused } from './answers.ts';
 import type { Answer, Grant, GrantEnd, Holder, LockMode, Operation, Sharing, Waiter } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import { type LockImage, WEIGHTS } from './image.ts';
@@ -39,6 +38,7 @@ import {
   waiterImageOf,
   waiterOf,
 } from './lock-records.ts';
+import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
 interface SessionRecord {

@@ -12,11 +12,11 @@ import { assert } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { COUNTER_MAX, LOGS_MAX } from '../base/limits.ts';
-import { done, refused } from './answers.ts';
 import type { Answer, Keep, LogInfo } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeepImage } from './image.ts';
-import { Keeps } from './keeps.ts';
+import { done, refused } from './results.ts';
+import { Keeps } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
 
 type LogRecord = { -readonly [K in keyof LogInfo]: LogInfo[K] };

@@ -12,7 +12,6 @@ import { assert, unreachable } from '../base/assert.ts';
 import { CODES } from '../base/codes.ts';
 import { FILES_LOCK, LOGS_MAX } from '../base/limits.ts';
 import { atOnce, drain, each, eachBatch, type Steps } from '../base/steps.ts';
-import { done, refused } from './answers.ts';
 import { ClientIds } from './client-ids.ts';
 import type {
   Answer,
@@ -28,15 +27,16 @@ import type {
   Waiter,
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
-import { FirstAnswers } from './first-answers.ts';
+import { FirstAnswers } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
-import type { Keeps } from './keeps.ts';
 import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
 import { bySilentLock, type SilentByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
+import { done, refused } from './results.ts';
+import type { Keeps } from './retention.ts';
 import { Sessions } from './sessions.ts';
 import { type TableUsage, usageOf } from './usage.ts';
 import { NONCE_PATTERN, validateOperation } from './validate.ts';

@@ -1,7 +1,6 @@
 /** Executes writes to keys and logs, after it has checked their fencing tokens. */
 
 import { CODES } from '../base/codes.ts';
-import { refused } from './answers.ts';
 import { Batch } from './batch.ts';
 import type { Answer, BatchWrite, Fence, WriteOperation } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
@@ -9,6 +8,7 @@ import type { KeyExpiries } from './key-expiries.ts';
 import type { Kv } from './kv.ts';
 import type { Locks } from './locks.ts';
 import type { Logs } from './logs.ts';
+import { refused } from './results.ts';
 
 type Append = Extract<WriteOperation, { type: 'append' }>;
 

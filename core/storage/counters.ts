@@ -1,7 +1,7 @@
 /** The counters of a storage that has just been opened. */
 
 import type { StorageCounters } from './interface.ts';
-import { SYNC_BUCKETS_MS } from './wal-segments.ts';
+import { SYNC_BUCKETS_MS } from './wal/segments.ts';
 
 export function freshCounters(): StorageCounters {
   return {

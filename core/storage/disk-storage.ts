@@ -5,10 +5,10 @@
  *   lock        names the process that has the directory open (directory-lock.ts)
  *   locked      the file that the kernel keeps locked for that process
  *   reserve     ballast for a full disk (space.ts)
- *   wal/        the write-ahead log (wal-format.ts)
+ *   wal/        the write-ahead log (format.ts)
  *   snapshots/  the newest snapshot (snapshot-file.ts)
- *   store/      the logs' segments and their indexes, by log id (record-file.ts)
- *   files/      the logs' records by name, for people (record-names.ts, file-names.ts)
+ *   store/      the logs' segments and their indexes, by log id (format.ts)
+ *   files/      the logs' records by name, for people (links.ts, file-names.ts)
  *
  * Opening a directory first reads everything and checks that it is sound. Until then it changes only the lock and, in a
  * new directory, what a new directory needs.
@@ -19,13 +19,14 @@ import { FILE_BUFFER_BYTES_MAX, LOGS_CHECKED_AT_OPEN_MAX, SEGMENT_BYTES } from '
 import type { Clock, Entropy, Logger } from '../base/ports.ts';
 import type { HardState, LogEntry } from '../raft/types.ts';
 import type { FileEffect } from '../state-machine/commands.ts';
-import { readContents } from './contents.ts';
 import { freshCounters } from './counters.ts';
-import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
-import { fileNames } from './file-names.ts';
-import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './file-system.ts';
-import type { HandleCache } from './handle-cache.ts';
-import { openIdentity } from './identity.ts';
+import { readContents } from './directory/contents.ts';
+import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts';
+import { openIdentity } from './directory/identity.ts';
+import { refuseOtherThings } from './directory/ownership.ts';
+import { setAside } from './directory/quarantine.ts';
+import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './fs/file-system.ts';
+import type { HandleCache } from './fs/handle-cache.ts';
 import type {
   DiskRoom,
   Durable,
@@ -40,17 +41,16 @@ import type {
   WriteNumber,
 } from './interface.ts';
 import { DamageError, withoutContent } from './interface.ts';
-import { refuseOtherThings } from './own-directory.ts';
-import { FILES_DIRECTORY, STORE_DIRECTORY } from './record-file.ts';
-import { RecordStore } from './record-store.ts';
-import { setAside } from './set-aside.ts';
+import { fileNames } from './records/file-names.ts';
+import { FILES_DIRECTORY, STORE_DIRECTORY } from './records/format.ts';
+import { RecordStore } from './records/store.ts';
 import { removeSnapshot, SNAPSHOT_DIRECTORY, type StoredSnapshot, writeSnapshot } from './snapshot-file.ts';
 import { ClosingError, Space } from './space.ts';
 import { SpoolFile } from './spool.ts';
-import { Wal } from './wal.ts';
-import { segmentName, WAL_DIRECTORY } from './wal-format.ts';
-import type { RecoveredLog } from './wal-recovery.ts';
-import { settleLog } from './wal-settle.ts';
+import { segmentName, WAL_DIRECTORY } from './wal/format.ts';
+import type { RecoveredLog } from './wal/recovery.ts';
+import { settleLog } from './wal/repair.ts';
+import { Wal } from './wal/wal.ts';
 
 export interface StorageOptions {
   readonly directory: string;

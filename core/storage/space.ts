@@ -20,7 +20,7 @@ import {
   SPACE_CHECK_MS,
 } from '../base/limits.ts';
 import type { Clock, Entropy, Logger, Timer } from '../base/ports.ts';
-import { type FileSystem, isNoSpace } from './file-system.ts';
+import { type FileSystem, isNoSpace } from './fs/file-system.ts';
 import type { DiskRoom, SpaceState } from './interface.ts';
 
 export const BALLAST_NAME = 'reserve';

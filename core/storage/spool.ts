@@ -3,7 +3,7 @@
  * never synced, and the next start removes it.
  */
 
-import { type FileSystem, isNoSpace, type OpenFile, TEMPORARY_SUFFIX } from './file-system.ts';
+import { type FileSystem, isNoSpace, type OpenFile, TEMPORARY_SUFFIX } from './fs/file-system.ts';
 import type { Spool } from './interface.ts';
 import { SNAPSHOT_DIRECTORY } from './snapshot-file.ts';
 

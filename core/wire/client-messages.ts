@@ -21,7 +21,7 @@ import type {
   SessionProfile,
   Waiter,
 } from '../state-machine/commands.ts';
-import type { RaftNotes } from './raft-notes.ts';
+import type { RaftNotes } from './raft-trace.ts';
 
 /** What the holder of a lock calls itself: one owner of a session, or with owner 0 the whole session. */
 export interface ClientName {
@@ -38,7 +38,7 @@ export interface ClientRequest {
   /**
    * In a session with a window, the client has the answers of all requests below this number. With open-session, 0 asks
    * for a table of open requests; servers without such tables ignore that. For a session with a table, see
-   * early-release.ts.
+   * deferred-release.ts.
    */
   readonly answeredBelow: number;
   readonly body: RequestBody;

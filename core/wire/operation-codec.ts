@@ -37,9 +37,9 @@ import type {
   WriteOperation,
 } from '../state-machine/commands.ts';
 import { CHANGE_TAGS, decodeChange, encodeAdmin } from './admin-codec.ts';
-import { decodeSigned, encodeSigned } from './answer-codec.ts';
+import { decodeSigned, encodeSigned } from './result-codec.ts';
 
-export { decodeAnswer, decodeReason, encodeAnswer, encodeReason } from './answer-codec.ts';
+export { decodeAnswer, decodeReason, encodeAnswer, encodeReason } from './result-codec.ts';
 
 const TAGS = {
   acquire: 1,

@@ -22,7 +22,7 @@ import {
   encodeKeep,
   encodeLog,
 } from './operation-codec.ts';
-import { decodeRaftNotes, encodeRaftNotes } from './raft-notes.ts';
+import { decodeRaftNotes, encodeRaftNotes } from './raft-trace.ts';
 import { decodeRefusal, encodeRefusal } from './refusal-codec.ts';
 import { decodeLocks, decodeStatus, encodeLocks, encodeStatus } from './status-codec.ts';
 

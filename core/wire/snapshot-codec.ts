@@ -62,7 +62,7 @@ import type {
   MachineView,
   SessionImage,
 } from '../state-machine/image.ts';
-import type { Mark } from '../state-machine/keeps.ts';
+import type { Mark } from '../state-machine/retention.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import {
   decodeAnswer,

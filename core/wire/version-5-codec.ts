@@ -8,7 +8,7 @@
 import { hex, type Reader, unhex, type Writer } from '../base/bytes.ts';
 import { DIGEST_BYTES, KEY_BYTES_MAX, SEQUENCE_WINDOW } from '../base/limits.ts';
 import type { ClientIdImage, KeyExpiryImage } from '../state-machine/image.ts';
-import { decodeAnswer, encodeAnswer } from './answer-codec.ts';
+import { decodeAnswer, encodeAnswer } from './result-codec.ts';
 
 export function writeClientId(
   writer: Writer,

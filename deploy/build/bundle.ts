@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type OutputFile } from 'esbuild';
-import { buildPage } from '../../playground/build.ts';
+import { buildPage } from '../../web/playground/build.ts';
 import { ROOT } from './places.ts';
 
 /** What `bramble version` prints. */
@@ -20,7 +20,7 @@ let playground: Promise<string> | null = null;
 async function mainOf(identity: Identity): Promise<string> {
   playground ??= buildPage();
   return `import { start } from './agent/commands/program.ts';
-import { carryPlayground } from './agent/playground/carried.ts';
+import { carryPlayground } from './agent/pages/embedded.ts';
 carryPlayground(() => '${gzipSync(await playground).toString('base64')}');
 void start(${JSON.stringify(identity)});`;
 }

@@ -69,7 +69,7 @@ async function endAll(code: number): Promise<void> {
 async function startLab(): Promise<NodeJS.ProcessEnv> {
   const { FEED_DATA: folder = join(ROOT, '.artifacts', 'feed') } = process.env;
   mkdirSync(folder, { recursive: true });
-  const args = [join(ROOT, 'agent', 'main.js'), 'lab', '--no-workload', '--json', '--dir', folder];
+  const args = [join(ROOT, 'bin', 'main.js'), 'lab', '--no-workload', '--json', '--dir', folder];
   // Detached: Ctrl-C in a terminal reaches this process alone, which ends the others in order.
   const started = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
   lab = started;

@@ -2,12 +2,12 @@
 
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { bend } from './explain.ts';
-import { verdicts } from './goals.ts';
-import { partsOf } from './profile.ts';
-import { goalsText } from './report.ts';
-import { type Curve, type Metric, type Results, type Row, spread, summarize } from './results.ts';
-import { RESULTS, reportFiles } from './write.ts';
+import { bend } from '../../bench/explain.ts';
+import { verdicts } from '../../bench/goals.ts';
+import { partsOf } from '../../bench/profile.ts';
+import { goalsText } from '../../bench/report.ts';
+import { type Curve, type Metric, type Results, type Row, spread, summarize } from '../../bench/results.ts';
+import { RESULTS, reportFiles } from '../../bench/write.ts';
 
 const row = (id: string, title: string, systems: Record<string, Partial<Record<Metric, number>>[]>): Row => ({
   id,

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
 import { RefusedError, UnreachableError, UsageError } from '#core/base/errors.ts';
-import type { LogRecord } from '#core/client/log-record.ts';
+import type { LogRecord } from '#core/client/data/log-record.ts';
 import {
   A,
   B,

@@ -1,7 +1,7 @@
 // Many requests of one client while no server leads.
 
 import test from 'ava';
-import { LeaderSearch } from '#core/client/leader-search.ts';
+import { LeaderSearch } from '#core/client/request/leader-search.ts';
 import { A, pass, refused, scene, willing } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 

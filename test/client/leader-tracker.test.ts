@@ -3,7 +3,7 @@
 import test from 'ava';
 import { AssertionError } from '#core/base/assert.ts';
 import { RESEND_FLOOR_MS, RESEND_INITIAL_MS } from '#core/base/limits.ts';
-import { LeaderTracker } from '#core/client/leader-tracker.ts';
+import { LeaderTracker } from '#core/client/request/leader-tracker.ts';
 
 test('LeaderTracker: moves to the next server in the list whenever a request leaves the current one', (t) => {
   const tracker = new LeaderTracker(['a:1', 'b:1', 'c:1']);

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { BrambleError, LockLostError, RefusedError } from '#core/base/errors.ts';
 import type { Client } from '#core/client/client.ts';
-import type { LockHandle } from '#core/client/lock.ts';
+import type { LockHandle } from '#core/client/lock/lock.ts';
 import { A, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
 const aborted = (signal: AbortSignal): Promise<void> =>

@@ -4,8 +4,8 @@ import test from 'ava';
 import { LockLostError, RefusedError, UnknownOutcomeError, UsageError } from '#core/base/errors.ts';
 import { CLOCK_DRIFT_MAX, SESSION_WINDOW } from '#core/base/limits.ts';
 import type { Client } from '#core/client/client.ts';
-import type { LockHandle } from '#core/client/lock.ts';
-import type { LockOptions } from '#core/client/locks.ts';
+import type { LockHandle } from '#core/client/lock/lock.ts';
+import type { LockOptions } from '#core/client/lock/locks.ts';
 import { encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError, UsageError } from '#core/base/errors.ts';
 import { FAILOVER_BOUND_MS, SESSION_WINDOW } from '#core/base/limits.ts';
-import type { LockOptions } from '#core/client/locks.ts';
+import type { LockOptions } from '#core/client/lock/locks.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
 import {
   A,

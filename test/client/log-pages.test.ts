@@ -5,8 +5,8 @@ import { utf8 } from '#core/base/bytes.ts';
 import { RefusedError, UsageError } from '#core/base/errors.ts';
 import { NAME_PATTERN } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import type { ReadOptions } from '#core/client/append-log.ts';
-import { justBefore } from '#core/client/log-pages.ts';
+import type { ReadOptions } from '#core/client/data/append-log.ts';
+import { justBefore } from '#core/client/data/log-pages.ts';
 import { A, type Handler, refused, scene, settled, willing } from '../support/fake-servers.ts';
 
 /** Serves a log whose records hold their own offsets. An older server does not understand `identity`. */

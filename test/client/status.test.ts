@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { UnreachableError } from '#core/base/errors.ts';
-import { mergeStatus } from '#core/client/status.ts';
+import { mergeStatus } from '#core/client/admin/status.ts';
 import type { MemberStatus, ServerStatus } from '#core/wire/client-messages.ts';
 import { A, B, C, scene, settled, willing } from '../support/fake-servers.ts';
 import { ManualClock } from '../support/manual-clock.ts';

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FaultRequest, FaultView } from '../../agent/api.ts';
-import { freePorts } from '../../agent/experiments/local/ports.ts';
 import { rulesFile } from '../../dashboards/build.ts';
+import { freePorts } from '../../lab/local/ports.ts';
 import {
   eventually,
   startBramble,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { freePorts } from '../../agent/experiments/local/ports.ts';
+import { freePorts } from '../../lab/local/ports.ts';
 import { eventually } from '../support/processes.ts';
 import { PAGE_WIDTH } from './page.ts';
 import { committedDashboard, drawn, screenshots } from './pictures.ts';

@@ -22,7 +22,7 @@ export function compileCache(): string {
   if (existsSync(folder) || process.env.NODE_DISABLE_COMPILE_CACHE !== undefined) return folder;
   const sources = globSync(['core/**/*.ts', 'agent/**/*.ts', 'test/support/*.ts'], {
     cwd: ROOT,
-    exclude: ['agent/console/browser/**', 'core/lib*/**'],
+    exclude: ['web/console/**', 'core/lib*/**'],
   });
   const imports = sources.map((file) => `import ${JSON.stringify(pathToFileURL(join(ROOT, file)).href)};`);
   // The last import fails on purpose, so that Node compiles the files and runs none of them.

@@ -11,9 +11,19 @@ const C8 = [
   join(ROOT, 'node_modules', 'c8', 'bin', 'c8.js'),
   // Files that no test loads count too.
   '--all',
-  ...['core', 'agent', 'dashboards', 'deploy', 'examples', 'playground'].map(
-    (folder) => `--include=${folder}/**/*.ts`,
-  ),
+  ...[
+    'core',
+    'agent',
+    'bin',
+    'checker',
+    'dashboards',
+    'deploy',
+    'examples',
+    'gateway',
+    'lab',
+    'sim',
+    'web',
+  ].map((folder) => `--include=${folder}/**/*.ts`),
   '--exclude=core/lib*/**',
   '--merge-async',
   '--reporter=json-summary',

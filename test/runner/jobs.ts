@@ -28,7 +28,7 @@ const LONGEST = [
   'test/deploy/package.system.ts',
   'test/cli/data.integration.ts',
   'test/cli/lock/lock.integration.ts',
-  'test/agent/experiments/lab.integration.ts',
+  'test/lab/lab.integration.ts',
   'test/agent/agent.integration.ts',
   'test/cluster/end-to-end.test.ts',
   'agent',

@@ -11,7 +11,7 @@ import { type Schedulable, schedule } from './schedule.ts';
 import { groupFiles, selectFiles } from './select.ts';
 
 const PATHS = [
-  'test/agent/gateway/feed.test.ts',
+  'test/gateway/feed.test.ts',
   'test/storage/contract.ts',
   'test/storage/disk.system-soak.ts',
   'test/storage/wal.soak.ts',

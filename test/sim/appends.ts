@@ -1,7 +1,7 @@
 // One client appends to three servers over a simulated network that loses datagrams. This measures the simulated time
 // and the datagrams of each append. Neither depends on the machine or its load.
 
-import { FINE } from '#core/sim/world/network.ts';
+import { FINE } from '#sim/world/network.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
 
 export interface Appends extends Times {

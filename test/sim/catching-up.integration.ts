@@ -1,5 +1,5 @@
 import test from 'ava';
-import { DATA } from '#core/sim/world/server-process.ts';
+import { DATA } from '#sim/world/server-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 const QUEUES = Array.from({ length: 12 }, (_, number) => `queue-${number}`);

@@ -4,15 +4,15 @@
 import { CLIENT_BOOTS_MAX, SEGMENT_BYTES } from '#core/base/limits.ts';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
-import { settle } from '#core/cli/sim/run-seed.ts';
 import { Client } from '#core/client/client.ts';
-import { DriftingClock } from '#core/sim/world/clock.ts';
-import { simulatedCrypto } from '#core/sim/world/crypto.ts';
-import { Events, Life } from '#core/sim/world/events.ts';
-import { Network } from '#core/sim/world/network.ts';
-import { ServerProcess } from '#core/sim/world/server-process.ts';
 import { createEndpoint } from '#core/transport/endpoint.ts';
 import { clientKeyRing, newClusterKey } from '#core/wire/keys.ts';
+import { settle } from '#sim/cli/run-seed.ts';
+import { DriftingClock } from '#sim/world/clock.ts';
+import { simulatedCrypto } from '#sim/world/crypto.ts';
+import { Events, Life } from '#sim/world/events.ts';
+import { Network } from '#sim/world/network.ts';
+import { ServerProcess } from '#sim/world/server-process.ts';
 
 export interface Times {
   /** The shortest and the longest time for a datagram's way and for an fsync, in milliseconds. */

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Events, Life } from '#core/sim/world/events.ts';
+import { Events, Life } from '#sim/world/events.ts';
 
 test('Events: run by time, then in the order in which they were made, and not before their time', (t) => {
   const events = new Events(() => {});

@@ -1,7 +1,7 @@
 // What one client feels when servers die, in simulated time: the same figures on every machine, however busy it is.
 
 import test from 'ava';
-import { FINE } from '#core/sim/world/network.ts';
+import { FINE } from '#sim/world/network.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 interface Outage {

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
 
-const SIM = fileURLToPath(new URL('../../core/cli/sim/main.ts', import.meta.url));
+const SIM = fileURLToPath(new URL('../../sim/cli/main.ts', import.meta.url));
 
 /** Two slow cores need three minutes for the first kind, and one for the second. */
 const KINDS = [

@@ -3,7 +3,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
 import type { Client } from '#core/client/client.ts';
-import type { ServerProcess } from '#core/sim/world/server-process.ts';
+import type { ServerProcess } from '#sim/world/server-process.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
 
 const RECORD = new Uint8Array(20_000);

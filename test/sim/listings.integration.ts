@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { KV_CHANGES_KEPT } from '#core/base/limits.ts';
-import type { Write } from '#core/client/batch.ts';
 import type { Client } from '#core/client/client.ts';
+import type { Write } from '#core/client/data/transaction.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';
 import { Cluster, simulated } from './cluster.ts';
 

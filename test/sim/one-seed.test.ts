@@ -1,8 +1,8 @@
 // One run of the simulator for the quick tier. simulation.integration.ts has more seeds.
 
 import test from 'ava';
-import { runSeed } from '#core/cli/sim/run-seed.ts';
-import { FAULT_KINDS_MIN, LEADERS_MIN } from '#core/sim/simulation.ts';
+import { runSeed } from '#sim/cli/run-seed.ts';
+import { FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/simulation.ts';
 
 test('simulate: a cluster under faults and leader changes violates nothing and stays linearizable', async (t) => {
   const { failure, verdict, leaders, faults } = await runSeed(6);

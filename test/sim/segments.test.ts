@@ -1,7 +1,7 @@
 // Logs in segments on three simulated servers.
 
 import test from 'ava';
-import { DATA } from '#core/sim/world/server-process.ts';
+import { DATA } from '#sim/world/server-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 const RECORD_BYTES = 20_000;

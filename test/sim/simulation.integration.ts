@@ -1,8 +1,8 @@
 // The simulator itself: a few seeds run without a violation, and a seed gives the same trace each time.
 
 import test from 'ava';
-import { runSeed } from '#core/cli/sim/run-seed.ts';
-import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#core/sim/simulation.ts';
+import { runSeed } from '#sim/cli/run-seed.ts';
+import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/simulation.ts';
 
 test('simulate: a handful of seeds violates nothing, and each seed has enough leaders, entries and kinds of fault', async (t) => {
   for (const seed of [1, 2, 3]) {

@@ -3,11 +3,11 @@
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import type { LockHandle } from '#core/client/lock-handle.ts';
-import { Pool } from '#core/sim/clients/pool.ts';
-import { Recorder } from '#core/sim/clients/recorder.ts';
-import { checkHistory, readHistory } from '#core/sim/index.ts';
-import { ClientProcess } from '#core/sim/world/client-process.ts';
+import type { LockHandle } from '#core/client/lock/lock-handle.ts';
+import { Recorder } from '#sim/clients/recorder.ts';
+import { Pool } from '#sim/clients/semaphore.ts';
+import { checkHistory, readHistory } from '#sim/index.ts';
+import { ClientProcess } from '#sim/world/client-process.ts';
 import { Cluster, simulated } from './cluster.ts';
 
 const LOCK = 'files';

@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { lstat, readdir, readlink, symlink, writeFile } from 'node:fs/promises';
 import test, { type ExecutionContext } from 'ava';
-import { DirectoryInUseError } from '#core/storage/directory-lock.ts';
-import type { FileSystem } from '#core/storage/file-system.ts';
+import { DirectoryInUseError } from '#core/storage/directory/directory-lock.ts';
+import { processStart } from '#core/storage/directory/process-start.ts';
+import type { FileSystem } from '#core/storage/fs/file-system.ts';
+import { lockFile } from '#core/storage/fs/flock.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { DamageError } from '#core/storage/interface.ts';
-import { lockFile } from '#core/storage/kernel-lock.ts';
-import { processStart } from '#core/storage/process-start.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { abandonedClock, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
 

@@ -1,9 +1,9 @@
 // Tests the disk that pretends to be slow or full, on real files.
 
 import test from 'ava';
-import { FaultyDisk } from '#core/storage/faulty-disk.ts';
-import { isNoSpace } from '#core/storage/file-system.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
+import { FaultyDisk } from '#core/storage/fs/faulty-disk.ts';
+import { isNoSpace } from '#core/storage/fs/file-system.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { temporaryFolder } from '../support/processes.ts';
 import { testClock } from '../support/storage-kit.ts';
 

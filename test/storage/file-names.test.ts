@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { utf8Text } from '#core/base/bytes.ts';
-import type { FileSystem } from '#core/storage/file-system.ts';
+import type { FileSystem } from '#core/storage/fs/file-system.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { DurableWatch, entry, LogBook, openTest, TestLogger } from '../support/storage-kit.ts';

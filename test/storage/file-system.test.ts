@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import test, { type ExecutionContext } from 'ava';
-import { type FileSystem, rootedFileSystem } from '#core/storage/file-system.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
+import { type FileSystem, rootedFileSystem } from '#core/storage/fs/file-system.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { temporaryDirectory } from '../support/storage-kit.ts';
 

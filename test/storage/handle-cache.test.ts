@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { FileSystem } from '#core/storage/file-system.ts';
-import { HandleCache } from '#core/storage/handle-cache.ts';
+import type { FileSystem } from '#core/storage/fs/file-system.ts';
+import { HandleCache } from '#core/storage/fs/handle-cache.ts';
 
 test('HandleCache: keeps a file open while it is in use, and closes another one to make room', async (t) => {
   const closed: string[] = [];

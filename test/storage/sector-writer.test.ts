@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
-import { SectorWriter } from '#core/storage/sector-writer.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
+import { SectorWriter } from '#core/storage/wal/sector-writer.ts';
 import { temporaryDirectory } from '../support/storage-kit.ts';
 
 const SIZE = 16_384;

@@ -4,7 +4,7 @@ import { RUNWAY_BYTES } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import { DamageError, type Storage } from '#core/storage/interface.ts';
-import { decodeSegmentHeader, stampRecord, writeRecord } from '#core/storage/wal-format.ts';
+import { decodeSegmentHeader, stampRecord, writeRecord } from '#core/storage/wal/format.ts';
 import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { recordOffsets, recordsOf } from '../support/segment.ts';

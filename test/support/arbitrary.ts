@@ -21,7 +21,7 @@ import type {
   RequestBody,
   ResponseBody,
 } from '#core/wire/client-messages.ts';
-import { NOTED_MESSAGES, type RaftNote, type RaftNotes } from '#core/wire/raft-notes.ts';
+import { NOTED_MESSAGES, type RaftNote, type RaftNotes } from '#core/wire/raft-trace.ts';
 
 /** 0, 1, the largest, and numbers of every length between. */
 function counter(prng: Prng): number {

@@ -2,7 +2,7 @@
 // their last sync. It can fill up, fail, stall, and crash at any call that changes something. Without faults it passes
 // the same suite as the real one (test/storage/file-system.test.ts).
 
-import type { FileStatus, FileSystem, KernelLock, OpenFile, OpenMode } from '#core/storage/file-system.ts';
+import type { FileStatus, FileSystem, KernelLock, OpenFile, OpenMode } from '#core/storage/fs/file-system.ts';
 
 const BLOCK_BYTES = 4_096;
 

@@ -1,7 +1,7 @@
 // What a person presses in each scene of the playground, in a form that both a Node process and a browser can follow.
 
-import { leaderOf } from '../../playground/scenes/scene.ts';
-import type { Glance } from '../../playground/world/record.ts';
+import { leaderOf } from '../../web/playground/scenes/scene.ts';
+import type { Glance } from '../../web/playground/world/record.ts';
 
 /**
  * A button's words, and the thing to choose first: a server, a client, a link as `n1 A`, or '' for the whole cluster.

@@ -4,11 +4,11 @@ import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
-import type { ServerView } from '../../playground/world/view.ts';
+import type { ServerView } from '../../web/playground/world/view.ts';
 import { MOVES, named, type Press } from './playground-moves.ts';
 import { PATIENCE_MS } from './processes.ts';
 
-const MAIN = fileURLToPath(new URL('../../playground/main.ts', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../web/playground/main.ts', import.meta.url));
 /** More events than any task needs. */
 const LEAPS_MAX = 30;
 

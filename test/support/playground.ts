@@ -2,14 +2,14 @@
 // delays come from a seed. A student chooses a thing in the picture, presses a button by its words, and waits.
 
 import type { Prng } from '#core/base/prng.ts';
-import { settle } from '#core/cli/sim/run-seed.ts';
-import { Guide } from '../../playground/page/guide.ts';
-import { Player, type WorkerPort } from '../../playground/page/player.ts';
-import type { FromWorker, ToWorker } from '../../playground/protocol.ts';
-import { Runner } from '../../playground/runner.ts';
-import type { Scene } from '../../playground/scenes/scene.ts';
-import { type Choice, contentOf } from '../../playground/world/offers.ts';
-import type { Glance } from '../../playground/world/record.ts';
+import { settle } from '#sim/cli/run-seed.ts';
+import { Guide } from '../../web/playground/page/guide.ts';
+import { Player, type WorkerPort } from '../../web/playground/page/player.ts';
+import type { FromWorker, ToWorker } from '../../web/playground/protocol.ts';
+import { Runner } from '../../web/playground/runner.ts';
+import type { Scene } from '../../web/playground/scenes/scene.ts';
+import { type Choice, contentOf } from '../../web/playground/world/offers.ts';
+import type { Glance } from '../../web/playground/world/record.ts';
 import { MOVES, named, type Press } from './playground-moves.ts';
 
 /** Simulated time within which a task must be done. */

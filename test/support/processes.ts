@@ -15,7 +15,7 @@ export interface Teardown {
   teardown(undo: () => Promise<void> | void): void;
 }
 
-export const ENTRY = fileURLToPath(new URL('../../agent/main.js', import.meta.url));
+export const ENTRY = fileURLToPath(new URL('../../bin/main.js', import.meta.url));
 
 /** How long a test waits for a condition by default. It is generous, since the machine may be busy. */
 export const PATIENCE_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);

@@ -3,9 +3,9 @@
 
 import type { Role } from '#core/raft/interface.ts';
 import type { RaftBody } from '#core/raft/messages.ts';
-import { Notebook } from '#core/server/replica/notebook.ts';
+import { Notebook } from '#core/server/replica/trace-buffer.ts';
 import type { Recording } from '../../agent/api.ts';
-import { Tape } from '../../agent/collectors/tape.ts';
+import { Tape } from '../../agent/collectors/trace-ring.ts';
 import { faultView } from './cluster-view.ts';
 
 export const SERVERS = ['n1', 'n2', 'n3', 'n4', 'n5'];

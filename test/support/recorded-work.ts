@@ -4,8 +4,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '#core/index.ts';
-import { logsOf, Prng, Worker } from '#core/sim/index.ts';
-import { History, type HistoryLine } from '../../agent/experiments/clients/history.ts';
+import { logsOf, Prng, Worker } from '#sim/index.ts';
+import { History, type HistoryLine } from '../../lab/clients/history.ts';
 import type { Teardown } from './processes.ts';
 
 const OPEN = 'open';

@@ -1,6 +1,6 @@
 // Finds the records in the bytes of a write-ahead log segment, and ignores the space that is reserved after them.
 
-import { decodeRecord, decodeSegmentHeader } from '#core/storage/wal-format.ts';
+import { decodeRecord, decodeSegmentHeader } from '#core/storage/wal/format.ts';
 
 /** Where the valid records of a segment begin; the last number is the end of them all. */
 export function recordOffsets(segment: Uint8Array): number[] {

@@ -10,8 +10,8 @@ import { Prng } from '#core/base/prng.ts';
 import type { LogEntry } from '#core/raft/types.ts';
 import type { FileEffect, LogInfo } from '#core/state-machine/commands.ts';
 import { openStorage, type StorageOptions } from '#core/storage/disk-storage.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import type { Durable, Snapshot, Storage, WriteNumber } from '#core/storage/interface.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
 
 export const testClock: Clock = {
   now: () => performance.now(),

@@ -52,10 +52,10 @@ const edge = [
   'core/cli',
   'core/pack',
   'agent/main',
-  'agent/experiments',
+  'lab',
   'agent/http',
   'agent/collectors',
-  'agent/console',
+  'web/console',
   'agent/faults/guard',
   'agent/faults/process',
 ];

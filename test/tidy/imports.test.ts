@@ -120,13 +120,13 @@ test('importBreaches: builtins are refused outside their layer, even as types', 
 });
 
 test('importBreaches: reaching a builtin through other layers is refused, unless only types are imported', (t) => {
-  const wal = { path: 'core/storage/wal.ts', text: `import './files.ts';` };
+  const wal = { path: 'core/storage/wal/wal.ts', text: `import './files.ts';` };
   const files = { path: 'core/storage/files.ts', text: `import 'node:fs';` };
   const value = { path: 'core/sim/disk.ts', text: `import '../storage/wal.ts';` };
   const type = { path: 'core/sim/disk.ts', text: `import type { W } from '../storage/wal.ts';` };
   t.deepEqual(importBreaches([wal, files, value], []), [
     'core/sim/disk.ts: reaches a builtin of Node, which sim must not: ' +
-      'core/sim/disk.ts > core/storage/wal.ts > core/storage/files.ts > node:fs',
+      'core/sim/disk.ts > core/storage/wal/wal.ts > core/storage/files.ts > node:fs',
   ]);
   t.deepEqual(importBreaches([wal, files, type], []), []);
 });
@@ -165,7 +165,7 @@ test('importBreaches: only the listed commands may import the simulator', (t) =>
   t.regex(breach('core/cli/server.ts', `import '../sim/index.ts';`), /core\/cli\/check/);
   t.regex(breach('agent/metrics.ts', `import 'bramble/sim';`), /agent\/experiments/);
   t.regex(breach('core/server/a.ts', `import type { A } from '../sim/a.ts';`), /server to sim/);
-  t.is(breach('core/cli/check.ts', `import '../sim/index.ts';`), 'none');
+  t.is(breach('checker/run-command.ts', `import '../sim/index.ts';`), 'none');
   t.is(breach('core/cli/sim/run.ts', `import '../../sim/index.ts';`), 'none');
   t.is(breach('agent/experiments/lab/smoke.ts', `import { check } from 'bramble/sim';`), 'none');
 });

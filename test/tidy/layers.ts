@@ -42,7 +42,7 @@ export const layers: Record<string, Layer> = {
     imports: ['base'],
     types: ['raft', 'state-machine'],
     builtins: ['fs', 'fs/promises', 'path', 'child_process'],
-    why: 'keeps entries and hard state, which raft declares, and carries out the file effects that the state machine asks for; a command locks its directory, since Node cannot (kernel-lock.ts)',
+    why: 'keeps entries and hard state, which raft declares, and carries out the file effects that the state machine asks for; a command locks its directory, since Node cannot (flock.ts)',
   },
   transport: { imports: ['base', 'wire'], types: [], builtins: ['dgram'], why: 'datagrams, no meaning' },
   node: {
@@ -103,7 +103,7 @@ const agentEntries = [
 
 /** The standalone parts of agent, each with what it may import from the rest. */
 const ownParts: Record<string, { entries: string[]; imports: string[]; why: string }> = {
-  'agent/gateway': {
+  gateway: {
     entries: ['bramble', 'bramble/cli'],
     imports: ['agent/http/listener', 'agent/http/own-names'],
     why: 'a client of the public library like any other, so that what it offers over HTTP the library offers, too; it shares with the agent only who may connect, under which names, and how a connection is served',
@@ -112,7 +112,7 @@ const ownParts: Record<string, { entries: string[]; imports: string[]; why: stri
 
 /** Only these run the simulator or its checker; a server or a client never carries them. Paths
  * without their ending, so that a file may become a folder. */
-const simImporters = ['core/cli/check', 'core/cli/sim', 'agent/experiments'];
+const simImporters = ['core/cli/check', 'sim/cli', 'lab'];
 
 /** Parts of agent that only compute. The rules for the pure layers apply to them too. */
 const pureParts = ['agent/faults/plan'];

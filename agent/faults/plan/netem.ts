@@ -19,7 +19,7 @@ import {
   valuesOf,
 } from '../../../core/base/fault-kinds.ts';
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type Way, ways } from './way.ts';
+import { type Way, ways } from './route.ts';
 
 /** The handle of the root. No other program is likely to use it, so it tells our qdisc from a foreign one. */
 export const ROOT_HANDLE = 'b7a:';

@@ -9,7 +9,7 @@
  */
 
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
-import { type Way, ways } from './way.ts';
+import { type Way, ways } from './route.ts';
 
 export const TABLE = 'inet bramble_faults';
 

@@ -14,11 +14,11 @@ import { decodeConfiguration, encodeConfiguration } from '../../raft/configurati
 import type { LogInfo } from '../../state-machine/commands.ts';
 import { highestIssued, restoredImage } from '../../state-machine/restore.ts';
 import { isName } from '../../state-machine/validate.ts';
-import { DirectoryInUseError } from '../../storage/directory-lock.ts';
+import { DirectoryInUseError } from '../../storage/directory/directory-lock.ts';
+import { OtherThingsError } from '../../storage/directory/ownership.ts';
 import { openStorage } from '../../storage/disk-storage.ts';
+import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import type { NewSnapshot, Storage } from '../../storage/interface.ts';
-import { OtherThingsError } from '../../storage/own-directory.ts';
-import { realFileSystem } from '../../storage/real-file-system.ts';
 import type { SnapshotPayload } from '../../wire/peer-codec.ts';
 import { captureMachine, decodeMachine } from '../../wire/snapshot-codec.ts';
 import type { Context } from '../parsing/command.ts';

@@ -4,9 +4,9 @@ import { open, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../node/clock.ts';
-import { rootedFileSystem } from '../../storage/file-system.ts';
-import { OtherThingsError, refuseOtherThings } from '../../storage/own-directory.ts';
-import { realFileSystem } from '../../storage/real-file-system.ts';
+import { OtherThingsError, refuseOtherThings } from '../../storage/directory/ownership.ts';
+import { rootedFileSystem } from '../../storage/fs/file-system.ts';
+import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 import { type Medium, mediumOf } from './medium.ts';
 

@@ -10,9 +10,13 @@ import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import process from 'node:process';
 import type { Logger } from '../../base/ports.ts';
-import { DirectoryInUseError, type DirectoryLock, lockDirectory } from '../../storage/directory-lock.ts';
-import { rootedFileSystem } from '../../storage/file-system.ts';
-import { makeDirectory, realFileSystem } from '../../storage/real-file-system.ts';
+import {
+  DirectoryInUseError,
+  type DirectoryLock,
+  lockDirectory,
+} from '../../storage/directory/directory-lock.ts';
+import { rootedFileSystem } from '../../storage/fs/file-system.ts';
+import { makeDirectory, realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { decodeText } from '../io/text.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 

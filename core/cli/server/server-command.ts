@@ -29,9 +29,9 @@ import {
   storedConfiguration,
 } from '../../server/replica/initial-state.ts';
 import { Server } from '../../server/server.ts';
-import { FaultyDisk } from '../../storage/faulty-disk.ts';
+import { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
+import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import type { Storage } from '../../storage/interface.ts';
-import { realFileSystem } from '../../storage/real-file-system.ts';
 import { isNumeric } from '../../transport/address.ts';
 import { createEndpoint } from '../../transport/endpoint.ts';
 import type { DatagramSocket, Endpoint } from '../../transport/interface.ts';

@@ -6,11 +6,11 @@
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
+import type { Room } from './disk-admission.ts';
 import type { Membership } from './membership.ts';
 import type { PeerService } from './peer-service.ts';
 import type { Peers } from './peers.ts';
 import type { Policy } from './policy.ts';
-import type { Room } from './room.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { Ticker } from './ticker.ts';
 import { timingFor } from './timing.ts';

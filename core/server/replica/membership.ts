@@ -12,7 +12,7 @@ import { type Configuration, findMember, votersOf } from '../../raft/configurati
 import { majority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ClusterChange } from '../../state-machine/commands.ts';
-import type { Patience } from '../patience.ts';
+import type { Patience } from '../pause-aware-clock.ts';
 import { type Policy, withMember, withoutMember } from './policy.ts';
 
 /** A member that has reported within this time counts as heard. The longest pause between two heartbeats is shorter. */

@@ -17,12 +17,12 @@ import { decodePeerMessage, encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
-import type { Patience } from '../patience.ts';
-import type { Notebook } from './notebook.ts';
+import type { Patience } from '../pause-aware-clock.ts';
+import type { Room } from './disk-admission.ts';
 import type { Peers } from './peers.ts';
 import { type Policy, withMember } from './policy.ts';
-import type { Room } from './room.ts';
 import type { Snapshots } from './snapshots.ts';
+import type { Notebook } from './trace-buffer.ts';
 
 /** How often a server asks to join. */
 const JOIN_EVERY_MS = 1_000;

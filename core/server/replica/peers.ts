@@ -27,7 +27,7 @@ import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import { encodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
 import type { NamedNumber } from '../telemetry.ts';
-import { EntriesUnderWay } from './entries-under-way.ts';
+import { EntriesUnderWay } from './entries-in-flight.ts';
 
 const SUSPECT_AFTER_MS = 400;
 /** A member that is not heard at its configured address for this long is not there: it would have sent many probes. */

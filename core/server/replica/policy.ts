@@ -13,7 +13,7 @@ import { majority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { Patience } from '../patience.ts';
+import type { Patience } from '../pause-aware-clock.ts';
 
 /** After an attempt to hand over, the leader waits this long before the next one. */
 const TRANSFER_PAUSE_MS = 5_000;

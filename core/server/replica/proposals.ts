@@ -8,8 +8,8 @@ import type { Storage } from '../../storage/interface.ts';
 import { encodeCommand, versionOf } from '../../wire/command-codec.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { admit } from './admission.ts';
+import type { Room } from './disk-admission.ts';
 import type { Policy } from './policy.ts';
-import type { Room } from './room.ts';
 
 /** The command's index in the log, or the reason why the leader refused it. */
 export type Proposed = { readonly index: number } | { readonly refused: Reason };

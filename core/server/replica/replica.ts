@@ -23,25 +23,25 @@ import type { Durable } from '../../storage/interface.ts';
 import type { Remote } from '../../transport/interface.ts';
 import { decodeCommand } from '../../wire/command-codec.ts';
 import type { Counters } from '../counters.ts';
-import type { Patience } from '../patience.ts';
+import type { Patience } from '../pause-aware-clock.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { Alarm } from './alarm.ts';
 import { Confirmations, type Confirmed } from './confirmations.ts';
-import { handOver } from './hand-over.ts';
+import { Room } from './disk-admission.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { recoveredRaft, snapshotMachine } from './initial-state.ts';
 import { Membership } from './membership.ts';
-import { Notebook } from './notebook.ts';
 import type { Replicated } from './offer.ts';
 import { Outbox } from './outbox.ts';
 import { PeerService } from './peer-service.ts';
 import { Peers } from './peers.ts';
 import { Policy } from './policy.ts';
 import { Proposals, type Proposed } from './proposals.ts';
-import { Room } from './room.ts';
+import { handOver } from './shutdown-transfer.ts';
 import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
+import { Notebook } from './trace-buffer.ts';
 
 /** What the replica tells the server's other parts, at the moment at which it happens. */
 export interface ReplicaEvents {

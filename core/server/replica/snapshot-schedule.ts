@@ -7,7 +7,7 @@ import { MESSAGE_BYTES_MAX, SNAPSHOT_AFTER_BYTES, SNAPSHOT_FREES_BYTES_MIN } fro
 import type { Clock } from '../../base/ports.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { DiskRoom, Storage } from '../../storage/interface.ts';
-import { costOf } from './room.ts';
+import { costOf } from './disk-admission.ts';
 
 /** Writing a state up to this size costs less than a few syncs. */
 const SMALL_STATE_BYTES = 262_144;

@@ -21,11 +21,11 @@ import type { OnOver } from '../../transport/interface.ts';
 import type { SnapshotHead } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { readMachine } from '../../wire/snapshot-codec.ts';
-import type { Patience } from '../patience.ts';
+import type { Patience } from '../pause-aware-clock.ts';
 import { type Capture, encodeView, inTurns } from './capture.ts';
+import type { Room } from './disk-admission.ts';
 import { fitsBeside, type IncomingState, readSpool, spoolState, withoutTables } from './incoming-state.ts';
 import type { Policy } from './policy.ts';
-import type { Room } from './room.ts';
 import { manifestOf, matchFiles, missingBytes, trimAhead } from './snapshot-files.ts';
 import { type Fetched, SnapshotReceiver } from './snapshot-receiver.ts';
 import { extentOf, SnapshotSchedule } from './snapshot-schedule.ts';
@@ -196,7 +196,7 @@ export class Snapshots {
   }
 
   /**
-   * A full follower refuses entries that grow its data (room.ts), so a deletion behind them never reaches it. A
+   * A full follower refuses entries that grow its data (disk-admission.ts), so a deletion behind them never reaches it. A
    * snapshot skips both.
    */
   #offerToStuck(): void {

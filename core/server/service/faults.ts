@@ -19,7 +19,7 @@ import {
 } from '../../base/faults.ts';
 import type { Clock, Logger, Timer } from '../../base/ports.ts';
 import type { Configuration } from '../../raft/configuration.ts';
-import type { FaultyDisk } from '../../storage/faulty-disk.ts';
+import type { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
 import type { Shaper, ShaperRule } from '../../transport/shaper.ts';
 
 /** What a fault can make fail. */

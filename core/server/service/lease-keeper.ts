@@ -21,7 +21,7 @@ import type {
 } from '../../state-machine/commands.ts';
 import { fitsWith } from '../../state-machine/lock-records.ts';
 import { isLease } from '../../state-machine/sessions.ts';
-import { BACK_WITHIN_MS, type Patience } from '../patience.ts';
+import { BACK_WITHIN_MS, type Patience } from '../pause-aware-clock.ts';
 import type { Replicated } from '../replica/offer.ts';
 import { isSpentLease } from './lease-sessions.ts';
 import { LeaseTable } from './leases.ts';

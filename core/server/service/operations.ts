@@ -12,7 +12,7 @@ import { HOLDERS_MAX } from '../../base/limits.ts';
 import type { Command, Effects, Operation } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import type { ClientRequest, RequestBody, ResponseBody } from '../../wire/client-messages.ts';
-import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/early-release.ts';
+import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/deferred-release.ts';
 import { isGrowing } from '../replica/admission.ts';
 import type { Administration } from './administration.ts';
 import type { Caller, ClientServiceOptions } from './client-service.ts';

@@ -10,7 +10,7 @@ import {
 } from '../../base/limits.ts';
 import type { Clock } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
-import { sizeFor } from '../../state-machine/first-answers.ts';
+import { sizeFor } from '../../state-machine/idempotency-table.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 import { FairShares } from './fair-shares.ts';
 

@@ -9,7 +9,7 @@
 import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_TOLD_EVERY_MS } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Replicated } from '../replica/offer.ts';
-import type { TimeWithLeaders } from './time-with-leaders.ts';
+import type { TimeWithLeaders } from './leader-time.ts';
 
 /** The shortest time between two entries that only record the time. */
 const INTERVAL_MS_MIN = 5_000;

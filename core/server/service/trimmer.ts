@@ -14,7 +14,7 @@ import type { Clock, Timer } from '../../base/ports.ts';
 import type { Command, Keep, LogInfo } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { Replicated } from '../replica/offer.ts';
-import type { TimeWithLeaders } from './time-with-leaders.ts';
+import type { TimeWithLeaders } from './leader-time.ts';
 
 const LOOK_EVERY_MS = 1_000;
 

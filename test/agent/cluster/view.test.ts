@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import type { FaultView, IncidentView, NodeReport, NodeView, ScenarioView } from '../../../agent/api.ts';
-import { type News, newsBetween, Timeline } from '../../../agent/cluster/happenings.ts';
+import { type News, newsBetween, Timeline } from '../../../agent/cluster/events.ts';
 import { clusterView } from '../../../agent/cluster/view.ts';
 import { faultView } from '../../support/cluster-view.ts';
 

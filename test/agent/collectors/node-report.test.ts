@@ -2,7 +2,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test from 'ava';
 import type { NodeReport, ScenarioView } from '../../../agent/api.ts';
-import { newsBetween } from '../../../agent/cluster/happenings.ts';
+import { newsBetween } from '../../../agent/cluster/events.ts';
 import { clusterView } from '../../../agent/cluster/view.ts';
 import { readReport } from '../../../agent/collectors/node-report.ts';
 import { OtherAgents } from '../../../agent/collectors/other-agents.ts';

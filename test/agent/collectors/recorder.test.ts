@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { RefusedError } from 'bramble';
-import { NOTES_MAX, Notebook } from '#core/server/replica/notebook.ts';
+import { NOTES_MAX, Notebook } from '#core/server/replica/trace-buffer.ts';
 import { Recorder } from '../../../agent/collectors/recorder.ts';
-import { RECORDED_MS } from '../../../agent/collectors/tape.ts';
+import { RECORDED_MS } from '../../../agent/collectors/trace-ring.ts';
 import { faultView } from '../../support/cluster-view.ts';
 import { heartbeat } from '../../support/recorded-election.ts';
 

@@ -8,11 +8,11 @@ import { ownProcessNumbers } from '#core/cli/process/own-process.ts';
 import type { FaultView } from '../../../agent/api.ts';
 import type { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import type { OwnServer } from '../../../agent/collectors/own-server.ts';
+import { faultWords } from '../../../agent/faults/describe.ts';
 import type { GuardedFault } from '../../../agent/faults/guard-protocol.ts';
-import type { GuardedHand } from '../../../agent/faults/guarded-hand.ts';
+import type { GuardedHand } from '../../../agent/faults/guarded-injector.ts';
 import { NodeFaults } from '../../../agent/faults/node-faults.ts';
 import { folded } from '../../../agent/faults/plan/sides.ts';
-import { faultWords } from '../../../agent/faults/words.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { devicesTo, PEERS } from './plan-kit.ts';
 

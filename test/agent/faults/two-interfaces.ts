@@ -1,7 +1,7 @@
 // What runs in a network namespace with two interfaces in one network: prints where faults of the network would be put.
 
 import type { ServerStatus } from 'bramble';
-import { kernelWay } from '../../../agent/faults/kernel-way.ts';
+import { kernelWay } from '../../../agent/faults/kernel-route.ts';
 
 const members = Object.entries({ n1: process.argv[2], n2: '10.9.0.12:7700', n3: '10.8.0.13:7700' });
 const status = { node: 'n1', members: members.map(([id, address]) => ({ id, address })) };

@@ -3,9 +3,9 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
-import { hmacOfPage } from '../../../agent/console/browser/hmac.ts';
 import { askForChange, EarlierAgentError } from '../../../agent/http/proof.ts';
 import { hmac } from '../../../agent/token.ts';
+import { hmacOfPage } from '../../../web/console/hmac.ts';
 
 const TOKEN = 'sixteen-letters-';
 

@@ -16,12 +16,12 @@ import { nodeClock } from '#core/node/clock.ts';
 import { nodeEntropy } from '#core/node/crypto.ts';
 import { encodeConfiguration } from '#core/raft/configuration.ts';
 import { storedConfiguration } from '#core/server/replica/initial-state.ts';
-import { done } from '#core/state-machine/answers.ts';
 import type { MachineImage } from '#core/state-machine/image.ts';
 import { Machine } from '#core/state-machine/machine.ts';
+import { done } from '#core/state-machine/results.ts';
 import { openStorage } from '#core/storage/disk-storage.ts';
+import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { realFileSystem } from '#core/storage/real-file-system.ts';
 import { encodeCommand } from '#core/wire/command-codec.ts';
 import { encodeMachine } from '#core/wire/snapshot-codec.ts';
 

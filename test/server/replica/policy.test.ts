@@ -2,7 +2,7 @@ import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { type Configuration, votersOf } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { Patience } from '#core/server/patience.ts';
+import { Patience } from '#core/server/pause-aware-clock.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { SpaceState, Storage } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

@@ -2,7 +2,7 @@ import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
 import { HOLDERS_MAX, SESSION_WINDOW } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Patience } from '#core/server/patience.ts';
+import { Patience } from '#core/server/pause-aware-clock.ts';
 import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';

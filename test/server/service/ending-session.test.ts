@@ -3,7 +3,7 @@
 import test from 'ava';
 import { SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Patience } from '#core/server/patience.ts';
+import { Patience } from '#core/server/pause-aware-clock.ts';
 import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';

@@ -1,7 +1,7 @@
 // How the leader passes a lock on when its holder or a waiter has gone silent.
 
 import test from 'ava';
-import { BACK_WITHIN_MS, Patience } from '#core/server/patience.ts';
+import { BACK_WITHIN_MS, Patience } from '#core/server/pause-aware-clock.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { Command, Waiter } from '#core/state-machine/commands.ts';

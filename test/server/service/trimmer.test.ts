@@ -1,5 +1,5 @@
 import test from 'ava';
-import { TimeWithLeaders } from '#core/server/service/time-with-leaders.ts';
+import { TimeWithLeaders } from '#core/server/service/leader-time.ts';
 import { Trimmer } from '#core/server/service/trimmer.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 import { Driver } from '../../state-machine/kit.ts';

@@ -7,7 +7,7 @@ test('api simulation: fixed seeds violate nothing, and use every call and option
   const reach = new Reach();
   const missing = (): string[] => [...reach.offered].filter((name) => !reach.reached.has(name));
   const seeds = await reach.run(missing, { seedsMin: 100, seedsMax: 600 });
-  t.deepEqual(missing(), [], 'add these to core/sim/api/operations');
+  t.deepEqual(missing(), [], 'add these to sim/api/operations');
   t.true(reach.offered.has('client.kv.put ttlMs') && reach.offered.has('handle.reenter'));
   t.log(`${reach.offered.size} calls and options in ${seeds} seeds`);
 });

@@ -1,10 +1,10 @@
 // Records what seeds of the API simulation reach: calls and options of the library, requests, and refusals.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { runApiSeed } from '#core/cli/sim/run-api-seed.ts';
 import { WRITE_FIELDS } from '#core/client/option-names.ts';
 import type { Endpoint } from '#core/transport/interface.ts';
 import { decodeRequest, decodeResponse } from '#core/wire/client-codec.ts';
+import { runApiSeed } from '#sim/cli/run-api-seed.ts';
 
 const WRITE = ['WriteOptions'];
 const PUT = ['WriteOptions', 'PutOptions'];

@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import { REASONS, type Reason } from '#core/base/codes.ts';
-import { ANSWER_OF } from '#core/client/answers.ts';
+import { ANSWER_OF } from '#core/client/request/response-types.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
 import { Reach } from './reach.ts';
 

@@ -1,9 +1,9 @@
 // A few seeds of the API simulation, and its judge on histories that are written by hand.
 
 import test from 'ava';
-import { runApiSeed } from '#core/cli/sim/run-api-seed.ts';
-import { differs, judge, NEVER, type Step } from '#core/sim/api/history.ts';
-import { Model } from '#core/sim/api/model.ts';
+import { differs, judge, NEVER, type Step } from '#sim/api/history.ts';
+import { Model } from '#sim/api/model.ts';
+import { runApiSeed } from '#sim/cli/run-api-seed.ts';
 
 test.serial('api simulation: a few seeds violate nothing, and a seed replays exactly', async (t) => {
   const runs = [];

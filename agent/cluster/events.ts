@@ -1,0 +1,209 @@
+/** The time line: says in words what has changed between two looks at the cluster. Does no IO. */
+
+import { kindsWhere } from '../../core/base/fault-kinds.ts';
+import type {
+  ClusterView,
+  FaultView,
+  Happening,
+  HappeningKind,
+  LateView,
+  NodeReport,
+  NodeView,
+  PausedHolderView,
+  StandstillView,
+} from '../api.ts';
+import { faultWords } from '../faults/describe.ts';
+import { folded } from '../faults/plan/sides.ts';
+import { lateNews } from './late-clients.ts';
+import { stillWords } from './stall-text.ts';
+
+export interface News {
+  readonly kind: HappeningKind;
+  readonly node: string | null;
+  readonly text: string;
+  readonly fault?: FaultView;
+  readonly late?: LateView;
+  readonly standstill?: StandstillView;
+}
+
+export interface Look {
+  readonly view: ClusterView;
+  readonly reports: readonly NodeReport[];
+}
+
+const news = (kind: HappeningKind, node: string | null, text: string): News => ({ kind, node, text });
+
+/** A node under one of these faults cannot take part in an election. */
+const STOPS = kindsWhere(({ stopsAll }) => stopsAll === true);
+
+export function newsBetween(before: Look, after: Look): News[] {
+  return [
+    // Faults come first, since they may have caused the rest.
+    ...faultNews(before.view.faults, after.view.faults),
+    ...leaderNews(before.view, after.view),
+    ...nodeNews(before.view, after.view),
+    ...memberNews(before.view, after.view),
+    ...after.reports.flatMap((report) => {
+      const was = before.reports.find(({ node }) => node.id === report.node.id);
+      return was === undefined ? [] : lateNews(was, report);
+    }),
+    ...pauseNews(before.view.scenario?.paused, after.view.scenario?.paused),
+    ...standstillNews(before.view, after.view),
+    ...scenarioNews(before.view, after.view),
+  ];
+}
+
+function leaderNews(before: ClusterView, after: ClusterView): News[] {
+  if (before.leader === after.leader) return [];
+  // A fault that has just ended may still be the cause.
+  const over = before.faults.filter((fault) => !after.faults.some(({ id }) => id === fault.id));
+  const look = { ...after, faults: [...after.faults, ...over] };
+  const why = before.leader === null ? '' : ` (${causesOf(before.leader, look)})`;
+  if (after.leader === null) return [news('no-leader', before.leader, `no leader${why}`)];
+  return [news('leader', after.leader, `${after.leader} leads, term ${after.term}${why}`)];
+}
+
+/**
+ * Why a server no longer leads, as far as other nodes can tell: the faults that struck it, or else the problem that
+ * its agent reports. If no server leads, it also names what keeps the others from leading. A server's `no leader`
+ * is left out, because it is a consequence.
+ */
+function causesOf(id: string, { faults, nodes, leader }: ClusterView): string {
+  const isHurt = ({ node, peer }: FaultView): boolean => node === id || peer === id;
+  const hurt = folded(faults.filter(isHurt)).map(faultWords);
+  const health = nodes.find((node) => node.id === id)?.health ?? 'ok';
+  const isWell = hurt.length > 0 || health === 'ok' || health === 'no leader';
+  const stopped = faults.filter(
+    (fault) => !isHurt(fault) && STOPS.includes(fault.kind) && fault.peer === null,
+  );
+  const causes = [
+    ...hurt,
+    ...(isWell ? [] : [`${id}: ${health}`]),
+    ...(leader === null ? [...stopped.map(faultWords), ...tooFew(nodes)] : []),
+  ];
+  // A healthy leader may be late on a busy machine. From outside, that looks like a transfer.
+  return causes.length > 0 ? causes.join(', ') : `${id} was not heard in time, or handed over`;
+}
+
+function tooFew(nodes: readonly NodeView[]): string[] {
+  const voters = nodes.filter(({ voter }) => voter);
+  const answering = voters.filter(({ role }) => role !== 'unknown').length;
+  // A server without a leader knows nothing about the other servers; only their agents do.
+  if (answering > voters.length / 2 || voters.some(({ agent }) => agent === null)) return [];
+  return [`${answering} of ${voters.length} servers ${answering === 1 ? 'answers' : 'answer'}`];
+}
+
+/** Longer than a few missed answers, shorter than a person's patience. */
+const LOST_MS = 2_500;
+
+function nodeNews(before: ClusterView, after: ClusterView): News[] {
+  // A node that was never heard was not lost either.
+  const isLost = (heardMsAgo: number | null) => (heardMsAgo === null ? null : heardMsAgo >= LOST_MS);
+  const lostBefore = new Map(before.nodes.map((node) => [node.id, isLost(node.heardMsAgo)]));
+  return after.nodes.flatMap(({ id, heardMsAgo }) => {
+    const lost = isLost(heardMsAgo);
+    const was = lostBefore.get(id) ?? null;
+    if (was === null || lost === null || was === lost) return [];
+    return lost ? [news('node-lost', id, `${id} is silent`)] : [news('node-back', id, `${id} is back`)];
+  });
+}
+
+function memberNews(before: ClusterView, after: ClusterView): News[] {
+  const voters = (view: ClusterView): string => {
+    const ids = view.nodes.filter(({ voter }) => voter).map(({ id }) => id);
+    return ids.join(', ');
+  };
+  const was = voters(before);
+  const now = voters(after);
+  return was === '' || now === '' || was === now ? [] : [news('members', null, `voters: ${now}`)];
+}
+
+function faultNews(earlier: readonly FaultView[], later: readonly FaultView[]): News[] {
+  const [before, after] = [folded(earlier), folded(later)];
+  const were = new Set(before.map(({ id }) => id));
+  const are = new Set(after.map(({ id }) => id));
+  const begun = after.filter(({ id }) => !were.has(id));
+  const over = before.filter(({ id }) => !are.has(id));
+  return [
+    ...begun.map((fault) => ({ ...news('fault', fault.node, faultWords(fault)), fault })),
+    ...over.map((fault) => ({ ...news('healed', fault.node, `over: ${faultWords(fault)}`), fault })),
+  ];
+}
+
+/** The lab pauses a lock's holder when a person asks for that. */
+function pauseNews(was: PausedHolderView | undefined, is: PausedHolderView | undefined): News[] {
+  if (was?.token === is?.token && was?.lock === is?.lock) return [];
+  const words = ({ lock, token, client }: PausedHolderView): string =>
+    `the holder of lock "${lock}" paused (${client}, token ${token})`;
+  return [
+    ...(was === undefined ? [] : [news('healed', null, `over: ${words(was)}`)]),
+    ...(is === undefined ? [] : [news('fault', null, words(is))]),
+  ];
+}
+
+/** Only clients at work can tell how long writes stood still: the lab's, or those of a scenario. */
+function standstillNews({ scenario: was }: ClusterView, { scenario: is }: ClusterView): News[] {
+  const standstill = is?.standstill;
+  // An agent that was away may get an old one again.
+  if (standstill === undefined || was === null || was.name !== is?.name) return [];
+  if (was.standstill?.faults.join() === standstill.faults.join()) return [];
+  const text = `${stillWords(standstill.ms)} (${standstill.what})`;
+  return [{ ...news('standstill', null, text), standstill }];
+}
+
+function scenarioNews(before: ClusterView, after: ClusterView): News[] {
+  const was = before.scenario;
+  const is = after.scenario;
+  if (is === null || (was?.name === is.name && was.state === is.state)) return [];
+  const isVerdict = is.state !== 'running' && is.state !== 'checking';
+  // The lab's clients continue after a verdict; a scenario that starts again counts from 0.
+  const goesOn = was?.name === is.name && is.operations.ok > was.operations.ok;
+  if (!isVerdict && goesOn && was.state !== 'running') return [];
+  return [news(isVerdict ? 'verdict' : 'scenario', null, `${is.name}: ${is.text}`)];
+}
+
+/** How many happenings stay here for readers that connect late or reconnect. */
+const KEPT = 500;
+/** A client in a loop causes these again and again. They must not push out the others. */
+const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
+
+interface Kept {
+  readonly id: number;
+  readonly at: number;
+  readonly news: News;
+}
+
+const isRepeated = ({ news: { kind } }: Kept): boolean => REPEATED.includes(kind);
+
+export class Timeline {
+  readonly #now: () => number;
+  /** The newest of each sort, in order. */
+  #repeated: readonly Kept[] = [];
+  #lasting: readonly Kept[] = [];
+  #next = 1;
+
+  constructor(now: () => number) {
+    this.#now = now;
+  }
+
+  add(items: readonly News[]): Happening[] {
+    if (items.length === 0) return [];
+    const added = items.map((one) => ({ id: this.#next++, at: this.#now(), news: one }));
+    this.#repeated = [...this.#repeated, ...added.filter(isRepeated)].slice(-KEPT);
+    this.#lasting = [...this.#lasting, ...added.filter((one) => !isRepeated(one))].slice(-KEPT);
+    return added.map((one) => this.#happening(one));
+  }
+
+  /** The happenings after `id`. An id that this agent has not given out yet is from before its restart: it gets all. */
+  after(id: number): Happening[] {
+    const from = id >= this.#next ? 0 : id;
+    return [...this.#repeated, ...this.#lasting]
+      .filter((one) => one.id > from)
+      .sort((one, other) => one.id - other.id)
+      .map((one) => this.#happening(one));
+  }
+
+  #happening({ id, at, news: told }: Kept): Happening {
+    return { id, ...told, msAgo: Math.round(this.#now() - at) };
+  }
+}

@@ -1,0 +1,60 @@
+/** Says which clients were late with a lock: whose lease ran out, and whose write was refused. Does no IO. */
+
+import type { IncidentView, LateView, NodeReport } from '../api.ts';
+import type { News } from './events.ts';
+
+/** The news of one server between two of its reports. */
+export function lateNews(before: NodeReport, after: NodeReport): News[] {
+  if (after.incidents === undefined) return countNews(before, after);
+  const last = before.incidents?.at(-1)?.number ?? 0;
+  // A server that has started again counts from 1.
+  const isAnew = (after.incidents.at(-1)?.number ?? 0) < last;
+  const fresh = after.incidents.filter(({ number }) => isAnew || number > last);
+  const groups = new Map<string, IncidentView[]>();
+  for (const incident of fresh) {
+    const { type, lock, client = '' } = incident;
+    const key = JSON.stringify([type, lock, client]);
+    groups.set(key, [...(groups.get(key) ?? []), incident]);
+  }
+  return [...groups.values()].map((group) => newsOf(after.node.id, group));
+}
+
+function newsOf(node: string, group: readonly IncidentView[]): News {
+  const { type, number: _, ...newest } = group.at(-1) as IncidentView;
+  const late = { ...newest, times: group.length };
+  return type === 'lease-expired'
+    ? { kind: 'lease-expired', node, text: leaseWords(late), late }
+    : { kind: 'append-refused', node, text: writeWords(late), late };
+}
+
+const times = (count: number): string => (count === 1 ? '' : ` (${count} times)`);
+
+function currentWords({ currentToken, currentClient = 'another client' }: LateView): string {
+  return currentToken === null
+    ? 'no client has the lock'
+    : `${currentClient} has it with token ${currentToken}`;
+}
+
+function leaseWords(late: LateView): string {
+  const { lock, token, client = 'a client', times: count } = late;
+  return `the lease of ${client} on lock "${lock}" ran out (token ${token}): ${currentWords(late)}${times(count)}`;
+}
+
+function writeWords(late: LateView): string {
+  const { lock, token, client = 'a client', times: count } = late;
+  return `a late write of ${client} was refused: it had token ${token} of lock "${lock}", and ${currentWords(late)}${times(count)}`;
+}
+
+/** What is known of a server of an earlier release. */
+function countNews(before: NodeReport, after: NodeReport): News[] {
+  const node = after.node.id;
+  // A restarted server counts from 0 again. The difference is then negative, and the agent reports nothing.
+  const expired = after.leaseExpiries - before.leaseExpiries;
+  const refused = after.lateAppendsRefused - before.lateAppendsRefused;
+  const lease = `a lease ran out, and its lock passed on${times(expired)}`;
+  const write = `a write with an outdated token was refused${times(refused)}`;
+  return [
+    ...(expired > 0 ? [{ kind: 'lease-expired', node, text: lease } as const] : []),
+    ...(refused > 0 ? [{ kind: 'append-refused', node, text: write } as const] : []),
+  ];
+}

@@ -1,0 +1,39 @@
+/**
+ * Finds out whether this machine's kernel can carry out network faults between its server and the peers, and on
+ * which devices.
+ */
+
+import { readFile } from 'node:fs/promises';
+import type { ServerStatus } from 'bramble';
+import type { NetworkTarget } from './guard-protocol.ts';
+import { interfaceOf, isHere, isLoopback } from './local-address.ts';
+
+/** The number of this capability; see capabilities(7). */
+const CAP_NET_ADMIN = 12n;
+
+async function mayChangeNetwork(): Promise<boolean> {
+  const status = await readFile('/proc/self/status', 'latin1').catch(() => '');
+  const effective = /^CapEff:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0';
+  return ((BigInt(`0x${effective}`) >> CAP_NET_ADMIN) & 1n) === 1n;
+}
+
+/**
+ * The peers and the devices that lead to them. Null if this process has no right to change the network, or if
+ * servers share one machine: a fault on the loopback device would hold up both directions, and all other programs.
+ * `device`: the device that leads to all peers, if a person has named one.
+ */
+export async function kernelWay(status: ServerStatus, device: string | null): Promise<NetworkTarget | null> {
+  const own = status.members.find(({ id }) => id === status.node);
+  const others = status.members.filter(({ id }) => id !== status.node);
+  if (own === undefined || others.length === 0 || !(await mayChangeNetwork())) return null;
+  if (!isHere(own.address) || isLoopback(own.address) || others.some(({ address }) => isHere(address)))
+    return null;
+  const devices = others.map(({ id, address }) => [id, device ?? interfaceOf(own.address, address)?.name]);
+  return {
+    type: 'network',
+    port: Number(own.address.slice(own.address.lastIndexOf(':') + 1)),
+    peers: Object.fromEntries(others.map(({ id, address }) => [id, address])),
+    devices: Object.fromEntries(devices.filter(([, name]) => name !== undefined)),
+    ...(device === null ? { own: own.address } : {}),
+  };
+}

@@ -1,0 +1,115 @@
+// `npm run bench`: bramble and etcd side by side in one run, in rounds that take turns. Nothing here is a test, and
+// nothing fails for being slow.
+
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { readOptions } from '../deploy/options.ts';
+import { memory } from './extras.ts';
+import { measureRest } from './full.ts';
+import { machine, versions } from './machine.ts';
+import { stopAll } from './processes.ts';
+import { goalsText } from './report.ts';
+import type { Results } from './results.ts';
+import { measure } from './rounds.ts';
+import { Run } from './run.ts';
+import type { Driven } from './systems.ts';
+import { WORKS } from './works.ts';
+import { RESULTS, writeReport } from './write.ts';
+
+const USAGE = `Usage: npm run bench                      the main works, in under two minutes
+       npm run bench -- --full            everything, in about twenty minutes; writes bench/results
+       npm run bench -- --report [FILE]   measures nothing: writes BENCHMARKS.md and its plots from the results, or FILE
+
+  --only TEXT     only works with this in their id
+  --seconds N     for each work and round
+  --rounds N      default 3
+  --minutes N     nothing begins later; default 25
+  --json FILE     where the results go
+  --no-etcd       bramble alone
+  --small         with --full: everything once, in a few minutes, to see whether it works
+`;
+
+const { values, positionals } = readOptions(USAGE, {
+  allowPositionals: true,
+  options: {
+    full: { type: 'boolean', default: false },
+    report: { type: 'boolean', default: false },
+    json: { type: 'string' },
+    seconds: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
+    only: { type: 'string', default: '' },
+    minutes: { type: 'string', default: '25' },
+    small: { type: 'boolean', default: false },
+    'no-etcd': { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
+  },
+});
+const { full, small, only } = values;
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
+if (values.report) {
+  writeReport(JSON.parse(readFileSync(positionals[0] ?? RESULTS, 'utf8')) as Results);
+  process.exit(0);
+}
+const seconds = Number(values.seconds ?? (full ? 3 : 1));
+const rounds = Number(values.rounds);
+
+const folder = mkdtempSync(join(tmpdir(), 'bramble-bench-'));
+process.on('exit', () => {
+  stopAll();
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
+
+const results: Results = {
+  machine: machine(folder),
+  versions: versions(),
+  began: new Date().toISOString(),
+  loadBefore: Number(readFileSync('/proc/loadavg', 'utf8').split(' ')[0]),
+  seconds,
+  rounds,
+  tookSeconds: 0,
+  notes: [],
+  rows: [],
+  curves: [],
+  profiles: [],
+};
+const json = values.json ?? (full ? RESULTS : null);
+const secondsMax = Number(values.minutes) * 60;
+const run = new Run({ folder, results, json, secondsMax, withEtcd: !values['no-etcd'], only });
+await run.prepare();
+await run.row('memory-fresh', 'memory of a server that has just started', async () =>
+  run.systems.map(memory),
+);
+
+/** etcd's client for Node gets only one round: it is shown for information, and no goal compares with it. */
+function withNodeClient(systems: readonly Driven[]): (Driven & { rounds: number })[] {
+  const others = systems
+    .filter(({ name }) => name !== 'bramble')
+    .map((one) => ({ ...one, name: 'etcd (Node)' as const }));
+  return [...systems.map((one) => ({ ...one, rounds })), ...others.map((one) => ({ ...one, rounds: 1 }))];
+}
+
+for (const { id, title, work, full: isFull = false } of WORKS) {
+  if (isFull && !full) continue;
+  await run.row(id, title, async () => {
+    const { figures: systems, failures } = await measure(withNodeClient(run.systems), work, seconds);
+    for (const { system } of failures) await run.drop(system.cluster);
+    if (failures.length === 0) return systems;
+    return {
+      systems,
+      failure: failures.map(({ system, error }) => `${system.name}: ${error.message}`).join('; '),
+    };
+  });
+}
+
+await run.row('memory', 'memory of a server after all of these requests', async () =>
+  run.systems.map(memory),
+);
+if (full) await measureRest(run, { seconds, rounds, small });
+run.save();
+process.stdout.write(`\n${goalsText(results)}`);
+process.exit(0);

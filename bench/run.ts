@@ -1,0 +1,200 @@
+// One run of the bench: its folder, its clusters, and its results, which are written after every row.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildEtcd, ETCD_VERSION } from './etcd.ts';
+import { quantity, rowText } from './report.ts';
+import type { Curve, Figures, Results, Row } from './results.ts';
+import { buildBramble, type Cluster, type Driven, startBramble, startEtcd } from './systems.ts';
+
+const ROOT = fileURLToPath(new URL('../', import.meta.url));
+
+export interface RunOptions {
+  readonly folder: string;
+  readonly results: Results;
+  readonly json: string | null;
+  /** The run begins no new measurement after this many seconds. */
+  readonly secondsMax: number;
+  readonly withEtcd: boolean;
+  /** Leaves out every row and curve whose id does not contain this. */
+  readonly only: string;
+}
+
+/** Starts what a curve needs, measures at one point, and stops it. */
+export type Open = () => Promise<{
+  measure(x: number): Promise<readonly Figures[]>;
+  close(): Promise<unknown>;
+}>;
+
+export class Run {
+  readonly results: Results;
+  readonly folder: string;
+  readonly #options: RunOptions;
+  readonly #beganAt = performance.now();
+  readonly #clusters = new Map<'bramble' | 'etcd', Cluster>();
+  readonly #wanted = new Set<'bramble' | 'etcd'>(['bramble']);
+  #hasEtcd = false;
+  #started = 0;
+
+  constructor(options: RunOptions) {
+    this.#options = options;
+    this.results = options.results;
+    this.folder = options.folder;
+  }
+
+  /** Gives another cluster a folder of its own. */
+  newFolder(name: string): string {
+    return join(this.folder, `${name}-${++this.#started}`);
+  }
+
+  /** Starts the clusters that are compared. It leaves out etcd if that is missing. */
+  async prepare(): Promise<void> {
+    const missing = this.#options.withEtcd ? this.#buildEtcd() : 'etcd is left out, as asked for';
+    if (missing === null) {
+      this.#wanted.add('etcd');
+      this.#hasEtcd = true;
+    } else this.note(missing);
+    await buildBramble(this.folder);
+    await this.#startMissing();
+  }
+
+  #buildEtcd(): string | null {
+    process.stdout.write(`building etcd ${ETCD_VERSION}, which takes minutes the first time\n`);
+    return buildEtcd();
+  }
+
+  /** Before the next row, starts each cluster again that has failed or did not start. */
+  async #startMissing(): Promise<void> {
+    for (const kind of this.#wanted) {
+      if (this.#clusters.has(kind)) continue;
+      try {
+        const { cluster } = kind === 'bramble' ? await this.startBramble() : await this.startEtcd();
+        this.#clusters.set(kind, cluster);
+      } catch (error) {
+        this.note(`${kind} did not start: ${(error as Error).message}`);
+      }
+    }
+  }
+
+  /** Starts an extra cluster, which the caller must stop. */
+  async startBramble(servers = 3, syncMs = 0): Promise<Driven> {
+    const options = { programs: this.folder, servers, syncMs };
+    return { name: 'bramble', cluster: await startBramble(this.newFolder('bramble'), options) };
+  }
+
+  async startEtcd(syncMs = 0): Promise<Driven> {
+    return { name: 'etcd (Go)', cluster: await startEtcd(this.newFolder('etcd'), { syncMs }) };
+  }
+
+  /** A cluster that failed is not used again. */
+  async drop(cluster: Cluster): Promise<void> {
+    await cluster.stop();
+    for (const [kind, one] of this.#clusters) if (one === cluster) this.#clusters.delete(kind);
+  }
+
+  /** bramble, and etcd by its own client. */
+  get systems(): Driven[] {
+    const names = { bramble: 'bramble', etcd: 'etcd (Go)' } as const;
+    return [...this.#clusters].map(([kind, cluster]) => ({
+      name: names[kind],
+      cluster,
+    }));
+  }
+
+  /** Stops the shared clusters for good. Later measurements start their own. */
+  async stopClusters(): Promise<void> {
+    this.#wanted.clear();
+    await Promise.all([...this.#clusters.values()].map((cluster) => cluster.stop()));
+    this.#clusters.clear();
+  }
+
+  /** Whether etcd and its client are available, so that an etcd cluster can be started. */
+  get hasEtcd(): boolean {
+    return this.#hasEtcd;
+  }
+
+  note(text: string): void {
+    this.results.notes.push(text);
+    process.stdout.write(`${text}\n`);
+    this.save();
+  }
+
+  save(): void {
+    this.results.tookSeconds = Math.round((performance.now() - this.#beganAt) / 1_000);
+    const { json } = this.#options;
+    if (json === null) return;
+    mkdirSync(dirname(json), { recursive: true });
+    // A failure may quote a stack, whose paths are this machine's.
+    writeFileSync(json, `${JSON.stringify(this.results, rounded, 1).replaceAll(ROOT, '')}\n`);
+  }
+
+  #hasTime(): boolean {
+    return performance.now() - this.#beganAt < this.#options.secondsMax * 1_000;
+  }
+
+  /** Whether this measurement was asked for and the run has time left for it. */
+  wants(id: string, title: string): boolean {
+    if (!id.includes(this.#options.only)) return false;
+    if (this.#hasTime()) return true;
+    this.note(`${title}: left out, since the time was over`);
+    return false;
+  }
+
+  /** Measures one row; a failure costs this row alone. */
+  async row(
+    id: string,
+    title: string,
+    measure: () => Promise<readonly Figures[] | { systems: readonly Figures[]; failure: string }>,
+  ): Promise<void> {
+    if (!this.wants(id, title)) return;
+    await this.#startMissing();
+    let row: Row;
+    try {
+      const measured = await measure();
+      row = 'systems' in measured ? { id, title, ...measured } : { id, title, systems: measured };
+    } catch (error) {
+      row = { id, title, systems: [], failure: (error as Error).message };
+    }
+    this.results.rows.push(row);
+    this.save();
+    process.stdout.write(rowText(row));
+  }
+
+  /** Measures a curve point by point; a failure ends it there. */
+  async curve(
+    about: Omit<Curve, 'points' | 'failure'>,
+    points: readonly number[],
+    open: Open,
+  ): Promise<void> {
+    if (!this.wants(about.id, about.title)) return;
+    let curve: Curve = { ...about, points: [] };
+    const index = this.results.curves.push(curve) - 1;
+    let opened: Awaited<ReturnType<Open>> | null = null;
+    try {
+      opened = await open();
+      for (const x of points) {
+        if (!this.#hasTime())
+          throw new Error(`${quantity(x, about.unit)} and more are left out, since the time was over`);
+        const systems = await opened.measure(x);
+        curve = { ...curve, points: [...curve.points, { x, systems }] };
+        this.results.curves[index] = curve;
+        this.save();
+        const title = `${about.title}: ${quantity(x, about.unit)}`;
+        process.stdout.write(rowText({ id: about.id, title, systems }));
+      }
+    } catch (error) {
+      const failure = (error as Error).message;
+      this.results.curves[index] = { ...curve, failure };
+      this.save();
+      process.stdout.write(`${about.title}: ${failure}\n`);
+    } finally {
+      await opened?.close();
+    }
+  }
+}
+
+/** Rounds to four digits, since the measurements are no more precise than that. */
+function rounded(_: string, value: unknown): unknown {
+  return typeof value === 'number' && !Number.isInteger(value) ? Number(value.toPrecision(4)) : value;
+}

@@ -1,0 +1,41 @@
+// The written report: BENCHMARKS.md and its plots, from a run's results.
+
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { markdown } from './markdown.ts';
+import { bars, lines } from './plot.ts';
+import type { Results } from './results.ts';
+import { WORKS } from './works.ts';
+
+const here = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+const FOLDER = 'bench/results';
+
+/** Where `--full` leaves its results, and `--report` looks for them. */
+export const RESULTS = here('./results/full.json');
+
+/** Every file of the report by its path in the repository. */
+export function reportFiles(results: Results): Map<string, string> {
+  const works = results.rows.filter(({ id }) => WORKS.some((work) => work.id === id));
+  const plots = results.curves.map((curve): [string, string] => [
+    `${FOLDER}/${curve.id}.svg`,
+    lines(`${curve.title}: operations a second`, curve, 'perSecond'),
+  ]);
+  return new Map([
+    ['BENCHMARKS.md', markdown(results, FOLDER)],
+    [`${FOLDER}/works.svg`, bars('Operations a second, median of the rounds', works, 'perSecond')],
+    ...plots,
+  ]);
+}
+
+export function writeReport(results: Results): void {
+  const root = here('..');
+  mkdirSync(join(root, FOLDER), { recursive: true });
+  for (const name of readdirSync(join(root, FOLDER))) {
+    if (name.endsWith('.svg')) rmSync(join(root, FOLDER, name));
+  }
+  for (const [path, text] of reportFiles(results)) {
+    writeFileSync(join(root, path), text);
+    process.stdout.write(`${path}\n`);
+  }
+}

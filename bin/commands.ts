@@ -1,0 +1,55 @@
+// The commands of the bramble program: core's command table and the agent's own. The links brambled and
+// bramble-agent are short for `bramble server` and `bramble agent`.
+
+import { basename, dirname } from 'node:path';
+import { isSea } from 'node:sea';
+import { fileURLToPath } from 'node:url';
+import { AGENT, AGENT_GUARD, AGENT_HOLD } from '../agent/commands/agent.ts';
+import { FAULT_ADD, FAULT_CLEAR, FAULT_LIST } from '../agent/commands/fault.ts';
+import manifest from '../agent/package.json' with { type: 'json' };
+import { CHECK } from '../checker/command.ts';
+import { COMMANDS, type Command, runProgram } from '../core/cli/index.ts';
+import { GATEWAY_COMMANDS } from '../gateway/command.ts';
+import { CHAOS } from '../lab/chaos/chaos.ts';
+import { LAB } from '../lab/interactive/lab.ts';
+
+const LINKS: Readonly<Record<string, string>> = { brambled: 'server', 'bramble-agent': 'agent' };
+
+const own = isSea() ? null : fileURLToPath(new URL('./main.js', import.meta.url));
+const calledAs = LINKS[basename(process.argv0)] ?? LINKS[basename(process.argv[1] ?? '')];
+const words = process.argv.slice(2);
+
+export interface Build {
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** Puts the commands of the agent, the gateway, the lab and chaos after `server` in the list. */
+function withOwn(commands: readonly Command[]): Command[] {
+  const [server, ...others] = commands as [Command, ...Command[]];
+  const faults = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];
+  return [
+    server,
+    AGENT,
+    AGENT_GUARD,
+    AGENT_HOLD,
+    ...GATEWAY_COMMANDS,
+    LAB,
+    CHAOS,
+    ...faults,
+    ...others,
+    CHECK,
+  ];
+}
+
+/** `build`: what a single binary or a package was made from; null if the program runs from a checkout. */
+export function start(build: Build | null = null): Promise<never> {
+  return runProgram({
+    argv: calledAs === undefined ? words : [calledAs, ...words],
+    commands: withOwn(COMMANDS),
+    entry: own,
+    version: build?.version ?? manifest.version,
+    commit: build?.commit ?? null,
+    checkout: own === null || build !== null ? null : dirname(own),
+  });
+}

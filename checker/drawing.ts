@@ -1,0 +1,208 @@
+/**
+ * Draws a contradiction as one HTML page that needs no other file. Each client has a lane, and each operation a bar
+ * from its invocation to its completion. The impossible operation is marked. A table shows the same. The page is light
+ * or dark as the reader's browser asks for.
+ *
+ * Everything that comes from the history is escaped, and the page runs no script.
+ */
+
+import type { Verdict } from './check.ts';
+import { span } from './describe.ts';
+import type { Finding } from './findings.ts';
+import { type Row, rowsOf } from './timeline.ts';
+
+const WIDTH = 1_040;
+const LANE_LEFT = 92;
+const LANE_RIGHT = 24;
+const ROW_HEIGHT = 44;
+const BAR_HEIGHT = 12;
+const HEAD_HEIGHT = 34;
+/** A reader could not see a shorter bar, or point at it. */
+const BAR_WIDTH_MIN = 3;
+/** The width of one character of a label. It shows how much room a label needs. */
+const CHARACTER_WIDTH = 7.1;
+
+export function drawing(verdict: Verdict, title: string): string {
+  const headings: Record<Verdict['verdict'], string> = {
+    linearizable: 'Linearizable',
+    'not-linearizable': 'Not linearizable',
+    unknown: 'Could not tell',
+  };
+  const { finding, why, partition, operations } = verdict;
+  const parts = finding === null ? '' : figure(finding);
+  const where = partition === null ? `${verdict.partitions} parts` : escaped(partition);
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${escaped(`${title}: ${headings[verdict.verdict]}`)}</title>
+<style>${DRAWING_STYLE}</style>
+</head>
+<body>
+<main>
+<header>
+<p class="verdict ${verdict.verdict}">${headings[verdict.verdict]}</p>
+<h1>${where}</h1>
+<p class="about">${escaped(title)} · ${operations} operations in the whole history</p>
+<p class="about">Linearizable means: one order of the operations explains every answer, and in it each operation happened
+between the moment it was asked for and the moment it was answered.</p>
+</header>
+${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
+${parts}
+</main>
+</body>
+</html>
+`;
+}
+
+/** Draws the contradiction alone, for another page that has DRAWING_STYLE. */
+export function figure(finding: Finding): string {
+  const { rows, end } = rowsOf(finding);
+  return `<figure>
+<div class="scroll">${lanes(rows, end)}</div>
+<figcaption>Each bar lasts from the moment a client asked to the moment it was answered; the operation happened somewhere
+inside it. A bar that fades was never answered: it may have happened later, or not at all. The marked one cannot be given a
+place beside the others.</figcaption>
+</figure>
+${table(rows)}`;
+}
+
+/**
+ * Draws a lane for each client. An operation that would lie over another one's label gets a row of its own in the lane.
+ */
+function lanes(rows: readonly Row[], end: number): string {
+  const inner = WIDTH - LANE_LEFT - LANE_RIGHT;
+  const x = (time: number): number => LANE_LEFT + (end === 0 ? 0 : (time / end) * inner * 0.97);
+  const clients = [...new Set(rows.map(({ client }) => client))];
+  const shapes: string[] = [];
+  let y = HEAD_HEIGHT;
+  for (const client of clients) {
+    const own = rows.filter((row) => row.client === client);
+    const levels: number[] = [];
+    const drawn: string[] = [];
+    for (const row of own) {
+      const left = x(row.from);
+      const right = row.to === null ? WIDTH - LANE_RIGHT : Math.max(x(row.to), left + BAR_WIDTH_MIN);
+      const text = fitted(row.text, WIDTH - LANE_LEFT - LANE_RIGHT);
+      const textWidth = text.length * CHARACTER_WIDTH;
+      const textLeft = Math.min(left, WIDTH - LANE_RIGHT - textWidth);
+      let level = levels.findIndex((taken) => taken < Math.min(left, textLeft));
+      if (level < 0) level = levels.length;
+      levels[level] = Math.max(right, textLeft + textWidth) + 10;
+      drawn.push(bar(row, { left, right, textLeft, text, top: y + level * ROW_HEIGHT }));
+    }
+    const height = Math.max(1, levels.length) * ROW_HEIGHT;
+    shapes.push(
+      `<g><line class="lane" x1="0" x2="${WIDTH}" y1="${y}" y2="${y}"/>` +
+        `<text class="client" x="8" y="${y + 29}">client ${client}</text>${drawn.join('')}</g>`,
+    );
+    y += height + 6;
+  }
+  return `<svg viewBox="0 0 ${WIDTH} ${y}" width="${WIDTH}" height="${y}" role="img" aria-label="Operations over time, a lane for each client">
+<defs><linearGradient id="open"><stop offset="0" stop-color="var(--bar)"/><stop offset="1" stop-color="var(--bar)" stop-opacity="0"/></linearGradient>
+<linearGradient id="open-impossible"><stop offset="0" stop-color="var(--bad)"/><stop offset="1" stop-color="var(--bad)" stop-opacity="0"/></linearGradient></defs>
+${axis(x, end, y)}
+${shapes.join('\n')}
+</svg>`;
+}
+
+function bar(
+  row: Row,
+  place: { left: number; right: number; textLeft: number; text: string; top: number },
+): string {
+  const { left, right, textLeft, text, top } = place;
+  const y = top + 22;
+  const name = row.impossible ? 'impossible' : row.kind;
+  const open = row.to === null ? ` open` : '';
+  const until = row.to === null ? 'never answered' : `until ${span(row.to)} (${span(row.to - row.from)})`;
+  const hint = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${span(row.from)} ${until}`;
+  const body =
+    row.kind === 'lost'
+      ? `<path d="M${round(left)} ${y - 3}v${BAR_HEIGHT + 6}"/>`
+      : `<rect x="${round(left)}" y="${y}" width="${round(right - left)}" height="${BAR_HEIGHT}" rx="3"/>`;
+  return `<g class="operation ${name}${open}" tabindex="0"><title>${escaped(hint)}</title>${body}<text x="${round(textLeft)}" y="${y - 6}">${row.impossible ? '✗ ' : ''}${escaped(text)}</text></g>`;
+}
+
+/** Draws four to eight marks at round times. */
+function axis(x: (time: number) => number, end: number, height: number): string {
+  if (end === 0) return '';
+  const raw = end / 5;
+  const power = 10 ** Math.floor(Math.log10(raw));
+  const step = ([1, 2, 5, 10].find((each) => each * power >= raw) as number) * power;
+  const marks: string[] = [];
+  for (let time = 0; time <= end; time += step) {
+    const at = round(x(time));
+    marks.push(
+      `<line class="mark" x1="${at}" x2="${at}" y1="${HEAD_HEIGHT - 8}" y2="${height}"/><text class="time" x="${at}" y="16">${time === 0 ? '0' : span(time)}</text>`,
+    );
+  }
+  return marks.join('');
+}
+
+function table(rows: readonly Row[]): string {
+  const body = rows.map(
+    (row) =>
+      `<tr${row.impossible ? ' class="impossible"' : ''}><td>${row.impossible ? '✗' : ''}</td><td class="number">${row.client}</td>` +
+      `<td>${escaped(row.key)}</td><td>${escaped(row.text)}</td><td class="number">${span(row.from)}</td><td class="number">${row.to === null ? 'never answered' : span(row.to)}</td></tr>`,
+  );
+  return `<div class="scroll"><table><thead><tr><th></th><th class="number">client</th><th>on</th><th>operation</th><th class="number">from</th><th class="number">to</th></tr></thead>
+<tbody>${body.join('\n')}</tbody></table></div>`;
+}
+
+function fitted(text: string, width: number): string {
+  const room = Math.floor(width / CHARACTER_WIDTH);
+  return text.length <= room ? text : `${text.slice(0, room - 1)}…`;
+}
+
+function round(value: number): number {
+  return Math.round(value * 10) / 10;
+}
+
+export function escaped(text: string): string {
+  const names: Record<string, string> = {
+    '&': '&amp;',
+    '<': '&lt;',
+    '>': '&gt;',
+    '"': '&quot;',
+    "'": '&#39;',
+  };
+  // A page may not have control characters, whatever the record holds.
+  return (
+    text
+      .replace(/[&<>"']/g, (found) => names[found] as string)
+      // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the ones to take out
+      .replace(/[\u0000-\u0008\u000b-\u001f\u007f]/g, '�')
+  );
+}
+
+/** The style for a page that has a `figure` in it, or that should look like such a page. */
+export const DRAWING_STYLE = `
+:root{color-scheme:light dark;--paper:#fff;--ink:#1c2026;--soft:#5b6470;--line:#e3e6ea;--bar:#4c78a8;--bad:#c62f3a;--bad-paper:#fdf0f0;--good:#2d7d46;--open:#9a6700;--shade:#0003}
+@media (prefers-color-scheme:dark){:root{--paper:#14171b;--ink:#e6e9ed;--soft:#98a2ae;--line:#2a3037;--bar:#6ea3d8;--bad:#ff6f76;--bad-paper:#2b181b;--good:#5cc27d;--open:#e0b050;--shade:#fff3}}
+body{margin:0;background:var(--paper);color:var(--ink);font:15px/1.55 system-ui,sans-serif}
+main{max-width:${WIDTH}px;margin:0 auto;padding:28px 20px 60px}
+h1{font-size:22px;margin:2px 0 0}
+.verdict{margin:0;font-weight:600;text-transform:uppercase;letter-spacing:.06em;font-size:13px}
+.not-linearizable{color:var(--bad)}.linearizable{color:var(--good)}.unknown{color:var(--open)}
+.about,figcaption{color:var(--soft);font-size:13px;margin:4px 0 0}
+.why{border-left:3px solid var(--bad);padding:2px 0 2px 14px;margin:20px 0;overflow-wrap:anywhere}.why p{margin:6px 0}
+figure{margin:22px 0}
+.scroll{overflow-x:auto;background:linear-gradient(to right,var(--paper) 30px,transparent) 0 0,linear-gradient(to left,var(--paper) 30px,transparent) 100% 0,linear-gradient(to right,var(--shade),transparent) 0 0,linear-gradient(to left,var(--shade),transparent) 100% 0;background-repeat:no-repeat;background-size:60px 100%,60px 100%,18px 100%,18px 100%;background-attachment:local,local,scroll,scroll}
+.scroll svg{display:block;width:100%;min-width:640px;height:auto}
+svg text{font:12px ui-monospace,Menlo,Consolas,monospace;fill:var(--ink)}
+svg .client{font:600 13px system-ui,sans-serif}svg .time{fill:var(--soft);font-size:11px;text-anchor:middle}
+.lane,.mark{stroke:var(--line)}.mark{stroke-dasharray:2 4}
+.operation rect{fill:var(--bar)}.operation.open rect{fill:url(#open)}
+.impossible rect{fill:var(--bad)}.impossible.open rect{fill:url(#open-impossible)}
+.impossible text{fill:var(--bad);font-weight:700}
+.lost path{stroke:var(--open);stroke-width:3}
+.operation:focus{outline:none}.operation:focus rect,.operation:hover rect{stroke:var(--ink);stroke-width:1.5}
+table{border-collapse:collapse;width:100%;min-width:640px;font-size:13px;margin-top:20px}
+th{text-align:left;color:var(--soft);font-weight:500;white-space:nowrap}
+td,th{padding:6px 10px;border-bottom:1px solid var(--line);overflow-wrap:anywhere}
+td:nth-child(1){width:1em}td:nth-child(2),td:nth-child(3),td:nth-child(5),td:nth-child(6){width:1px;white-space:nowrap}
+td:nth-child(4){font-family:ui-monospace,Menlo,Consolas,monospace}
+.number{text-align:right;white-space:nowrap}
+tr.impossible{background:var(--bad-paper);color:var(--bad)}
+`;

@@ -1,0 +1,392 @@
+/**
+ * Judges a lock together with the logs that it guards.
+ *
+ * Acknowledged operations carry their place: appends have their offset, and grants have their token. The search must
+ * only find out which operations with unknown outcome happened:
+ * - If no client was told of an offset below a known one, one of the unknown appends wrote it.
+ * - If a token was accepted but no client was told of its grant, one of the unknown acquires got it.
+ *
+ * The search goes through all ways to fill these gaps. lock-order.ts then tests each filling by its order alone.
+ *
+ * An unknown operation that fills no gap is assumed not to have happened. This loses no order. A lease may end silently
+ * at any time, so a release or a grant that no client sees explains nothing more. If no client sees a record, nor any
+ * record after it, it can be struck from the end of its log.
+ */
+
+import { CHECK_FILLINGS_MAX } from '../core/base/limits.ts';
+import { capital, deed, quoted } from './describe.ts';
+import { type Finding, finding, smallest } from './findings.ts';
+import type { Operation } from './history.ts';
+import {
+  type Ledger,
+  type LockLedger,
+  type LogLedger,
+  ledgerFindings,
+  makeLedger,
+  type Of,
+} from './ledger.ts';
+import { type Assumption, contradiction } from './lock-order.ts';
+import type { Partition } from './partitions.ts';
+
+export type LockVerdict =
+  | { readonly type: 'linearizable' }
+  | { readonly type: 'not-linearizable'; readonly finding: Finding }
+  | { readonly type: 'too-many-fillings' };
+
+/** An offset that one of the unknown appends must have written. */
+interface Gap {
+  readonly log: LogLedger;
+  readonly offset: number;
+  readonly candidates: readonly Of<'append'>[];
+}
+
+type Grants = Map<string, Map<number, Of<'acquire'>>>;
+
+/** Judges one partition. Yields between fillings. */
+export function* judgeLocks(partition: Partition): Generator<void, LockVerdict> {
+  const ledger = makeLedger(partition.operations, partition.lost);
+  const gaps: Gap[] = [];
+  const findings = ledgerFindings(ledger);
+  for (const log of ledger.logs.values()) findings.push(...gapsOf(log, gaps));
+  const direct = smallest(findings);
+  if (direct !== null) return { type: 'not-linearizable', finding: direct };
+  // Gaps with few candidates come first, since they leave the least to try.
+  gaps.sort((a, b) => a.candidates.length - b.candidates.length || a.offset - b.offset);
+  const search = new FillingSearch(ledger, gaps);
+  return yield* search.run();
+}
+
+// --- which offsets are open -----------------------------------------------------------------------------------------
+
+function gapsOf(log: LogLedger, gaps: Gap[]): Finding[] {
+  const open = openOffsets(log);
+  const byData = Map.groupBy(log.unknown, ({ action }) => action.data);
+  const findings: Finding[] = [];
+  const shown = new Map<string, number[]>();
+  const found: Gap[] = [];
+  const bounds = open.length === 0 ? null : boundsOf(log);
+  for (const offset of open) {
+    const record = log.seen.get(offset);
+    let candidates = log.unknown;
+    if (record !== undefined) {
+      candidates = byData.get(record.data) ?? [];
+      shown.set(record.data, [...(shown.get(record.data) ?? []), offset]);
+    }
+    const likely = candidates.filter((each) => bounds?.(each, offset) ?? true);
+    // If no candidate is likely, the test of the order shall say why none is possible.
+    found.push({ log, offset, candidates: likely.length > 0 ? likely : candidates });
+  }
+  for (const [data, offsets] of shown) {
+    if ((byData.get(data)?.length ?? 0) < offsets.length) findings.push(unexplained(log, data, offsets));
+  }
+  if (findings.length === 0 && open.length > log.unknown.length) {
+    const missing = open.find((offset) => !log.seen.has(offset));
+    if (missing !== undefined) findings.push(missingRecord(log, missing));
+  }
+  if (findings.length === 0) gaps.push(...found);
+  return findings;
+}
+
+/** Returns the offsets that must have been written, but that no acknowledged append has. */
+function openOffsets(log: LogLedger): number[] {
+  let length = 0;
+  for (const offset of log.appends.keys()) length = Math.max(length, offset + 1);
+  for (const offset of log.seen.keys()) length = Math.max(length, offset + 1);
+  const open = new Set<number>();
+  // One open offset more than there are unknown appends is enough to know that an append is missing. The loop must stop
+  // there, since the last offset may be a wild number.
+  for (let offset = 0; offset < length && open.size <= log.unknown.length; offset++) {
+    if (!log.appends.has(offset)) open.add(offset);
+  }
+  for (const offset of log.seen.keys()) if (!log.appends.has(offset)) open.add(offset);
+  return [...open].sort((a, b) => a - b);
+}
+
+/**
+ * Returns a quick test: can an unknown append stand at an offset, judged by its neighbours?
+ * - The append must have begun before the end of any operation that shows this record or a later one.
+ * - Its token must not be higher than the next record's, nor lower than the previous record's.
+ *
+ * The quick test refuses only what the full test would refuse.
+ */
+function boundsOf(log: LogLedger): (append: Of<'append'>, offset: number) => boolean {
+  const known = [...log.appends.values()].sort((a, b) => offsetOf(a) - offsetOf(b));
+  const shownBy = new Map<number, number>();
+  const showing = (offset: number, complete: number): void => {
+    shownBy.set(offset, Math.min(shownBy.get(offset) ?? Number.POSITIVE_INFINITY, complete));
+  };
+  for (const append of known) showing(offsetOf(append), append.complete);
+  for (const read of log.reads) {
+    const last = read.action.records.at(-1);
+    if (last !== undefined) showing(last.offset, read.complete);
+  }
+  const offsets = [...shownBy.keys()].sort((a, b) => b - a);
+  const deadlines: { readonly offset: number; readonly complete: number }[] = [];
+  let earliest = Number.POSITIVE_INFINITY;
+  for (const offset of offsets) {
+    earliest = Math.min(earliest, shownBy.get(offset) as number);
+    deadlines.push({ offset, complete: earliest });
+  }
+  return (append, offset) => {
+    // The offsets descend, so this is the last deadline at or above the offset.
+    const deadline = deadlines[lastIndex(deadlines, (each) => each.offset >= offset)]?.complete;
+    if (deadline !== undefined && append.invoke > deadline) return false;
+    const { lock, token } = append.action;
+    if (lock === null || token === null) return true;
+    const place = lastIndex(known, (each) => offsetOf(each) < offset);
+    const before = known[place]?.action;
+    const after = known[place + 1]?.action;
+    if (before?.lock === lock && before.token !== null && before.token > token) return false;
+    return !(after?.lock === lock && after.token !== null && after.token < token);
+  };
+}
+
+/**
+ * Returns the last index for which `holds` is true; -1: there is none. `holds` must be true for the beginning of the
+ * list, and false for the rest.
+ */
+function lastIndex<T>(list: readonly T[], holds: (item: T) => boolean): number {
+  let low = 0;
+  let high = list.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (holds(list[middle] as T)) low = middle + 1;
+    else high = middle;
+  }
+  return low - 1;
+}
+
+function offsetOf(append: Of<'append'>): number {
+  return append.action.offset as number;
+}
+
+/** A read shows a record that no append explains. */
+function unexplained(log: LogLedger, data: string, offsets: readonly number[]): Finding {
+  const offset = offsets[0] as number;
+  const { read } = log.seen.get(offset) as { read: Operation };
+  const same = (each: Of<'append'>): boolean => each.action.data === data;
+  const acknowledged = [...log.appends.values()].filter(same);
+  const refused = log.refused.filter(same);
+  const unknown = log.unknown.filter(same);
+  const where = `Client ${read.client} found ${quoted(data)} in log ${log.log} at offset ${offset}`;
+  if (acknowledged.length > 0 || unknown.length > 0) {
+    const reads = offsets.map((each) => (log.seen.get(each) as { read: Operation }).read);
+    const also = [...acknowledged.map(offsetOf), ...offsets.slice(1)];
+    const times = acknowledged.length + unknown.length;
+    return finding(
+      [
+        `${where}, and it stands at offset ${also.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
+      ],
+      reads.at(-1) as Operation,
+      [...acknowledged, ...unknown, ...reads],
+    );
+  }
+  const [no] = refused;
+  if (no !== undefined) {
+    return finding([`${where}, but ${deed(no)}. A refused append must leave nothing.`], read, [no]);
+  }
+  return finding([`${where}, but no client appended it.`], read, []);
+}
+
+/** No append can have written this offset, although later ones are there. */
+function missingRecord(log: LogLedger, offset: number): Finding {
+  const later = [...log.appends.values()].filter((each) => offsetOf(each) >= offset);
+  const shows = later.reduce<Of<'append'> | null>(
+    (best, each) => (best === null || offsetOf(each) < offsetOf(best) ? each : best),
+    null,
+  );
+  const witness =
+    shows ?? (log.reads.find(({ action }) => (action.records.at(-1)?.offset ?? -1) >= offset) as Operation);
+  return finding(
+    [
+      `${capital(deed(witness))}, but no append is left that can have written offset ${offset}. (Offsets count from 0, and a history begins with empty logs.)`,
+    ],
+    witness,
+    [],
+  );
+}
+
+// --- the search -----------------------------------------------------------------------------------------------------
+
+class FillingSearch {
+  readonly #ledger: Ledger;
+  readonly #gaps: readonly Gap[];
+  readonly #records = new Map<string, Map<number, Of<'append'>>>();
+  readonly #used = new Set<Operation>();
+  #tried = 0;
+  #steps = 0;
+  /** `#first`: what was wrong with the first filling. `#stuck`: the first gap for which no append was left. */
+  #first: Finding | null = null;
+  #stuck: Gap | null = null;
+  /** Whether some way to hand out tokens was not tried. The search then cannot be certain that the history is wrong. */
+  #inexact: boolean;
+
+  constructor(ledger: Ledger, gaps: readonly Gap[]) {
+    this.#ledger = ledger;
+    this.#gaps = gaps;
+    this.#inexact = [...ledger.locks.values()].some(({ guessed }) => guessed);
+  }
+
+  *run(): Generator<void, LockVerdict> {
+    const choices = this.#gaps.filter(({ candidates }) => candidates.length > 1);
+    if (choices.length > CHECK_FILLINGS_MAX) return { type: 'too-many-fillings' };
+    const found = yield* this.#fill(0);
+    if (found) return { type: 'linearizable' };
+    const wrong =
+      this.#first ?? (this.#stuck === null ? null : missingRecord(this.#stuck.log, this.#stuck.offset));
+    if (wrong === null || this.#inexact || this.#over()) return { type: 'too-many-fillings' };
+    return { type: 'not-linearizable', finding: wrong };
+  }
+
+  #over(): boolean {
+    return this.#tried >= CHECK_FILLINGS_MAX || this.#steps >= CHECK_FILLINGS_MAX * 100;
+  }
+
+  *#fill(at: number): Generator<void, boolean> {
+    // Gaps that leave no choice are filled in a loop, since there may be more of them than calls can nest.
+    const filled: {
+      readonly records: Map<number, Of<'append'>>;
+      readonly offset: number;
+      readonly append: Of<'append'>;
+    }[] = [];
+    let next = at;
+    let fits = true;
+    for (; next < this.#gaps.length; next++) {
+      const { log, offset, candidates } = this.#gaps[next] as Gap;
+      if (candidates.length > 1) break;
+      const [append] = candidates;
+      if (append === undefined || this.#used.has(append)) {
+        fits = false;
+        this.#stuck ??= this.#gaps[next] as Gap;
+        break;
+      }
+      const records = this.#recordsOf(log.log);
+      records.set(offset, append);
+      this.#used.add(append);
+      filled.push({ records, offset, append });
+    }
+    const found = fits && (yield* this.#choose(next));
+    if (found) return true;
+    for (const { records, offset, append } of filled) {
+      records.delete(offset);
+      this.#used.delete(append);
+    }
+    return false;
+  }
+
+  *#choose(at: number): Generator<void, boolean> {
+    const gap = this.#gaps[at];
+    if (gap === undefined) return yield* this.#test();
+    const records = this.#recordsOf(gap.log.log);
+    const candidates = [...gap.candidates].sort(
+      (a, b) => (a.action.token ?? 0) - (b.action.token ?? 0) || a.invoke - b.invoke,
+    );
+    let tried = false;
+    for (const append of candidates) {
+      if (this.#used.has(append)) continue;
+      tried = true;
+      this.#steps++;
+      if (this.#over()) return false;
+      records.set(gap.offset, append);
+      this.#used.add(append);
+      if (yield* this.#fill(at + 1)) return true;
+      records.delete(gap.offset);
+      this.#used.delete(append);
+    }
+    if (!tried) this.#stuck ??= gap;
+    return false;
+  }
+
+  #recordsOf(log: string): Map<number, Of<'append'>> {
+    const records = this.#records.get(log) ?? new Map<number, Of<'append'>>();
+    this.#records.set(log, records);
+    return records;
+  }
+
+  *#test(): Generator<void, boolean> {
+    this.#tried++;
+    yield;
+    const grants: Grants = new Map();
+    const wrong = this.#grant(grants);
+    const assumption: Assumption = { records: this.#records, grants };
+    const found = wrong ?? contradiction(this.#ledger, assumption);
+    if (found === null) return true;
+    this.#first ??= found;
+    return false;
+  }
+
+  /** Hands out the tokens that were accepted but never answered. The earliest acquire gets the lowest token. */
+  #grant(grants: Grants): Finding | null {
+    const assumed = new Map<string, Map<number, Operation>>();
+    for (const records of this.#records.values()) {
+      for (const append of records.values()) {
+        const { lock, token } = append.action;
+        if (lock === null || token === null) continue;
+        assumed.set(lock, (assumed.get(lock) ?? new Map<number, Operation>()).set(token, append));
+      }
+    }
+    for (const lock of this.#ledger.locks.values()) {
+      const handed = this.#grantOf(lock, assumed.get(lock.lock) ?? new Map());
+      if (!(handed instanceof Map)) return handed;
+      grants.set(lock.lock, handed);
+    }
+    return null;
+  }
+
+  #grantOf(lock: LockLedger, assumed: ReadonlyMap<number, Operation>): Map<number, Of<'acquire'>> | Finding {
+    const open = new Map<number, { readonly witness: Operation; readonly exclusive: boolean }>();
+    for (const [token, { grant, appends, releases }] of lock.tokens) {
+      const witness = appends[0] ?? assumed.get(token) ?? releases[0];
+      if (grant !== null || witness === undefined) continue;
+      open.set(token, { witness, exclusive: witness.action.type === 'append' });
+    }
+    for (const [token, witness] of assumed) {
+      if (!lock.tokens.has(token)) open.set(token, { witness, exclusive: true });
+    }
+    const told = toldOf(lock);
+    if (told === null) return new Map([...open.keys()].map((token) => [token, untoldGrant(lock.lock)]));
+    const handed = new Map<number, Of<'acquire'>>();
+    const free = [...lock.unknownAcquires];
+    for (const [token, { witness, exclusive }] of [...open].sort(([a], [b]) => a - b)) {
+      const fitting = free.filter(({ action }) => !exclusive || !action.shared);
+      const [acquire] = fitting;
+      if (acquire === undefined || acquire.invoke > witness.complete) {
+        return ungranted(lock.lock, witness, told);
+      }
+      const alike = ({ action }: Of<'acquire'>): boolean =>
+        action.depth === 1 && action.shared === acquire.action.shared;
+      if (!fitting.every(alike)) this.#inexact = true;
+      free.splice(free.indexOf(acquire), 1);
+      handed.set(token, acquire);
+    }
+    return handed;
+  }
+}
+
+/** Returns an acquire or a release that was answered. It shows that the lock itself was recorded. */
+function toldOf({ tokens }: LockLedger): Operation | null {
+  for (const { grant, entries, releases } of tokens.values())
+    for (const each of [grant, ...entries, ...releases]) if (each?.outcome === 'done') return each;
+  return null;
+}
+
+/** If only the logs were recorded, this stands for a grant of their lock. It has no line, and came at any time. */
+function untoldGrant(lock: string): Of<'acquire'> {
+  return {
+    line: 0,
+    client: 0,
+    key: lock,
+    invoke: Number.NEGATIVE_INFINITY,
+    complete: Number.POSITIVE_INFINITY,
+    outcome: 'unknown',
+    code: null,
+    action: { type: 'acquire', shared: false, owner: '', depth: 1, token: null },
+    source: {},
+  };
+}
+
+/** `told`: an operation that shows that the lock was recorded at all. */
+function ungranted(lock: string, witness: Operation, told: Operation): Finding {
+  const sentence = `${capital(deed(witness))}, but no client was granted that token of lock ${lock}.`;
+  return finding([sentence], witness, [told]);
+}

@@ -1,0 +1,159 @@
+/**
+ * `bramble check` tells whether a history is linearizable. It reads the file line by line, and shows the shortest part
+ * that is wrong.
+ */
+
+import { createReadStream } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { CHECK_TIMEOUT_MS, HISTORY_LINE_CHARACTERS_MAX } from '../core/base/limits.ts';
+import type { Context } from '../core/cli/parsing/command.ts';
+import { formatDuration } from '../core/cli/parsing/durations.ts';
+import { fromFolder } from '../core/cli/parsing/paths.ts';
+import { EXIT, wrongUsage } from '../core/cli/process/exit.ts';
+import { nodeClock } from '../core/node/clock.ts';
+import {
+  drawing,
+  type History,
+  HistoryError,
+  HistoryReader,
+  judge,
+  timeline,
+  type Verdict,
+  verdictJson,
+} from './index.ts';
+
+const EXITS = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
+
+/** How long the check runs before the event loop gets a turn, for Ctrl-C and the progress line. */
+const TURN_MS = 50;
+
+export async function check(context: Context): Promise<number> {
+  const { positionals, folder, output, settings } = context;
+  const name = positionals[0] as string;
+  const history = await readFile(context, name);
+  const timeoutMs = settings.number('timeout') ?? CHECK_TIMEOUT_MS;
+  const verdict = await judged(context, history, timeoutMs);
+  const page = settings.text('html');
+  if (page !== null) {
+    const path = fromFolder(folder, page);
+    try {
+      await writeFile(path, drawing(verdict, name === '-' ? 'stdin' : basename(name)));
+    } catch (error) {
+      throw wrongUsage(`Cannot write ${path}: ${(error as Error).message}`);
+    }
+  }
+  // If the reader stops early (`| head`), the exit code still gives the verdict.
+  if (verdict.verdict !== 'linearizable') context.outliveStdout();
+  if (settings.switch('json')) await output.json(verdictJson(verdict));
+  else await print(context, verdict, timeoutMs);
+  if (history.unsettled > 0 && !settings.switch('json')) {
+    const operations = history.unsettled === 1 ? 'operation' : 'operations';
+    await output.line(
+      `Not judged yet: ${history.unsettled} ${operations} at the end, since the history lacks what was under way meanwhile.`,
+    );
+  }
+  return EXITS[verdict.verdict];
+}
+
+async function readFile(context: Context, name: string): Promise<History> {
+  const reader = new HistoryReader();
+  const path = fromFolder(context.folder, name);
+  const stream = name === '-' ? context.stdin() : createReadStream(path, { highWaterMark: 1_048_576 });
+  try {
+    await readLines(stream, reader);
+  } catch (error) {
+    if (error instanceof HistoryError) throw wrongUsage(`Cannot check ${name}: ${error.message}`);
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    if (code === 'ERR_ENCODING_INVALID_ENCODED_DATA')
+      throw wrongUsage(`Cannot check ${name}: it is not valid UTF-8`);
+    throw wrongUsage(`Cannot read ${path}: ${(error as Error).message}`);
+  }
+  const history = reader.finish();
+  const isEmpty = history.operations.length + history.lost.length + history.unsettled === 0;
+  // An empty history proves nothing. More likely the file is the wrong one, or the program that wrote it failed.
+  if (isEmpty) throw wrongUsage(`Cannot check ${name}: it holds no operations`);
+  return history;
+}
+
+/** Gives each line to `reader`, until it has enough. A line that is too long is refused, so that memory is bounded. */
+async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): Promise<void> {
+  // TextDecoder drops the byte order mark that editors on Windows put in front.
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  let rest = '';
+  let lines = 0;
+  for await (const part of stream) {
+    const pieces = (rest + decoder.decode(part as Buffer, { stream: true })).split('\n');
+    rest = pieces.pop() as string;
+    lines += pieces.length;
+    for (const line of pieces) if (!reader.add(line)) return;
+    if (rest.length > HISTORY_LINE_CHARACTERS_MAX) {
+      throw new HistoryError(
+        lines + 1,
+        `is longer than ${HISTORY_LINE_CHARACTERS_MAX} characters: is this a history?`,
+      );
+    }
+  }
+  if (rest === '') return;
+  try {
+    JSON.parse(rest);
+  } catch {
+    // This history says which operations are under way, so it is complete without the line that is being written.
+    if (reader.tellsUnderWay) return;
+    throw new HistoryError(
+      lines + 1,
+      'ends in the middle. Is it still being written? Stop its writer first: what is missing would look like a fault',
+    );
+  }
+  reader.add(rest);
+}
+
+async function judged(context: Context, history: History, timeoutMs: number): Promise<Verdict> {
+  const { output } = context;
+  const steps = judge(history, { clock: nodeClock, timeoutMs });
+  const startedAt = nodeClock.now();
+  let turnAt = startedAt;
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) {
+      output.progress('');
+      return step.value;
+    }
+    const now = nodeClock.now();
+    if (now - turnAt < TURN_MS) continue;
+    output.progress(
+      `Judging ${history.operations.length} operations … ${Math.round((now - startedAt) / 1_000)} s`,
+    );
+    await new Promise<void>((resolve) => nodeClock.soon(resolve));
+    turnAt = nodeClock.now();
+  }
+}
+
+async function print({ output }: Context, verdict: Verdict, timeoutMs: number): Promise<void> {
+  const { operations, partition, why, finding, partitions } = verdict;
+  switch (verdict.verdict) {
+    case 'linearizable':
+      await output.line(
+        `${output.colour('green', 'linearizable')}: ${operations} operations in ${partitions} ${partitions === 1 ? 'part' : 'parts'}`,
+      );
+      return;
+    case 'unknown':
+      await output.line(`${output.colour('yellow', 'unknown')}: could not judge ${partition}`);
+      for (const sentence of why) await output.line(sentence);
+      await output.line(
+        `Within --timeout ${formatDuration(timeoutMs)} nothing wrong was found among ${operations} operations.`,
+      );
+      return;
+    case 'not-linearizable': {
+      await output.line(`${output.colour('red', 'not linearizable')}: ${partition}\n`);
+      for (const sentence of why) await output.line(sentence);
+      if (finding === null) return;
+      const bold = (text: string): string => output.colour('bold', text);
+      const count = finding.operations.length + finding.lost.length;
+      const those = count === 1 ? 'This one' : `These ${count}`;
+      const wrong = count === 1 ? 'cannot be right' : 'cannot be right together';
+      await output.line(`\n${those} of ${operations} operations ${wrong}:\n`);
+      for (const line of timeline(finding, bold)) await output.line(line);
+    }
+  }
+}

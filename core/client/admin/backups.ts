@@ -1,0 +1,30 @@
+/**
+ * Reads the cluster's state at one moment, and the records that belong to it. `bramble backup` writes both to files.
+ */
+
+import type { Reader } from '../request/reader.ts';
+
+const ABOUT = { action: 'Cannot copy the state' };
+
+/** Reads the state, part by part. Returns the payload of a snapshot (wire/peer-codec.ts). */
+export async function readState(reader: Reader): Promise<Uint8Array> {
+  const first = await reader.ask(ABOUT, { type: 'backup', index: 0, offset: 0 }, 'backup-part');
+  const { index, sizeBytes } = first;
+  const state = new Uint8Array(sizeBytes);
+  for (let part = first, offset = 0; ; ) {
+    state.set(part.bytes, offset);
+    offset += part.bytes.length;
+    if (offset >= sizeBytes) return state;
+    part = await reader.ask(ABOUT, { type: 'backup', index, offset }, 'backup-part');
+  }
+}
+
+export async function readRecords(
+  reader: Reader,
+  index: number,
+  { id, from }: { readonly id: number; readonly from: number },
+): Promise<readonly Uint8Array[]> {
+  const about = { action: `Cannot copy the records of log ${id} from ${from}` };
+  const answer = await reader.ask(about, { type: 'backup-records', index, log: id, from }, 'records');
+  return answer.records;
+}

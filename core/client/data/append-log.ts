@@ -1,0 +1,300 @@
+/** Append-only logs: appends records under a fence, reads them, and follows a log as it grows. */
+
+import { CODES } from '../../base/codes.ts';
+import { RefusedError, UnreachableError, UsageError } from '../../base/errors.ts';
+import {
+  COUNTER_MAX,
+  LOGS_MAX,
+  PAGE_RECORDS_MAX,
+  PARK_MS_DEFAULT,
+  READ_RECORDS_DEFAULT,
+} from '../../base/limits.ts';
+import type { Keep, LogInfo } from '../../state-machine/commands.ts';
+import { checkFunction, checkName, checkOffset, checkSignal, recordOf, shown } from '../arguments.ts';
+import { CHECK_OPTIONS } from '../option-names.ts';
+import { refusal } from '../request/outcome.ts';
+import type { Reader } from '../request/reader.ts';
+import type { Sessions } from '../session/sessions.ts';
+import { leavable } from './cancellable-iterator.ts';
+import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
+import { type OnceOptions, once } from './idempotent-writes.ts';
+import { listing } from './listing.ts';
+import { type From, LogPages } from './log-pages.ts';
+import type { LogRecord } from './log-record.ts';
+
+export interface ReadOptions {
+  /** The first offset to read, or a `cursor`. By default the client reads from the first record that is kept. */
+  readonly from?: From | undefined;
+  /** In place of `from`: reads this many of the last records. */
+  readonly last?: number | undefined;
+  /** The largest number of records to return; 4,096 by default. */
+  readonly limit?: number | undefined;
+  /** True: any server may answer, with what it has applied so far. */
+  readonly stale?: boolean | undefined;
+}
+
+export interface ListOptions {
+  /** True: any server may answer, with what it has applied so far. */
+  readonly stale?: boolean | undefined;
+}
+
+export interface ReadResult {
+  readonly records: readonly LogRecord[];
+  /** The offset after the last record read. Pass it as `from` to go on. */
+  readonly next: number;
+  /**
+   * The same place as `next`, but in this very log. If another log has the same name by then, reading on is refused.
+   */
+  readonly cursor: string;
+  /** The log's next offset at the time of the last read. */
+  readonly count: number;
+}
+
+export interface TailOptions {
+  /** The first offset to read, or a `cursor`. By default the client reads from the first record that is kept. */
+  readonly from?: From | undefined;
+  /** In place of `from`: begins with this many of the last records. With 0 and `follow`, yields only records to come. */
+  readonly last?: number | undefined;
+  /** True: any server may answer, with what it has applied so far. */
+  readonly stale?: boolean | undefined;
+  /** Ends the iteration, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * True: at the end of the log, the iteration waits for more records, for as long as the caller reads. By default it
+   * ends there.
+   */
+  readonly follow?: boolean | undefined;
+  /**
+   * For `follow`: called when no server answers within the timeout, once in each outage. The iteration goes on when a
+   * server answers again. Without this callback, or if no server has ever answered, the iteration rejects with the
+   * UnreachableError.
+   */
+  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
+}
+
+export interface KeepOptions {
+  /**
+   * The log has at most so many bytes of records, but for a second after a burst. When it has more, its older half goes.
+   * The newest record always stays.
+   */
+  readonly bytes?: number | undefined;
+  /**
+   * Records go when they are older than this, in milliseconds, and at the latest when they are a quarter older. The age
+   * counts the time in which the cluster has a leader: a record does not age while all servers are off.
+   */
+  readonly ageMs?: number | undefined;
+}
+
+/** A log, and how much it keeps. */
+export interface ListedLog extends LogInfo {
+  /** Absent if the log keeps everything, or if the server is too old to tell. */
+  readonly keep?: KeepOptions;
+}
+
+export interface CreateLogOptions extends OnceOptions {
+  /** How much the log keeps; by default everything. */
+  readonly keep?: KeepOptions | undefined;
+  /** The name of a lock. The log then takes appends only under that lock's current exclusive token. */
+  readonly guard?: string | undefined;
+}
+
+const LIST = { action: 'Cannot list the logs' };
+
+export class AppendLogs {
+  readonly #sessions: Sessions;
+  readonly #reader: Reader;
+
+  constructor(sessions: Sessions, reader: Reader) {
+    this.#sessions = sessions;
+    this.#reader = reader;
+  }
+
+  async append(
+    log: string,
+    data: string | Uint8Array,
+    options: WriteOptions = {},
+  ): Promise<{ readonly offset: number }> {
+    const action = `Cannot append to "${log}"`;
+    checkName(log, action);
+    const bytes = recordOf(data, action);
+    checkWriteOptions(options, CHECK_OPTIONS.append, action);
+    const answer = await performFenced(this.#sessions, { action, log }, options, (fence) => ({
+      type: 'append',
+      log,
+      data: bytes,
+      fence,
+    }));
+    return { offset: answer.value };
+  }
+
+  async read(log: string, options: ReadOptions = {}): Promise<ReadResult> {
+    const action = `Cannot read "${log}"`;
+    CHECK_OPTIONS.read(options, action);
+    const { last, stale = false } = options;
+    const limit = Math.min(options.limit ?? READ_RECORDS_DEFAULT, last ?? Number.POSITIVE_INFINITY);
+    checkName(log, action);
+    checkOffset(options.limit ?? 0, 'limit', action);
+    const pages = await this.#pages(log, options, { stale });
+    const records: LogRecord[] = [];
+    for (;;) {
+      const page = await pages.page({ limit: limit - records.length, stale });
+      records.push(...page);
+      const { next, count, cursor } = pages;
+      if (page.length === 0 || records.length >= limit || next >= count)
+        return { records, next, cursor, count };
+    }
+  }
+
+  async #pages(
+    log: string,
+    { from, last }: Pick<ReadOptions, 'from' | 'last'>,
+    options: { readonly stale: boolean; readonly signal?: AbortSignal },
+  ): Promise<LogPages> {
+    if (last === undefined) return new LogPages(this.#reader, log, from);
+    const action = `Cannot read "${log}"`;
+    checkOffset(last, 'last', action);
+    if (from === undefined) return LogPages.fromLast(this.#reader, log, last, options);
+    throw new UsageError(`${action}: the options have both from and last; give one of them`);
+  }
+
+  tail(log: string, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    return leavable(options?.signal, (signal) => this.#tail(log, options, signal));
+  }
+
+  async *#tail(
+    log: string,
+    options: TailOptions,
+    signal: AbortSignal,
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    const action = `Cannot read "${log}"`;
+    CHECK_OPTIONS.tail(options, action);
+    const { follow = false, stale = false, onOutage } = options;
+    checkSignal(options.signal, action);
+    checkFunction(onOutage, 'onOutage', action);
+    checkName(log, action);
+    const pages = await this.#pages(log, options, { stale, signal });
+    let isHeard = options.last !== undefined;
+    let isOut = false;
+    for (;;) {
+      // With `onOutage` the iteration outlasts silence. But the address or the key may be wrong, so the first request
+      // does not wait for news.
+      const waitMs = follow && (isHeard || onOutage === undefined) ? PARK_MS_DEFAULT : 0;
+      let records: LogRecord[];
+      try {
+        records = await pages.page({ limit: PAGE_RECORDS_MAX, stale, waitMs, signal });
+      } catch (error) {
+        if (!follow || !isHeard || onOutage === undefined || !(error instanceof UnreachableError))
+          throw error;
+        if (!isOut) onOutage(error);
+        isOut = true;
+        continue;
+      }
+      isHeard = true;
+      isOut = false;
+      for (const record of records) {
+        signal.throwIfAborted();
+        yield record;
+      }
+      if (!follow && pages.next >= pages.count) return;
+    }
+  }
+
+  // --- the logs themselves -------------------------------------------------------------------------------------------
+
+  async list(options: ListOptions = {}): Promise<ListedLog[]> {
+    CHECK_OPTIONS.get(options, LIST.action);
+    return listing(this.#reader, LIST, (number) => this.#list(number, options.stale ?? false));
+  }
+
+  async #list(number: number, stale: boolean): Promise<ListedLog[]> {
+    const logs: ListedLog[] = [];
+    for (let after = ''; ; ) {
+      const body = { type: 'log-list', after, limit: LOGS_MAX, ...(stale ? { stale } : {}) } as const;
+      const all = { ...body, keeps: true };
+      const page = await this.#reader.askNewest(LIST, [{ ...all, listing: number }, all, body], 'logs');
+      const keeps = new Map(page.keeps?.map(({ log, keep }) => [log, keep]));
+      for (const log of page.logs) {
+        const keep = keeps.get(log.name);
+        logs.push(keep === undefined ? log : { ...log, keep });
+      }
+      const last = page.logs.at(-1);
+      if (!page.more || last === undefined) return logs;
+      after = last.name;
+    }
+  }
+
+  /** Creates a log; with a guard, it takes appends only under that lock's current exclusive token. */
+  async create(log: string, options: CreateLogOptions = {}): Promise<{ readonly id: number }> {
+    const action = `Cannot create log "${log}"`;
+    checkName(log, action);
+    CHECK_OPTIONS.createLog(options, action);
+    const guard = options.guard ?? null;
+    if (guard !== null) checkName(guard, `${action} guarded by "${guard}"`);
+    const keep = options.keep === undefined ? {} : { keep: keepOf(options.keep, action) };
+    const operation = once({ type: 'create-log', log, guard, ...keep }, options, action);
+    const answer = await this.#sessions.perform({ action, log }, operation);
+    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
+    return { id: answer.value };
+  }
+
+  /** Sets a log's retention from now on; with {} it keeps everything. */
+  async keep(log: string, keep: KeepOptions, options: OnceOptions = {}): Promise<void> {
+    const action = `Cannot set what log "${log}" keeps`;
+    checkName(log, action);
+    CHECK_OPTIONS.once(options, action);
+    const operation = once({ type: 'keep-log', log, keep: keepOf(keep, action) }, options, action);
+    const answer = await this.#sessions.perform({ action, log }, operation);
+    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
+  }
+
+  async delete(log: string, options: OnceOptions = {}): Promise<void> {
+    const action = `Cannot delete log "${log}"`;
+    checkName(log, action);
+    CHECK_OPTIONS.once(options, action);
+    const operation = once({ type: 'delete-log', log }, options, action);
+    const answer = await this.#sessions.perform({ action, log }, operation);
+    if (answer.code !== CODES.done) throw refusal({ action, log }, answer.code, answer.reason);
+  }
+
+  /** Lets go of the records below `before`; offsets stay as they are. */
+  async trim(log: string, before: number, options: OnceOptions = {}): Promise<void> {
+    const action = `Cannot trim log "${log}" below ${before}`;
+    checkName(log, action);
+    checkOffset(before, 'before', action);
+    CHECK_OPTIONS.once(options, action);
+    const operation = once({ type: 'trim-log', log, before }, options, action);
+    const answer = await this.#sessions.perform({ action, log }, operation);
+    if (answer.code === CODES.done) return;
+    const refused = refusal({ action, log }, answer.code, answer.reason);
+    if (answer.reason !== 'bad-range') throw refused;
+    const end = await this.#end(log);
+    throw end === null
+      ? refused
+      : new RefusedError(
+          `${action}: its next record will have offset ${end}; trim below at most ${end}, which lets go of all records`,
+          answer.code,
+          answer.reason,
+        );
+  }
+
+  /** The next offset of a log, for an error message; null if no server tells it. */
+  async #end(log: string): Promise<number | null> {
+    try {
+      const pages = new LogPages(this.#reader, log, COUNTER_MAX - 1);
+      await pages.page({ limit: 1, stale: false });
+      return pages.count;
+    } catch {
+      return null;
+    }
+  }
+}
+
+function keepOf(keep: KeepOptions, action: string): Keep {
+  CHECK_OPTIONS.keep(keep, action);
+  const { bytes, ageMs } = keep;
+  for (const [what, limit] of Object.entries({ bytes, ageMs })) {
+    if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 1)) continue;
+    throw new UsageError(`${action}: ${what} is ${shown(limit)}, not a whole number from 1`, 'bad-keep');
+  }
+  return { ...(bytes === undefined ? {} : { bytes }), ...(ageMs === undefined ? {} : { ageMs }) };
+}

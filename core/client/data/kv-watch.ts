@@ -1,0 +1,203 @@
+/**
+ * Watches keys. A watch yields every change after its beginning once, in the order of revisions.
+ *
+ * If the servers no longer have the changes that a watch needs, it lists the keys again and yields the differences.
+ * Values in between may then be missing, but never the last one, nor a deletion.
+ *
+ * Invariant: a caller that has received a change has received all changes up to its revision. So a new watch that
+ * begins `since` that revision misses nothing.
+ */
+
+import { UnreachableError } from '../../base/errors.ts';
+import { KV_CHANGES_KEPT, PARK_MS_DEFAULT } from '../../base/limits.ts';
+import type { KvChange } from '../../state-machine/commands.ts';
+import type { About } from '../request/outcome.ts';
+import type { Reader } from '../request/reader.ts';
+import { changesBetween, isHistoryTrimmed, type KvSnapshot, readSnapshot } from './listing.ts';
+
+/**
+ * How many of the newest changes to ask for: most of those that a server keeps. The oldest may be gone before the
+ * client asks for them.
+ */
+const RECENT_CHANGES = (KV_CHANGES_KEPT / 4) * 3;
+
+export interface WatchOptions {
+  /** True: first yields the entries that exist already, in the order of their revisions. */
+  readonly initial?: boolean | undefined;
+  /**
+   * Begins after this revision. If the servers no longer keep all changes since then, the watch yields the last change
+   * of each key. It then reports deletions that are no longer kept only for the keys in `keys`.
+   */
+  readonly since?: number | undefined;
+  /** For `since`: the keys that the caller knows, such as a map's `keys()`. */
+  readonly keys?: Iterable<string> | undefined;
+  /** Ends the iteration, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called when no server answers within the timeout, once in each outage. The watch goes on when a server answers
+   * again. Without this callback, the watch rejects with the UnreachableError.
+   */
+  readonly onOutage?: ((error: UnreachableError) => void) | undefined;
+  /**
+   * For `since` without `keys`: called if the servers no longer keep all changes since then, before the watch yields
+   * what is left of them. Deletions may then be missing, so a caller that has a copy of the keys builds it anew.
+   */
+  readonly onGap?: (() => void) | undefined;
+}
+
+export class KeyWatch {
+  readonly #reader: Reader;
+  readonly #prefix: string;
+  readonly #about: About;
+  readonly #signal: AbortSignal;
+  /** For each key that the caller knows, the revision of its value. */
+  readonly #known = new Map<string, number>();
+  /**
+   * True if `known` has every key that exists as far as the caller knows. The deletion of any other key is then no
+   * news.
+   */
+  #isWhole: boolean;
+  /** The caller has all changes up to this revision; -1 if its revisions belong to another cluster. */
+  #since: number;
+
+  constructor(reader: Reader, prefix: string, options: WatchOptions & { readonly signal: AbortSignal }) {
+    this.#reader = reader;
+    this.#prefix = prefix;
+    this.#about = { action: `Cannot watch "${prefix}"` };
+    this.#signal = options.signal;
+    this.#since = options.since ?? 0;
+    for (const key of options.keys ?? []) this.#known.set(key, this.#since);
+    this.#isWhole = options.since === undefined ? options.initial === true : options.keys !== undefined;
+  }
+
+  async *changes(options: WatchOptions): AsyncGenerator<KvChange, void, undefined> {
+    const { initial = false, onOutage, onGap } = options;
+    let { clusters } = this.#reader;
+    let isListed = options.since === undefined || options.keys !== undefined;
+    if (options.since === undefined) {
+      const first = await this.#list();
+      for (const { key, revision } of first.entries) this.#known.set(key, revision);
+      this.#since = first.revision;
+      if (initial) yield* this.#whileWanted([...first.entries].sort((a, b) => a.revision - b.revision));
+    }
+    // The caller's revision may be ahead of this cluster's. A request that waits would reveal that late, or never.
+    let waitMs = options.since === undefined ? PARK_MS_DEFAULT : 0;
+    let isOut = false;
+    for (let isTrimmed = false; ; ) {
+      if (clusters !== this.#reader.clusters) {
+        clusters = this.#reader.clusters;
+        this.#forget();
+        isTrimmed = true;
+      }
+      try {
+        if (isTrimmed) {
+          if (!isListed) {
+            onGap?.();
+            this.#signal.throwIfAborted();
+          }
+          const changes = await this.#differences();
+          isTrimmed = false;
+          isOut = false;
+          this.#isWhole = true;
+          isListed = true;
+          yield* this.#whileWanted(changes);
+          // The caller may have taken long, and another cluster may answer by now. So check that first.
+          continue;
+        }
+        const answer = await this.#changesSince(this.#since, waitMs);
+        waitMs = PARK_MS_DEFAULT;
+        isOut = false;
+        if (answer.revision < this.#since) {
+          // Revisions only grow within a cluster, so the caller's belong to another one.
+          this.#forget();
+          isTrimmed = true;
+          continue;
+        }
+        yield* this.#whileWanted(answer.changes.filter((change) => this.#isNews(change)));
+        this.#since = answer.revision;
+      } catch (error) {
+        if (isHistoryTrimmed(error)) isTrimmed = true;
+        else if (error instanceof UnreachableError && onOutage !== undefined) {
+          if (!isOut) onOutage(error);
+          isOut = true;
+        } else throw error;
+      }
+    }
+  }
+
+  #changesSince(since: number, waitMs: number): Promise<{ changes: readonly KvChange[]; revision: number }> {
+    const body = { type: 'kv-changes', prefix: this.#prefix, since, waitMs } as const;
+    return this.#reader.ask(this.#about, body, 'kv-changes', this.#signal);
+  }
+
+  #list(): Promise<KvSnapshot> {
+    return readSnapshot(this.#reader, this.#prefix, { signal: this.#signal });
+  }
+
+  /** Yields the changes one by one, until the caller aborts the signal. */
+  *#whileWanted(changes: readonly KvChange[]): Generator<KvChange, void> {
+    for (const change of changes) {
+      this.#signal.throwIfAborted();
+      yield change;
+    }
+  }
+
+  /** Another cluster counts its revisions anew, so those of the known keys mean nothing any more. */
+  #forget(): void {
+    for (const key of this.#known.keys()) this.#known.set(key, -1);
+    this.#since = -1;
+  }
+
+  /** Remembers a change. Returns false for the deletion of a key that the caller does not know. */
+  #isNews({ key, value, revision }: KvChange): boolean {
+    if (value === null) return this.#known.delete(key) || !this.#isWhole;
+    this.#known.set(key, revision);
+    return true;
+  }
+
+  /**
+   * Lists the keys again, returns what has changed since `known`, and brings `known` up to date.
+   *
+   * Each change has its own revision, except for a deletion that the servers no longer keep. That one gets the revision
+   * that the caller had before, so it comes first.
+   */
+  async #differences(): Promise<KvChange[]> {
+    const list = await this.#list();
+    const deletions = await this.#recentDeletions(list.revision);
+    const before = this.#since;
+    const changes: KvChange[] = [];
+    const there = new Set(list.entries.map(({ key }) => key));
+    const gone = this.#isWhole ? this.#known.keys() : [...this.#known.keys(), ...deletions.keys()];
+    for (const key of new Set(gone)) {
+      const revision = deletions.get(key) ?? Math.max(0, before);
+      if (there.has(key)) continue;
+      if (this.#known.delete(key) || revision > before) changes.push({ key, value: null, revision });
+    }
+    for (const entry of list.entries) {
+      if (this.#known.get(entry.key) === entry.revision) continue;
+      this.#known.set(entry.key, entry.revision);
+      if (entry.revision > before) changes.push(entry);
+    }
+    this.#since = list.revision;
+    return changes.sort((a, b) => a.revision - b.revision);
+  }
+
+  /** The last deletion of each key up to the revision `until`, as far as the servers still keep it. */
+  async #recentDeletions(until: number): Promise<ReadonlyMap<string, number>> {
+    const deletions = new Map<string, number>();
+    const range = { prefix: this.#prefix, until, signal: this.#signal };
+    for (
+      let since = Math.max(0, this.#since, until - RECENT_CHANGES);
+      ;
+      since = Math.ceil((since + until) / 2)
+    ) {
+      try {
+        for await (const change of changesBetween(this.#reader, this.#about, { ...range, since }))
+          if (change.value === null) deletions.set(change.key, change.revision);
+        return deletions;
+      } catch (error) {
+        if (!isHistoryTrimmed(error)) throw error;
+      }
+    }
+  }
+}

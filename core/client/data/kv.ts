@@ -1,0 +1,180 @@
+/** Keys and values: get, put, delete, compare and set, list, and watch. */
+
+import { UsageError } from '../../base/errors.ts';
+import type { Answer, KvChange } from '../../state-machine/commands.ts';
+import type { KvEntry } from '../../wire/client-messages.ts';
+import { checkFunction, checkKey, checkOffset, checkSignal } from '../arguments.ts';
+import { CHECK_OPTIONS } from '../option-names.ts';
+import type { OptionsCheck } from '../options.ts';
+import type { Reader } from '../request/reader.ts';
+import type { Sessions } from '../session/sessions.ts';
+import { leavable } from './cancellable-iterator.ts';
+import { checkWriteOptions, performFenced, type WriteOptions } from './fence.ts';
+import { KeyWatch, type WatchOptions } from './kv-watch.ts';
+import { type KvSnapshot, readSnapshot, type SnapshotOptions } from './listing.ts';
+import {
+  checked,
+  type KeyChange,
+  keySteps,
+  type PutOptions,
+  performBatch,
+  type RevisionOptions,
+} from './transaction.ts';
+
+function checkPrefix(prefix: string, action: string): void {
+  if (prefix !== '') checkKey(prefix, action);
+}
+
+export class KeyValues {
+  readonly #sessions: Sessions;
+  readonly #reader: Reader;
+
+  constructor(sessions: Sessions, reader: Reader) {
+    this.#sessions = sessions;
+    this.#reader = reader;
+  }
+
+  /** Returns the entry of a key, or null if the key is absent. */
+  async get(key: string, options: { readonly stale?: boolean | undefined } = {}): Promise<KvEntry | null> {
+    const action = `Cannot get "${key}"`;
+    checkKey(key, action);
+    CHECK_OPTIONS.get(options, action);
+    const body = { type: 'kv-get', key, stale: options.stale ?? false } as const;
+    return (await this.#reader.ask({ action, key }, body, 'kv-value')).entry;
+  }
+
+  /**
+   * Sets a key to a value. A key has 1 to 128 characters, none of them a control character, [ or ]. A value is a string
+   * of at most 65,536 bytes of UTF-8.
+   *
+   * @throws RefusedError code 2 if the given lock or token is not that of the current exclusive holder, or code 6 if the
+   *   key does not have the revision `ifRevision`; also thrown by `delete`, `cas` and `add`
+   */
+  async put(
+    key: string,
+    value: string,
+    options: WriteOptions & PutOptions = {},
+  ): Promise<{ readonly revision: number }> {
+    const change = { type: 'kv-put', key, value } as const;
+    return { revision: (await this.#write(`Cannot put "${key}"`, change, options, CHECK_OPTIONS.put)).value };
+  }
+
+  /**
+   * Adds `by` to the whole number that is the key's value, and resolves to the sum. An absent key counts as 0.
+   *
+   * @throws RefusedError code 6 if the value is no whole number
+   */
+  async add(
+    key: string,
+    by = 1,
+    options: WriteOptions & PutOptions = {},
+  ): Promise<{ readonly value: number; readonly revision: number }> {
+    const change = { type: 'kv-add', key, by } as const;
+    const { results, value } = await this.#write(
+      `Cannot add to "${key}"`,
+      change,
+      options,
+      CHECK_OPTIONS.put,
+    );
+    // The check of a revision comes first, and has a result of its own.
+    return { value: results?.[options.ifRevision === undefined ? 0 : 1] as number, revision: value };
+  }
+
+  /**
+   * Deletes a key.
+   *
+   * @throws RefusedError code 1 if the key is absent
+   */
+  async delete(
+    key: string,
+    options: WriteOptions & RevisionOptions = {},
+  ): Promise<{ readonly revision: number }> {
+    const change = { type: 'kv-delete', key } as const;
+    return {
+      revision: (await this.#write(`Cannot delete "${key}"`, change, options, CHECK_OPTIONS.delete)).value,
+    };
+  }
+
+  /**
+   * Compare-and-swap: puts `value` if the key's present value is `expect`. If `expect` is null, puts `value` if the key
+   * is absent.
+   *
+   * @throws RefusedError code 6 if the key is not as expected
+   */
+  async cas(
+    key: string,
+    expect: string | null,
+    value: string,
+    options: WriteOptions & PutOptions = {},
+  ): Promise<{ readonly revision: number }> {
+    const change = { type: 'kv-cas', key, expect, value } as const;
+    return {
+      revision: (await this.#write(`Cannot change "${key}"`, change, options, CHECK_OPTIONS.cas)).value,
+    };
+  }
+
+  /** A plain change is sent as an operation of its own, which clusters without transactions also accept. */
+  #write(
+    action: string,
+    change: KeyChange,
+    options: WriteOptions & PutOptions,
+    check: OptionsCheck,
+  ): Promise<Answer> {
+    const about = { action, key: checked(change, action).key };
+    checkWriteOptions(options, check, action);
+    const steps = keySteps(change, options, { under: options, action });
+    if (steps.length > 1 || change.type === 'kv-add')
+      return performBatch(this.#sessions, about, steps, options);
+    return performFenced(this.#sessions, about, options, (fence) =>
+      fence === null ? change : { type: 'fenced', fence, operation: change },
+    );
+  }
+
+  /**
+   * Reads the entries whose keys begin with `prefix`, all as of one revision.
+   *
+   * @throws UnavailableError with reason history-trimmed if the keys change faster than a server of an earlier release
+   *   can report it
+   */
+  async snapshot(prefix = '', options: SnapshotOptions = {}): Promise<KvSnapshot> {
+    const action = `Cannot list "${prefix}"`;
+    checkPrefix(prefix, action);
+    CHECK_OPTIONS.snapshot(options, action);
+    checkSignal(options.signal, action);
+    checkFunction(options.onProgress, 'onProgress', action);
+    return readSnapshot(this.#reader, prefix, options);
+  }
+
+  /** Iterates over the entries of a `snapshot`, in the order of their keys. The first `next()` reads all of them. */
+  async *list(prefix = '', options: SnapshotOptions = {}): AsyncGenerator<KvEntry, void, undefined> {
+    yield* (await this.snapshot(prefix, options)).entries;
+  }
+
+  /**
+   * Iterates over the changes of keys that begin with `prefix`, from the first `next()` on. The value of a deleted key
+   * is null.
+   *
+   * To stop and go on later without missing a change, pass the `revision` of the last change as `since`.
+   */
+  watch(prefix = '', options: WatchOptions = {}): AsyncGenerator<KvChange, void, undefined> {
+    return leavable(options?.signal, (signal) => this.#watch(prefix, options, signal));
+  }
+
+  async *#watch(
+    prefix: string,
+    options: WatchOptions,
+    signal: AbortSignal,
+  ): AsyncGenerator<KvChange, void, undefined> {
+    const action = `Cannot watch "${prefix}"`;
+    checkPrefix(prefix, action);
+    CHECK_OPTIONS.watch(options, action);
+    checkSignal(options.signal, action);
+    checkFunction(options.onOutage, 'onOutage', action);
+    checkFunction(options.onGap, 'onGap', action);
+    const { since, keys } = options;
+    if (since !== undefined) checkOffset(since, 'since', action);
+    if (keys !== undefined && typeof keys?.[Symbol.iterator] !== 'function')
+      throw new UsageError(`${action}: keys is no list of keys`);
+    yield* new KeyWatch(this.#reader, prefix, { ...options, signal }).changes(options);
+  }
+}

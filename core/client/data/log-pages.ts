@@ -1,0 +1,170 @@
+/**
+ * Reads one log, page by page.
+ *
+ * Invariants:
+ *
+ * - Records come in the order of their offsets, each once and without gaps.
+ * - All records are of one log. A log that was deleted and created again is another log, even under the same name; so
+ *   is one that a cluster has from a backup. The reader then gets an error, because its offset means nothing there.
+ */
+
+import { CODES } from '../../base/codes.ts';
+import { RefusedError } from '../../base/errors.ts';
+import { COUNTER_MAX, NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../../base/limits.ts';
+import { checkOffset } from '../arguments.ts';
+import type { Reader } from '../request/reader.ts';
+import { cursorAt, LogRecord } from './log-record.ts';
+
+/**
+ * Where to begin reading. The `cursor` of a record or of a result also names the very log. An offset alone counts in
+ * the log that has the name now.
+ */
+export type From = number | string;
+
+const CURSOR = /^(\d{1,16})@([\w.]*)$/;
+
+export interface PageOptions {
+  readonly limit: number;
+  readonly stale: boolean;
+  readonly waitMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+export class LogPages {
+  readonly #reader: Reader;
+  readonly #log: string;
+  #identity = '';
+  #next = 0;
+  /** The log's next offset at the time of the last read. */
+  #count = 0;
+  /** True if the caller wants all records that are kept. A trimmed log does not begin at 0. */
+  #isFromStart: boolean;
+  /** The offset at which this reader began. */
+  #first: number;
+  #isHeard = false;
+  #clusters: number;
+
+  constructor(reader: Reader, log: string, from: From | undefined) {
+    this.#reader = reader;
+    this.#log = log;
+    this.#isFromStart = from === undefined;
+    this.#clusters = reader.clusters;
+    const cursor = typeof from === 'string' ? CURSOR.exec(from) : null;
+    if (cursor !== null) {
+      this.#next = Number(cursor[1]);
+      this.#identity = cursor[2] as string;
+    } else if (from !== undefined) this.#next = from as number;
+    this.#first = this.#next;
+    checkOffset(this.#next, 'from', `Cannot read "${log}"`);
+  }
+
+  /** Begins with the last `last` records that are kept. */
+  static async fromLast(
+    reader: Reader,
+    log: string,
+    last: number,
+    options: Pick<PageOptions, 'stale' | 'signal'>,
+  ): Promise<LogPages> {
+    // From an offset that no log reaches, the answer tells only where the log ends.
+    const end = new LogPages(reader, log, COUNTER_MAX - 1);
+    await end.page({ ...options, limit: 1 });
+    const pages = new LogPages(reader, log, cursorAt(Math.max(0, end.count - last), end.#identity));
+    // A trimmed log may have fewer records than that.
+    pages.#isFromStart = true;
+    return pages;
+  }
+
+  get next(): number {
+    return this.#next;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  get cursor(): string {
+    return cursorAt(this.#next, this.#identity);
+  }
+
+  /** Reads the next records; none at the end of the log. */
+  async page(options: PageOptions): Promise<LogRecord[]> {
+    const { stale, waitMs = 0, signal } = options;
+    const log = this.#log;
+    const limit = Math.min(options.limit, PAGE_RECORDS_MAX);
+    for (;;) {
+      const from = this.#next;
+      const about = { action: `Cannot read "${log}" from ${from}`, log };
+      const body = { type: 'read-log', log, from, limit, waitMs, stale } as const;
+      try {
+        const more = { identity: this.#identity };
+        const answer = await this.#reader.askMore(about, body, more, 'records', signal);
+        this.#look(answer.count, answer.identity);
+        const records = answer.records
+          .slice(0, limit)
+          .map((data, index) => new LogRecord(log, from + index, data, this.#identity));
+        this.#next += records.length;
+        return records;
+      } catch (error) {
+        if (!(error instanceof RefusedError)) throw error;
+        if (error.reason === 'no-such-log' && this.#identity !== '') throw this.#replaced();
+        if (error.reason !== 'trimmed-away' || !this.#isFromStart) throw error;
+        const start = await this.#start(stale, signal);
+        // With `stale`, a server lists a log as far as it has applied the changes. Its files may already be trimmed
+        // further.
+        if (start <= this.#next) throw error;
+        this.#next = start;
+        this.#first = start;
+      }
+    }
+  }
+
+  /**
+   * Checks that the answer comes from the same log. An older server tells no identity; then the client notices only a
+   * log that is shorter than before, or another cluster.
+   */
+  #look(count: number, identity: string | undefined): void {
+    const { clusters } = this.#reader;
+    // A reader that began beyond the end waits until the log is that long.
+    const isShorter = this.#next > this.#first && count < this.#next;
+    const isElsewhere = this.#isHeard && clusters !== this.#clusters;
+    if (identity === undefined && (isShorter || isElsewhere)) throw this.#replaced();
+    this.#identity = identity ?? this.#identity;
+    this.#clusters = clusters;
+    this.#count = count;
+    this.#isHeard = true;
+    this.#isFromStart = false;
+  }
+
+  #replaced(): RefusedError {
+    return new RefusedError(
+      `Cannot read "${this.#log}" from ${this.#next}: the log that was read up to there is no more; if there is one of this name now, it is another one, to be read from its beginning`,
+      CODES.notFound,
+      'no-such-log',
+    );
+  }
+
+  /** Asks for the first offset that is kept. */
+  async #start(stale: boolean, signal: AbortSignal | undefined): Promise<number> {
+    const action = `Cannot read "${this.#log}"`;
+    const body = {
+      type: 'log-list',
+      after: justBefore(this.#log),
+      limit: 1,
+      ...(stale ? { stale } : {}),
+    } as const;
+    const { logs } = await this.#reader.ask({ action, log: this.#log }, body, 'logs', signal);
+    return logs.find(({ name }) => name === this.#log)?.start ?? 0;
+  }
+}
+
+/** The characters of names, in their order. A name does not begin with the dot. */
+const LETTERS = '-.0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
+
+/** The last possible name before this one, in the order of names; '' if there is none. */
+export function justBefore(name: string): string {
+  const head = name.slice(0, -1);
+  const last = LETTERS.indexOf(name.at(-1) as string);
+  if (last === 0) return head;
+  const before = head === '' && last === 2 ? 0 : last - 1;
+  return `${head}${LETTERS[before]}`.padEnd(NAME_BYTES_MAX, 'z');
+}

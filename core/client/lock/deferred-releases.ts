@@ -1,0 +1,59 @@
+/**
+ * The releases of one session that a leader has acknowledged early, and not yet answered for good. Their exchanges go on
+ * and repeat them.
+ *
+ * Suppose n1 acknowledges a release and dies before it writes it. n2 still takes this client for the holder. It would
+ * refuse the client's next `try`, and accept a write under the old token. So until n2 has the release, the client's
+ * requests for that lock say that only the leader of n1's term may begin them.
+ */
+
+import { ChurnMap } from '../../base/churn.ts';
+import type { Operation } from '../../state-machine/commands.ts';
+import { NOTHING_SAID, onlyInTerm } from '../../wire/deferred-release.ts';
+import { lockOf } from '../../wire/lock-of.ts';
+import type { Exchange } from '../request/exchange.ts';
+
+interface Open {
+  readonly sequence: number;
+  readonly exchange: Exchange;
+  /** The newest term whose leader has acknowledged the release. */
+  term: number;
+}
+
+export class EarlyReleases {
+  /** By lock. Several handles of one client may have shared it. */
+  readonly #open = new ChurnMap<string, Open[]>();
+
+  acknowledged(lock: string, release: Open): void {
+    const all = this.#open.get(lock);
+    const known = all?.find(({ sequence }) => sequence === release.sequence);
+    if (known !== undefined) known.term = Math.max(known.term, release.term);
+    else if (all !== undefined) all.push(release);
+    else this.#open.set(lock, [release]);
+  }
+
+  /** The release with this number is over. Returns true if it had been acknowledged early. */
+  settled(lock: string, sequence: number): boolean {
+    const all = this.#open.get(lock) ?? [];
+    const at = all.findIndex((open) => open.sequence === sequence);
+    if (at < 0) return false;
+    if (all.length === 1) this.#open.delete(lock);
+    else all.splice(at, 1);
+    return true;
+  }
+
+  /**
+   * What each attempt of a request says about the leader that may begin it (wire/deferred-release.ts). Null if no release of
+   * its lock is open.
+   */
+  conditionFor(operation: Operation): ((attempt: number) => number) | null {
+    const lock = operation.type === 'release' ? null : lockOf(operation);
+    if (lock === null || !this.#open.has(lock)) return null;
+    return (attempt) => {
+      const all = this.#open.get(lock) ?? [];
+      // The request may go to a new leader now, so the releases go ahead of it.
+      if (attempt > 1) for (const { exchange } of all) exchange.repeat();
+      return all.length === 0 ? NOTHING_SAID : onlyInTerm(Math.min(...all.map(({ term }) => term)));
+    };
+  }
+}

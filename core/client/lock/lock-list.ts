@@ -1,0 +1,84 @@
+/** Looks at locks: who holds them and who waits, and which clients were late. */
+
+import { HOLDERS_MAX } from '../../base/limits.ts';
+import type { LockIncident, LockInfo } from '../../wire/client-messages.ts';
+import { checkOffset } from '../arguments.ts';
+import { listing } from '../data/listing.ts';
+import { adaptivePace } from '../request/backoff.ts';
+import type { Channel } from '../request/channel.ts';
+import { readFailure } from '../request/outcome.ts';
+import type { Reader } from '../request/reader.ts';
+
+interface Page {
+  readonly locks: readonly LockInfo[];
+  readonly more: boolean;
+}
+
+const LIST = { action: 'Cannot list the locks' };
+
+/** The locks in the order of their names, at most `limit`. */
+export async function listLocks(reader: Reader, limit = Number.POSITIVE_INFINITY): Promise<LockInfo[]> {
+  if (limit !== Number.POSITIVE_INFINITY) checkOffset(limit, 'limit', LIST.action);
+  return listing(reader, LIST, async (number) => {
+    const locks: LockInfo[] = [];
+    for (let after = ''; ; ) {
+      const page = await ask(reader, number, after, Math.min(limit - locks.length, HOLDERS_MAX));
+      locks.push(...page.locks);
+      const last = page.locks.at(-1);
+      if (!page.more || last === undefined || locks.length >= limit) return locks;
+      after = last.lock;
+    }
+  });
+}
+
+async function ask(reader: Reader, number: number, after: string, limit: number): Promise<Page> {
+  const body = { type: 'lock-list', after, limit } as const;
+  const all = { ...body, addresses: true, slots: true, names: true } as const;
+  const answer = await reader.askNewest(
+    LIST,
+    [{ ...all, listing: number }, all, { ...body, addresses: true }, body],
+    'locks',
+  );
+  const { addresses = [], slots = [], names = [], locks, more } = answer;
+  const addressOf = new Map(addresses.map(({ session, address }) => [session, address]));
+  const slotsOf = new Map(slots.map((holder) => [holder.token, holder.slots]));
+  const nameOf = new Map(names.map(({ session, owner, name }) => [`${session} ${owner}`, name]));
+  const withClient = <T extends { readonly session: number; readonly owner: number }>(one: T): T => {
+    const address = addressOf.get(one.session);
+    const client = nameOf.get(`${one.session} ${one.owner}`);
+    return {
+      ...one,
+      ...(address === undefined ? {} : { address }),
+      ...(client === undefined ? {} : { client }),
+    };
+  };
+  const withSlots = (grant: LockInfo['grants'][number]): LockInfo['grants'][number] => {
+    const allowed = slotsOf.get(grant.token);
+    return allowed === undefined ? grant : { ...grant, slots: allowed };
+  };
+  return {
+    more,
+    locks: locks.map(({ lock, grants, waiters }) => ({
+      lock,
+      grants: grants.map((grant) => withSlots(withClient(grant))),
+      waiters: waiters.map(withClient),
+    })),
+  };
+}
+
+/** What the first of the given servers remembers. */
+export async function listIncidents(
+  channel: Channel,
+  timeoutMs: number,
+  since = 0,
+): Promise<readonly LockIncident[]> {
+  const action = 'Cannot list the incidents with locks';
+  checkOffset(since, 'since', action);
+  const { entropy, tracker } = channel;
+  const body = { type: 'lock-incidents', since } as const;
+  const pace = adaptivePace(entropy);
+  const { outcome: ends } = channel.start({ body, pinned: tracker.first, pace, timeoutMs });
+  const outcome = await ends;
+  if (outcome.type !== 'response') throw readFailure({ action }, outcome, timeoutMs);
+  return outcome.body.type === 'lock-incidents' ? outcome.body.incidents : [];
+}

@@ -1,0 +1,32 @@
+/**
+ * Timers for a machine that may sleep. While it sleeps, its clock and its timers stand still, but a lease goes on at
+ * the servers.
+ */
+
+import type { Clock, Timer } from '../../base/ports.ts';
+
+/** How often to check whether the machine has slept. A timer that is due sooner runs without the check. */
+const LOOK_MS = 1_000;
+/** A shorter difference may come from rounding by the system's clocks. */
+const SLEPT_MS_MIN = 2_000;
+
+/** Whether the machine has slept since `clock.sleptMs` returned `before`. */
+export const hasSleptSince = (clock: Clock, before: number): boolean =>
+  (clock.sleptMs?.() ?? before) - before > SLEPT_MS_MIN;
+
+/** Calls back once: after `delayMs`, or about a second after the machine woke from a sleep. */
+export function afterOrAwake(clock: Clock, delayMs: number, callback: () => void): Timer {
+  if (delayMs <= LOOK_MS || clock.sleptMs === undefined) return clock.after(delayMs, callback);
+  const before = clock.sleptMs();
+  const due = clock.now() + delayMs;
+  let timer: Timer;
+  const wait = (): void => {
+    timer = clock.after(Math.min(LOOK_MS, due - clock.now()), look);
+  };
+  const look = (): void => {
+    if (hasSleptSince(clock, before) || clock.now() >= due) callback();
+    else wait();
+  };
+  wait();
+  return { cancel: () => timer.cancel() };
+}

@@ -1,0 +1,67 @@
+/**
+ * Doubt across retries. An error describes one request. If an earlier request of the same call may have had its effect,
+ * a definite error would tell the caller that nothing happened, so it becomes an UnknownOutcomeError.
+ */
+
+import type { Reason } from '../../base/codes.ts';
+import { BrambleError, UnknownOutcomeError } from '../../base/errors.ts';
+import { FIRST_ANSWER_KEPT_MS } from '../../base/limits.ts';
+import type { Channel } from './channel.ts';
+import type { About } from './outcome.ts';
+
+/** The parts of a definite error's message that are true of the last request only. */
+const CLAIMS = /; nothing was begun| \(code \d+: [^)]*\)$/g;
+
+/**
+ * The error to report for a retry after an attempt with an unknown outcome. A definite BrambleError becomes the `cause`
+ * of an UnknownOutcomeError; any other value is returned unchanged.
+ */
+export function afterDoubt(error: unknown): unknown {
+  if (!(error instanceof BrambleError) || !error.definite) return error;
+  const message = error.message.replace(CLAIMS, '');
+  const unknown = new UnknownOutcomeError(`${message} (an earlier attempt may have had its effect)`);
+  unknown.cause = error;
+  return unknown;
+}
+
+/** Whether any request of one call may have had its effect. */
+export interface Doubt {
+  isRaised: boolean;
+}
+
+/** Runs a call that may send several requests. Once it has raised the doubt, it cannot fail with a definite error. */
+export async function keepingDoubt<T>(call: (doubt: Doubt) => Promise<T>): Promise<T> {
+  const doubt = { isRaised: false };
+  try {
+    return await call(doubt);
+  } catch (error) {
+    throw doubt.isRaised ? afterDoubt(error) : error;
+  }
+}
+
+/** Answers to a retry that are not the stored first answer, and so say nothing about an earlier attempt. */
+export const NOT_REMEMBERED: readonly Reason[] = [
+  'sequence-too-old',
+  'client-id-unknown',
+  'too-many-idempotency-keys',
+];
+
+/** The latest retry under an idempotency key. The rest of the key's lifetime is left for the retry to arrive. */
+const KEYED_RETRY_MS_MAX = FIRST_ANSWER_KEPT_MS / 2;
+
+/**
+ * Call this before the first attempt of a write with an idempotency key. The returned function runs before each retry in
+ * another session, and then calls `onStart`. It throws if the servers may not know the key, because they would execute
+ * the write again: too much time has passed, including any sleep of this machine, or another cluster responds.
+ */
+export function keyedRetry(channel: Channel, { action }: About, onStart?: () => void): () => void {
+  const { clock, clusters } = channel;
+  const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
+  const until = now() + KEYED_RETRY_MS_MAX;
+  return () => {
+    if (now() < until && channel.clusters === clusters) return onStart?.();
+    throw new UnknownOutcomeError(
+      `${action}: the session ended and the servers may no longer know the idempotency key; it may or may not have happened`,
+    );
+  };
+}

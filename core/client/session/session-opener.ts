@@ -1,0 +1,61 @@
+/**
+ * Opens sessions, one at a time. If the client gives an attempt up, a server may have opened the session all the same.
+ * So the next attempt sends the same nonce, and gets that session.
+ */
+
+import { hex } from '../../base/bytes.ts';
+import type { SessionProfile } from '../../state-machine/commands.ts';
+import type { Pace } from '../request/backoff.ts';
+import type { Channel } from '../request/channel.ts';
+import type { Exchange, Outcome } from '../request/exchange.ts';
+import { Session, type SessionOptions } from './session.ts';
+
+export interface SessionOpenerOptions {
+  readonly timeoutMs: number;
+  readonly profile: SessionProfile;
+  readonly pace: Pace;
+}
+
+type Opened = { readonly session: Session } | { readonly failed: Exclude<Outcome, { type: 'response' }> };
+type Callbacks = Pick<SessionOptions, 'onRoom' | 'onEnd'>;
+
+export class SessionOpener {
+  readonly #channel: Channel;
+  readonly #options: SessionOpenerOptions;
+  readonly #callbacks: (session: () => Session) => Callbacks;
+  #exchange: Exchange | null = null;
+  #nonce: string | null = null;
+
+  constructor(
+    channel: Channel,
+    options: SessionOpenerOptions,
+    callbacks: (session: () => Session) => Callbacks,
+  ) {
+    this.#channel = channel;
+    this.#options = options;
+    this.#callbacks = callbacks;
+  }
+
+  /** The exchange that is opening a session, or null. */
+  get exchange(): Exchange | null {
+    return this.#exchange;
+  }
+
+  async open(): Promise<Opened> {
+    const { timeoutMs, profile, pace } = this.#options;
+    this.#nonce ??= hex(this.#channel.entropy.bytes(16));
+    const body = { type: 'open-session', nonce: this.#nonce, profile } as const;
+    // `answeredBelow` 0 asks for a session with a table of open requests. Servers that know no such table ignore that.
+    this.#exchange = this.#channel.start({ body, answeredBelow: () => 0, pace, timeoutMs });
+    const outcome = await this.#exchange.outcome;
+    this.#exchange = null;
+    if (outcome.type !== 'response') return { failed: outcome };
+    if (outcome.body.type !== 'opened') throw new Error(`unreachable: ${outcome.body.type}`);
+    this.#nonce = null;
+    const { session: id, hasTable = false } = outcome.body;
+    const callbacks = this.#callbacks(() => session);
+    const isForOne = profile === 'coursework';
+    const session: Session = new Session(id, this.#channel, { timeoutMs, hasTable, isForOne, ...callbacks });
+    return { session };
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * A socket that sends to IPv4 and IPv6 addresses, over one system socket for each family. Clients need both. A name
+ * such as localhost has addresses of both families, even on a machine that speaks only one. Later the name may lead to
+ * the other family.
+ */
+
+import { UsageError } from '../base/errors.ts';
+import type { HostPort } from '../transport/address.ts';
+import type { Address, DatagramSocket } from '../transport/interface.ts';
+import { openUdpSocket, type UdpSocket } from '../transport/udp.ts';
+import { Complaints } from './drop-warnings.ts';
+
+export const isIPv6 = (address: Address): boolean => address.startsWith('[');
+const anyHost = (address: Address): string => (isIPv6(address) ? '::' : '0.0.0.0');
+
+export function cannotBind({ host, port }: HostPort): (error: NodeJS.ErrnoException) => never {
+  return (error) => {
+    throw new UsageError(`Cannot bind ${host}:${port}: ${error.code ?? error.message}`);
+  };
+}
+
+export class EitherFamily implements DatagramSocket {
+  readonly #sockets = new Map<string, Promise<UdpSocket>>();
+  readonly #opened = new Map<string, UdpSocket>();
+  readonly #complaints = new Complaints();
+  #handler: Parameters<DatagramSocket['onDatagram']>[0] = () => {};
+  #closed = false;
+
+  /** Opens a socket for each family of these addresses. Rejects if none could be opened. */
+  async open(towards: readonly Address[]): Promise<void> {
+    const results = await Promise.allSettled(
+      [...new Set(towards.map(anyHost))].map((host) => this.#open(host)),
+    );
+    if (this.#opened.size === 0) throw (results[0] as PromiseRejectedResult).reason;
+  }
+
+  #open(host: string): Promise<UdpSocket> {
+    const known = this.#sockets.get(host);
+    if (known !== undefined) return known;
+    const opening = openUdpSocket({ host, port: 0 }).catch(cannotBind({ host, port: 0 }));
+    this.#sockets.set(host, opening);
+    return opening.then((socket) => {
+      this.#opened.set(host, socket);
+      socket.onDatagram((datagram, from) => {
+        this.#complaints.onHeard(from);
+        this.#handler(datagram, from);
+      });
+      return this.#closed ? socket.close().then(() => socket) : socket;
+    });
+  }
+
+  get address(): Address {
+    return (this.#opened.values().next().value as UdpSocket).address;
+  }
+
+  get loopbackBytesMax(): number {
+    return Math.min(...Array.from(this.#opened.values(), ({ loopbackBytesMax }) => loopbackBytesMax));
+  }
+
+  send(datagram: Uint8Array, to: Address): void {
+    const host = anyHost(to);
+    const socket = this.#opened.get(host);
+    if (!this.#closed) this.#complaints.onSent(to);
+    if (socket !== undefined) socket.send(datagram, to);
+    // Datagrams are lost until the socket is open, as on a network. If the machine does not speak this family, all of
+    // them are.
+    else if (!this.#closed) this.#open(host).catch(() => {});
+  }
+
+  complaint(to: Address): string | null {
+    return this.#complaints.about(to);
+  }
+
+  onDatagram(handler: Parameters<DatagramSocket['onDatagram']>[0]): void {
+    this.#handler = handler;
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#complaints.close();
+    await Promise.all(Array.from(this.#opened.values(), (socket) => socket.close()));
+  }
+}

@@ -1,6 +1,0 @@
-/** The package entry `bramble/sim`: the tools that make work, record it and judge it from outside. */
-
-export { Prng } from '../base/prng.ts';
-export * from '../check/index.ts';
-export { RecordedClient } from './clients/recorded-client.ts';
-export { type Ends, logsOf, type Mix, type Names, Worker } from './clients/worker.ts';

@@ -1,0 +1,68 @@
+/** Reads everything that a server's directory holds and checks that it is sound. Changes nothing. */
+
+import type { Logger } from '../../base/ports.ts';
+import { asError, type FileSystem } from '../fs/file-system.ts';
+import { HandleCache } from '../fs/handle-cache.ts';
+import type { Backlog, Snapshot } from '../interface.ts';
+import { type RecoveredRecords, recoverRecords } from '../records/recovery.ts';
+import { readSnapshot } from '../snapshot-file.ts';
+import { type RecoveredLog, recoverLog } from '../wal/recovery.ts';
+
+export interface Contents {
+  readonly snapshot: Snapshot | null;
+  /** Null unless `streams` was given. */
+  readonly backlog: Backlog | null;
+  /** The entries after the snapshot, and the segments that hold them. */
+  readonly log: RecoveredLog;
+  /** The logs' records up to the snapshot. */
+  readonly records: RecoveredRecords;
+  /** The open record files. The caller closes them. */
+  readonly handles: HandleCache;
+  /** Files that are no longer needed. */
+  readonly leftovers: readonly string[];
+}
+
+/** Throws a DamageError that names the file and the offset. */
+export async function readContents(
+  fileSystem: FileSystem,
+  options: {
+    readonly storageId: string;
+    readonly logger: Logger;
+    /** Keeps neither the snapshot's state nor the older part of a long log in memory. */
+    readonly streams?: boolean;
+    readonly verifyBytesMax?: number;
+    /** If there are more logs than this, their files are compared later. Without it, all are compared. */
+    readonly logsMax?: number;
+  },
+): Promise<Contents> {
+  const { storageId, logger, streams = false, ...limits } = options;
+  const { stored, leftovers } = await readSnapshot(fileSystem, storageId, streams);
+  const snapshot = stored?.snapshot ?? null;
+  const position = stored === null ? null : { ...stored.snapshot, segment: stored.segment };
+  const source = { storageId, snapshot: position };
+  const log = await recoverLog(fileSystem, streams ? { ...source, onSkipped: async () => {} } : source);
+  const { skipped } = log;
+  const backlog: Backlog | null = !streams
+    ? null
+    : {
+        stateBytes: stored?.stateBytes ?? 0,
+        readState: stored?.readState ?? (async () => {}),
+        configuration: skipped?.configuration ?? null,
+        readEntries: async (onSkipped) => {
+          if (skipped !== null)
+            await recoverLog(fileSystem, { ...source, onSkipped, skipsTo: skipped.last.index });
+        },
+      };
+  const generations = stored?.generations ?? new Map<number, number>();
+  const handles = new HandleCache(fileSystem, {
+    onError: (error) => logger.log('warn', 'a file could not be closed', { problem: asError(error).message }),
+  });
+  try {
+    const manifest = { logs: snapshot?.logs ?? [], generations };
+    const records = await recoverRecords({ fileSystem, handles }, manifest, limits);
+    return { snapshot, backlog, log, records, handles, leftovers: [...leftovers, ...log.leftovers] };
+  } catch (error) {
+    await handles.close();
+    throw error;
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Makes sure that only one server or agent uses a directory. Two files keep a second process away:
+ *
+ *   locked   an empty file. The kernel keeps it locked for the process that has the directory open (flock.ts).
+ *            This works across users and containers.
+ *   lock     a symbolic link that names that process: its number, its start time and the machine's boot. The last two
+ *            tell it from a later process with the same number. Older programs know only this link, and it tells an
+ *            operator which process to stop.
+ *
+ * Outside Linux there is a third, and `lock` has only the word "alive" beside the number. Older programs take any other
+ * word for a dead owner's.
+ *
+ *   lock-0   a symbolic link with the same number and the date at which the process began.
+ *
+ * A process that is killed, or a machine that loses power, leaves both files. The kernel's lock is then free, and the
+ * link names a process that is gone, so the next start takes over at once. If the kernel cannot lock the file, the link
+ * is the only protection. The link does not reveal a process in another container.
+ *
+ * Invariant: a process that finds the directory taken changes nothing in it.
+ *
+ * The link is a symbolic link because it appears whole or not at all and takes no block on the disk. An empty file
+ * takes no block either. So a server can start on a disk without a free byte.
+ */
+
+import type { Logger } from '../../base/ports.ts';
+import { errorCode, type FileSystem, isMissing, START_HIDDEN, START_UNKNOWN } from '../fs/file-system.ts';
+
+const LOCK_NAME = 'lock';
+const KERNEL_LOCK_NAME = 'locked';
+const DATE_NAME = 'lock-0';
+/** Each try takes the lock, finds a living owner, or removes the link of one dead owner. */
+const TRIES_MAX = 8;
+
+export class DirectoryInUseError extends Error {
+  override readonly name = 'DirectoryInUseError';
+  /** Null if the kernel's lock is taken: the kernel does not say by which process. */
+  readonly processId: number | null;
+  constructor(directory: string, processId: number | null, advice = '') {
+    const holder =
+      processId === null
+        ? 'another process has it open: of another user, in another container or on another machine'
+        : `process ${processId} has it open`;
+    super(
+      `Cannot open ${directory}: ${holder}. Stop that one first, or give this one a directory of its own with --data.${advice}`,
+    );
+    this.processId = processId;
+  }
+}
+
+interface Owner {
+  readonly processId: number;
+  readonly start: string;
+}
+
+function isDated({ start }: Owner): boolean {
+  return start.startsWith(`${START_UNKNOWN} `);
+}
+
+/** Returns null if the name is missing or is not a lock. No process owns the directory then. */
+async function readOwner(fileSystem: FileSystem, name: string): Promise<Owner | null> {
+  const owner = await readLink(fileSystem, name);
+  if (owner?.start !== START_UNKNOWN) return owner;
+  const dated = await readLink(fileSystem, DATE_NAME);
+  return dated?.processId === owner.processId ? dated : owner;
+}
+
+/** Throws EEXIST if the directory has an owner. */
+async function writeOwner(fileSystem: FileSystem, owner: Owner): Promise<void> {
+  const { processId, start } = owner;
+  await fileSystem.symbolicLink(`${processId} ${isDated(owner) ? START_UNKNOWN : start}`, LOCK_NAME);
+  if (!isDated(owner)) return;
+  // Without the date, a later start may only have to ask the operator.
+  await fileSystem.remove(DATE_NAME).catch(() => {});
+  await fileSystem.symbolicLink(`${processId} ${start}`, DATE_NAME).catch(() => {});
+}
+
+async function readLink(fileSystem: FileSystem, name: string): Promise<Owner | null> {
+  let text: string;
+  try {
+    text = await fileSystem.readLink(name);
+  } catch (error) {
+    // EINVAL: the name is not a symbolic link.
+    if (isMissing(error) || errorCode(error) === 'EINVAL') return null;
+    throw error;
+  }
+  const match = /^([1-9][0-9]{0,9}) (.*)$/.exec(text);
+  return match === null ? null : { processId: Number(match[1]), start: match[2] ?? '' };
+}
+
+/** 'hidden': a process with that number lives, but it is not known whether it is the owner. */
+async function stateOf(fileSystem: FileSystem, owner: Owner): Promise<'living' | 'hidden' | 'gone'> {
+  const start = await fileSystem.processStart(owner.processId);
+  if (start !== null && [start, owner.start].includes(START_UNKNOWN)) return 'hidden';
+  if (start === owner.start) return 'living';
+  const isHidden = start?.startsWith(`${START_HIDDEN}@`) === true;
+  return isHidden && owner.start.endsWith(start.slice(START_HIDDEN.length)) ? 'hidden' : 'gone';
+}
+
+export interface DirectoryLock {
+  release(): Promise<void>;
+}
+
+interface Place {
+  readonly fileSystem: FileSystem;
+  /** Used only in messages. */
+  readonly directory: string;
+  readonly logger: Logger;
+}
+
+/** Takes the directory for this process. Throws a DirectoryInUseError if another process has it. */
+export async function lockDirectory(place: Place): Promise<DirectoryLock> {
+  const { fileSystem, directory, logger } = place;
+  // The link is checked before anything is created: an older server that holds only the link may have the directory
+  // open.
+  const owner = await readOwner(fileSystem, LOCK_NAME);
+  await refuseLiving(place, owner);
+  const { processId } = fileSystem;
+  const self = { processId, start: (await fileSystem.processStart(processId)) ?? '' };
+  const kernel = await fileSystem.lock(KERNEL_LOCK_NAME);
+  if (kernel.type === 'taken') throw new DirectoryInUseError(directory, null);
+  const release = async (): Promise<void> => (kernel.type === 'held' ? kernel.release() : undefined);
+  try {
+    await putLink(place, self);
+  } catch (error) {
+    await release();
+    throw error;
+  }
+  if (kernel.type === 'impossible') {
+    logger.log('warn', `the kernel cannot lock ${directory}: ${kernel.problem}`, {
+      do: 'see to it that no server of another container or machine uses this directory',
+    });
+  }
+  return {
+    release: async () => {
+      await fileSystem.remove(LOCK_NAME).catch(() => {});
+      if (isDated(self)) await fileSystem.remove(DATE_NAME).catch(() => {});
+      await release();
+    },
+  };
+}
+
+async function refuseLiving({ fileSystem, directory }: Place, owner: Owner | null): Promise<void> {
+  if (owner === null) return;
+  const state = await stateOf(fileSystem, owner);
+  if (state === 'gone') return;
+  const { processId } = owner;
+  const advice = ` If process ${processId} is neither a server nor an agent, remove ${directory}/${LOCK_NAME}.`;
+  throw new DirectoryInUseError(directory, processId, state === 'hidden' ? advice : '');
+}
+
+/** Creates the link. Replaces a link that names a process which is gone. */
+async function putLink(place: Place, self: Owner): Promise<void> {
+  const { fileSystem, directory, logger } = place;
+  const aside = `${LOCK_NAME}-${self.processId}`;
+  for (let count = 0; count < TRIES_MAX; count++) {
+    try {
+      return await writeOwner(fileSystem, self);
+    } catch (error) {
+      if (errorCode(error) !== 'EEXIST') throw error;
+    }
+    await refuseLiving(place, await readOwner(fileSystem, LOCK_NAME));
+    // Another process may have replaced the dead owner's link since it was read. So the link is moved aside and read
+    // again.
+    try {
+      await fileSystem.rename(LOCK_NAME, aside);
+    } catch (error) {
+      if (isMissing(error)) continue;
+      throw error;
+    }
+    const moved = await readOwner(fileSystem, aside);
+    if (moved !== null && (await stateOf(fileSystem, moved)) !== 'gone') {
+      await writeOwner(fileSystem, moved).catch(() => {});
+      await fileSystem.remove(aside);
+      throw new DirectoryInUseError(directory, moved.processId);
+    }
+    await fileSystem.remove(aside);
+    logger.log('info', 'took over the directory of a process that is gone', {
+      processId: moved?.processId ?? 0,
+    });
+  }
+  throw new Error(`Cannot open ${directory}: its lock changed hands ${TRIES_MAX} times. Try again.`);
+}

@@ -1,0 +1,29 @@
+/**
+ * A file system for inspection only. It opens every file for reading, even if the caller asks for 'write', so that it
+ * works on a disk that takes no writes. Any change throws an AssertionError.
+ */
+
+import { AssertionError } from '../../base/assert.ts';
+import type { FileSystem } from './file-system.ts';
+
+export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
+  const refuse = (): never => {
+    throw new AssertionError('a change of what is only looked at');
+  };
+  return {
+    open: (path, mode) => (mode === 'read' || mode === 'write' ? fileSystem.open(path, 'read') : refuse()),
+    list: (path) => fileSystem.list(path),
+    status: (path) => fileSystem.status(path),
+    readLink: (path) => fileSystem.readLink(path),
+    space: (path) => fileSystem.space(path),
+    processId: fileSystem.processId,
+    processStart: (processId) => fileSystem.processStart(processId),
+    lock: refuse,
+    makeDirectory: refuse,
+    syncDirectory: refuse,
+    link: refuse,
+    symbolicLink: refuse,
+    rename: refuse,
+    remove: refuse,
+  };
+}

@@ -1,0 +1,167 @@
+/**
+ * The real FileSystem, on top of `node:fs`. Storage touches a disk only through this file, descriptors.ts and
+ * flock.ts.
+ *
+ * Invariants:
+ * - Every call is asynchronous: the thread pool does the work, never the event loop.
+ * - When `makeDirectory` returns, the names that it created are durable.
+ */
+
+import fs from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { processStart } from '../directory/process-start.ts';
+import { SectorWriter } from '../wal/sector-writer.ts';
+import { closeDescriptor, later, openDescriptor } from './descriptors.ts';
+import { errorCode, type FileSystem, isMissing, type OpenFile } from './file-system.ts';
+import { lockFile } from './flock.ts';
+
+const FLAGS = { read: 'r', write: 'r+', create: 'wx+', replace: 'w+' } as const;
+
+async function writeAll(descriptor: number, bytes: Uint8Array, position: number): Promise<void> {
+  let done = 0;
+  while (done < bytes.length) {
+    const at = done;
+    done += await later<number>((end) =>
+      fs.write(descriptor, bytes, at, bytes.length - at, position + at, end),
+    );
+  }
+}
+
+class RealFile implements OpenFile {
+  readonly #path: string;
+  readonly #descriptor: number;
+  /** The same file, opened so that a write returns only when it is durable (O_DSYNC, open(2)). */
+  #durable: number | null = null;
+  /** Undefined: not opened yet. Null: the disk or its file system has no such writes. */
+  #sectors: SectorWriter | null | undefined;
+
+  constructor(path: string, descriptor: number) {
+    this.#path = path;
+    this.#descriptor = descriptor;
+  }
+
+  async read(target: Uint8Array, position: number): Promise<number> {
+    let done = 0;
+    while (done < target.length) {
+      const at = done;
+      const bytesRead = await later<number>((end) =>
+        fs.read(this.#descriptor, target, at, target.length - at, position + at, end),
+      );
+      if (bytesRead === 0) break;
+      done += bytesRead;
+    }
+    return done;
+  }
+
+  write(bytes: Uint8Array, position: number): Promise<void> {
+    return writeAll(this.#descriptor, bytes, position);
+  }
+
+  /**
+   * Needs one round trip to the thread pool instead of two. Only on Linux does O_DSYNC promise as much as fdatasync.
+   */
+  async writeDurably(bytes: Uint8Array, position: number, zerosUntil = position): Promise<void> {
+    if (zerosUntil > position && (await this.#writeSectors(bytes, { position, zerosUntil }))) return;
+    if (process.platform !== 'linux') {
+      await this.write(bytes, position);
+      return this.sync();
+    }
+    const { O_RDWR, O_DSYNC } = fs.constants;
+    this.#durable ??= await openDescriptor(this.#path, O_RDWR | O_DSYNC);
+    await writeAll(this.#durable, bytes, position);
+  }
+
+  async #writeSectors(
+    bytes: Uint8Array,
+    place: { readonly position: number; readonly zerosUntil: number },
+  ): Promise<boolean> {
+    if (this.#sectors === undefined) this.#sectors = await SectorWriter.open(this.#path);
+    if (this.#sectors === null) return false;
+    return this.#sectors.write(bytes, place, (target, position) => this.read(target, position));
+  }
+
+  sync(): Promise<void> {
+    return later((done) => fs.fdatasync(this.#descriptor, done));
+  }
+
+  truncate(size: number): Promise<void> {
+    return later((done) => fs.ftruncate(this.#descriptor, size, done));
+  }
+
+  async close(): Promise<void> {
+    const durable = this.#durable;
+    if (durable !== null) await closeDescriptor(durable);
+    await this.#sectors?.close();
+    await closeDescriptor(this.#descriptor);
+  }
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const descriptor = await openDescriptor(path, 'r');
+  try {
+    await later((done) => fs.fsync(descriptor, done));
+  } finally {
+    await closeDescriptor(descriptor);
+  }
+}
+
+/**
+ * The same mode as the service's own directory. Everything that clients store lies below it unencrypted, and the
+ * machine may have other users.
+ */
+const DIRECTORY_MODE = 0o750;
+
+/**
+ * Creates a directory and its parents, durably. An existing directory keeps its permissions. Node's own recursive mkdir
+ * is not used, because it never ends where no name can be created, as under /proc.
+ *
+ * @throws the system's error if a directory cannot be created, or if the path is something else
+ */
+export async function makeDirectory(path: string): Promise<void> {
+  const parent = dirname(resolve(path));
+  try {
+    await fs.promises.mkdir(path, DIRECTORY_MODE);
+  } catch (error) {
+    if (errorCode(error) === 'EEXIST' && (await fs.promises.stat(path)).isDirectory()) return;
+    if (!isMissing(error) || fs.existsSync(parent)) throw error;
+    await makeDirectory(parent);
+    return makeDirectory(path);
+  }
+  await syncDirectory(parent);
+}
+
+export const realFileSystem: FileSystem = {
+  async open(path, mode) {
+    return new RealFile(path, await openDescriptor(path, FLAGS[mode]));
+  },
+  async list(path) {
+    return (await fs.promises.readdir(path)).sort();
+  },
+  async status(path) {
+    try {
+      const status = await fs.promises.lstat(path, { bigint: true });
+      return {
+        size: Number(status.size),
+        identity: `${status.dev}:${status.ino}`,
+        type: status.isFile() ? 'file' : status.isDirectory() ? 'directory' : 'other',
+      };
+    } catch (error) {
+      if (isMissing(error)) return null;
+      throw error;
+    }
+  },
+  makeDirectory,
+  syncDirectory,
+  link: (from, to) => fs.promises.link(from, to),
+  symbolicLink: (target, path) => fs.promises.symlink(target, path),
+  readLink: (path) => fs.promises.readlink(path),
+  rename: (from, to) => fs.promises.rename(from, to),
+  remove: (path) => fs.promises.unlink(path),
+  async space(path) {
+    const status = await fs.promises.statfs(path);
+    return { freeBytes: status.bavail * status.bsize, totalBytes: status.blocks * status.bsize };
+  },
+  lock: lockFile,
+  processId: process.pid,
+  processStart,
+};

@@ -1,0 +1,414 @@
+/**
+ * The on-disk format of a log: a sequence of segments, each a data file and an index. Numbers are little-endian.
+ *
+ *   store/<log id>-<generation>.data           the first segment: the records' bytes and nothing else
+ *   store/<log id>-<generation>.index          a header of 64 bytes: magic "brmblidx" | version u32 | zero u32 |
+ *                                              log id u64 | generation u64 | ordinal of the first record u64 | bytes
+ *                                              of all records before it u64 | chain before it u32 | CRC-32C of the
+ *                                              header so far u32 | zeros
+ *                                              then 12 bytes for each record: bytes of all records up to and
+ *                                              including it u64 | chain u32
+ *   store/<log id>-<generation>-<first>.data   a later segment, named by the ordinal of its first record; it ends
+ *   store/<log id>-<generation>-<first>.index  where the next one begins (cluster version 5)
+ *   files/<name>                               a hard link to the data file of the last segment
+ *
+ * `chain` is the CRC-32C over all records since the log was created. `generation` changes when all of a log's files are
+ * replaced, as by a snapshot from the leader, so that the old files stay valid until the next manifest is durable.
+ *
+ * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
+ * log has one segment until it has retention or is trimmed, and always below cluster version 5, because older programs
+ * know only the first segment. layout.ts has the sizes, splitter.ts the treatment of oversized segments.
+ *
+ * The files are written after the write-ahead log (WAL) and are synced in full only for a snapshot. The snapshot's
+ * manifest gives each log's generation, start, count, bytes and chain. Recovery finds the segments by their names: a
+ * segment exists if its index does. The manifest's segments are those that hold records [start, count); for an empty
+ * log, the last one that begins at or before `count`. They stay until the next manifest is durable.
+ *
+ * States that a crash can leave:
+ * - The manifest's segments hold its records, with matching checksums. Anything else is damage.
+ * - Beyond the manifest's count, the last segment may hold anything. That part is cut off, or compared with the records
+ *   that the WAL replays. A segment that begins at the count may even lack its header, and is then recreated.
+ * - A segment may extend into the next one, if a split was interrupted. The next one counts; the overlap is cut off.
+ * - All other files in store/ are leftovers, whole or torn: segments below the start or beyond the count, other
+ *   generations, deleted logs, temporary files. They are removed before the next manifest is written.
+ * - Names in files/ may be missing or outdated, and are repaired.
+ */
+
+import { decode, equalBytes, utf8, Writer } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
+import { FILE_CHUNK_BYTES, RECORDS_SYNC_BYTES } from '../../base/limits.ts';
+import { type FileSystem, isMissing, type OpenFile, writeAtomically } from '../fs/file-system.ts';
+import type { HandleCache } from '../fs/handle-cache.ts';
+import { DamageError } from '../interface.ts';
+
+export const STORE_DIRECTORY = 'store';
+export const FILES_DIRECTORY = 'files';
+const MAGIC = utf8('brmblidx');
+const VERSION = 1;
+const HEADER_BYTES = 64;
+const HEADER_CHECKED_BYTES = 52;
+const INDEX_ENTRY_BYTES = 12;
+/** How many index entries are read at once. */
+const INDEX_CHUNK = 4_096;
+
+/** The point before the record `ordinal`, with the bytes and the chain value of all records before it. */
+export interface Position {
+  readonly ordinal: number;
+  readonly bytes: number;
+  readonly chain: number;
+}
+
+export const ORIGIN: Position = { ordinal: 0, bytes: 0, chain: 0 };
+
+/** The disk space that the records between two positions take, including their index entries. */
+export function diskBytes(from: Position, to: Position): number {
+  return to.bytes - from.bytes + (to.ordinal - from.ordinal) * INDEX_ENTRY_BYTES;
+}
+
+export interface SegmentName {
+  readonly id: number;
+  readonly generation: number;
+  /** The ordinal of the first record. 0 for a log's first segment, even if its header says that it begins later. */
+  readonly first: number;
+}
+
+export interface Segment extends SegmentName {
+  /** Where the segment begins. Null until its header is read. */
+  base: Position | null;
+  /** False until the files are created. */
+  exists: boolean;
+  /** True if an earlier process may have written beyond the end that this process knows. */
+  isInherited: boolean;
+  isSynced: boolean;
+  /** Bytes of records written since the last sync of the data file. */
+  unsyncedBytes: number;
+}
+
+/** A segment whose files are still to be created. */
+export function newSegment({ id, generation, first }: SegmentName, base: Position | null): Segment {
+  return {
+    id,
+    generation,
+    first,
+    base,
+    exists: false,
+    isInherited: false,
+    isSynced: false,
+    unsyncedBytes: 0,
+  };
+}
+
+function stem({ id, generation, first }: SegmentName): string {
+  return first === 0 ? `${id}-${generation}` : `${id}-${generation}-${first}`;
+}
+
+export function dataPath(segment: SegmentName): string {
+  return `${STORE_DIRECTORY}/${stem(segment)}.data`;
+}
+
+export function indexPath(segment: SegmentName): string {
+  return `${STORE_DIRECTORY}/${stem(segment)}.index`;
+}
+
+/** Returns the segment that a file in the store is the index of, or null. */
+export function parseIndexName(name: string): SegmentName | null {
+  const match = /^([1-9][0-9]*)-([1-9][0-9]*)(?:-([1-9][0-9]*))?\.index$/.exec(name);
+  return match && { id: Number(match[1]), generation: Number(match[2]), first: Number(match[3] ?? 0) };
+}
+
+function indexOffset(base: Position, ordinal: number): number {
+  return HEADER_BYTES + (ordinal - base.ordinal) * INDEX_ENTRY_BYTES;
+}
+
+function encodeHeader({ id, generation }: SegmentName, base: Position): Uint8Array {
+  const writer = new Writer().raw(MAGIC).u32(VERSION).u32(0).u64(id).u64(generation);
+  const checked = writer.u64(base.ordinal).u64(base.bytes).u32(base.chain).finish();
+  const rest = new Uint8Array(HEADER_BYTES - HEADER_CHECKED_BYTES - 4);
+  return new Writer().raw(checked).u32(crc32c(checked)).raw(rest).finish();
+}
+
+/** Returns where the segment begins, as its header says. Throws a DamageError if the header is not valid. */
+export async function readHeader(handles: HandleCache, segment: SegmentName): Promise<Position> {
+  const path = indexPath(segment);
+  const bytes = await readExactly(handles, path, 0, HEADER_BYTES);
+  const decoded = decode(bytes, (reader) => {
+    if (!equalBytes(reader.raw(MAGIC.length), MAGIC)) reader.fail('not an index of records');
+    const [version, , id, generation] = [reader.u32(), reader.u32(), reader.u64(), reader.u64()];
+    const base = { ordinal: reader.u64(), bytes: reader.u64(), chain: reader.u32() };
+    if (crc32c(bytes, 0, 0, HEADER_CHECKED_BYTES) !== reader.u32()) {
+      reader.fail('the header does not match its checksum');
+    }
+    if (version !== VERSION) reader.fail(`format version ${version} is not known to this program`);
+    const own = stem({ id, generation, first: segment.first === 0 ? 0 : base.ordinal });
+    if (own !== stem(segment)) reader.fail(`it is the index of segment ${own}`);
+    reader.raw(reader.remaining);
+    return base;
+  });
+  if (!decoded.ok) throw new DamageError(decoded.problem, path, 0);
+  return decoded.value;
+}
+
+export async function baseOf(handles: HandleCache, segment: Segment): Promise<Position> {
+  segment.base ??= await readHeader(handles, segment);
+  return segment.base;
+}
+
+/** Creates the segment's files, or empties them. An inherited segment with the right header keeps its contents. */
+export async function createSegment(handles: HandleCache, segment: Segment): Promise<void> {
+  const header = encodeHeader(segment, await baseOf(handles, segment));
+  if (segment.isInherited) {
+    try {
+      await handles.use(dataPath(segment), async () => {});
+      segment.isInherited = (await compare(handles, indexPath(segment), header, 0)).isEqual;
+    } catch (error) {
+      if (!isMissing(error)) throw error;
+      segment.isInherited = false;
+    }
+  }
+  if (!segment.isInherited) {
+    await handles.create(dataPath(segment), async () => {});
+    await handles.create(indexPath(segment), (index) => index.write(header, 0));
+  }
+  segment.exists = true;
+}
+
+/** Reads bytes that must be there: a missing or short file is damage. */
+async function readExactly(
+  handles: HandleCache,
+  path: string,
+  at: number,
+  size: number,
+): Promise<Uint8Array> {
+  try {
+    return await handles.use(path, async (file) => {
+      // A damaged index may give any size, so the last byte must exist before a large buffer is allocated.
+      if (size > FILE_CHUNK_BYTES && (await file.read(new Uint8Array(1), at + size - 1)) === 0) {
+        throw new DamageError(`it ends before byte ${at + size}`, path, at);
+      }
+      const bytes = new Uint8Array(size);
+      const found = await file.read(bytes, at);
+      if (found < size) throw new DamageError('it is cut off', path, at + found);
+      return bytes;
+    });
+  } catch (error) {
+    throw isMissing(error) ? new DamageError('it is missing', path, 0) : error;
+  }
+}
+
+/** Returns the positions from `from` to `to`, both included. */
+export async function readIndex(
+  handles: HandleCache,
+  segment: Segment,
+  { from, to }: { readonly from: number; readonly to: number },
+): Promise<[Position, ...Position[]]> {
+  const base = await baseOf(handles, segment);
+  const path = indexPath(segment);
+  if (from < base.ordinal)
+    throw new DamageError(`it begins with record ${base.ordinal}, not ${from}`, path, 0);
+  const low = Math.max(from - 1, base.ordinal);
+  const offset = indexOffset(base, low);
+  const view = new DataView(
+    (await readExactly(handles, path, offset, (to - low) * INDEX_ENTRY_BYTES)).buffer,
+  );
+  const positions = low < from ? [] : [base];
+  for (let at = 0, ordinal = low + 1; ordinal <= to; at += INDEX_ENTRY_BYTES, ordinal++) {
+    const bytes = view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
+    const before = (positions.at(-1) ?? base).bytes;
+    if (!Number.isSafeInteger(bytes) || bytes <= before) {
+      throw new DamageError(`a record ends at byte ${bytes}, the one before at ${before}`, path, offset + at);
+    }
+    positions.push({ ordinal, bytes, chain: view.getUint32(at + 8, true) });
+  }
+  return positions as [Position, ...Position[]];
+}
+
+/**
+ * Reads records [from, to) and verifies their chain. Returns as many as fit `bytesMax`, but at least one. Throws a
+ * DamageError if a record does not match.
+ */
+export async function readSegment(
+  handles: HandleCache,
+  segment: Segment,
+  range: { readonly from: number; readonly to: number; readonly bytesMax: number },
+): Promise<Uint8Array[]> {
+  const base = await baseOf(handles, segment);
+  const path = dataPath(segment);
+  const records: Uint8Array[] = [];
+  for (let { from, bytesMax: room } = range; from < range.to && (room > 0 || records.length === 0); ) {
+    const [start, ...ends] = await readIndex(handles, segment, {
+      from,
+      to: Math.min(range.to, from + INDEX_CHUNK),
+    });
+    if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > room) break;
+    // Works in steps, so that no single read and no single run of checksums blocks the loop for long.
+    const limit = start.bytes + Math.min(room, FILE_CHUNK_BYTES);
+    const step = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
+    const size = (step.at(-1) as Position).bytes - start.bytes;
+    const bytes = await readExactly(handles, path, start.bytes - base.bytes, size);
+    let before = start;
+    for (const end of step) {
+      const record = bytes.subarray(before.bytes - start.bytes, end.bytes - start.bytes);
+      if (crc32c(record, before.chain) !== end.chain) {
+        const problem = `record ${before.ordinal} does not match its checksum`;
+        throw new DamageError(problem, path, before.bytes - base.bytes);
+      }
+      records.push(record);
+      before = end;
+    }
+    room -= size;
+    from += step.length;
+  }
+  return records;
+}
+
+/** A record that is not in the files yet, and the position after it. */
+export interface PendingRecord extends Position {
+  readonly data: Uint8Array;
+}
+
+/**
+ * Writes consecutive records at `from`. They are durable only after `syncSegment`. `writer` must be empty, and the
+ * caller must not use it until this returns.
+ */
+export async function writeRecords(
+  handles: HandleCache,
+  segment: Segment,
+  write: { readonly batch: readonly PendingRecord[]; readonly from: Position; readonly writer: Writer },
+): Promise<void> {
+  const { batch, from, writer } = write;
+  if (batch.length === 0) return;
+  const base = await baseOf(handles, segment);
+  const [dataAt, indexAt] = [from.bytes - base.bytes, indexOffset(base, from.ordinal)];
+  const entries = encodeIndexEntries(batch);
+  segment.isSynced = false;
+  for (const { data } of batch) writer.raw(data);
+  const { size } = writer;
+  await writer.lend(async (data) => {
+    if (segment.isInherited) {
+      // A replay of the WAL mostly finds its records in place, and need not wear the SD card with them again.
+      const index = await compare(handles, indexPath(segment), entries, indexAt);
+      const records = await compare(handles, dataPath(segment), data, dataAt);
+      segment.isInherited = index.hasMore || records.hasMore;
+      if (index.isEqual && records.isEqual) return;
+      if (segment.isInherited) await truncate(handles, segment, from);
+    }
+    await handles.use(dataPath(segment), (file) => file.write(data, dataAt));
+    await handles.use(indexPath(segment), (file) => file.write(entries, indexAt));
+  });
+  segment.unsyncedBytes += size;
+}
+
+async function compare(
+  handles: HandleCache,
+  path: string,
+  bytes: Uint8Array,
+  at: number,
+): Promise<{ readonly isEqual: boolean; readonly hasMore: boolean }> {
+  const found = new Uint8Array(bytes.length + 1);
+  const size = await handles.use(path, (file) => file.read(found, at));
+  const isEqual = size >= bytes.length && equalBytes(found.subarray(0, bytes.length), bytes);
+  return { isEqual, hasMore: size > bytes.length };
+}
+
+async function sizesAt(handles: HandleCache, segment: Segment, end: Position): Promise<[string, number][]> {
+  const base = await baseOf(handles, segment);
+  return [
+    [dataPath(segment), end.bytes - base.bytes],
+    [indexPath(segment), indexOffset(base, end.ordinal)],
+  ];
+}
+
+async function truncate(handles: HandleCache, segment: Segment, end: Position): Promise<void> {
+  for (const [path, size] of await sizesAt(handles, segment, end)) {
+    await handles.use(path, (file) => file.truncate(size));
+  }
+  segment.isInherited = false;
+}
+
+export interface Files {
+  readonly fileSystem: FileSystem;
+  readonly handles: HandleCache;
+}
+
+/** Cuts off whatever the segment's files hold beyond `end`. */
+export async function cutSegment(
+  { fileSystem, handles }: Files,
+  segment: Segment,
+  end: Position,
+): Promise<void> {
+  for (const [path, size] of await sizesAt(handles, segment, end)) {
+    const isLonger = ((await fileSystem.status(path))?.size ?? 0) > size;
+    if (isLonger) await handles.use(path, (file) => file.truncate(size));
+  }
+  if (segment.exists) segment.isInherited = false;
+}
+
+/**
+ * Creates `piece` from the records that `source` has between the piece's base and `end`. The piece appears whole and
+ * durable or not at all, because its index gets its name last.
+ */
+export async function copySegment(
+  { fileSystem, handles }: Files,
+  { source, piece, end }: { readonly source: Segment; readonly piece: Segment; readonly end: Position },
+): Promise<void> {
+  const [base, from] = [await baseOf(handles, source), await baseOf(handles, piece)];
+  const copy = async (path: string, range: readonly [number, number], target: OpenFile, offset: number) => {
+    for (let at = range[0]; at < range[1]; at += FILE_CHUNK_BYTES) {
+      const bytes = await readExactly(handles, path, at, Math.min(FILE_CHUNK_BYTES, range[1] - at));
+      await target.write(bytes, offset + at - range[0]);
+      // A commit may have to wait for a sync, so no sync covers more than one chunk.
+      await target.sync();
+    }
+  };
+  await handles.create(dataPath(piece), (file) =>
+    copy(dataPath(source), [from.bytes - base.bytes, end.bytes - base.bytes], file, 0),
+  );
+  await fileSystem.syncDirectory(STORE_DIRECTORY);
+  await writeAtomically(
+    fileSystem,
+    { directory: STORE_DIRECTORY, name: `${stem(piece)}.index` },
+    async (file) => {
+      await file.write(encodeHeader(piece, from), 0);
+      const range = [indexOffset(base, from.ordinal), indexOffset(base, end.ordinal)] as const;
+      await copy(indexPath(source), range, file, HEADER_BYTES);
+    },
+  );
+  piece.exists = true;
+}
+
+/**
+ * Syncs the records once RECORDS_SYNC_BYTES of them are unsynced. This is not part of `writeRecords`, because that is
+ * retried on a full disk. A failed sync must not be retried: the kernel has dropped the data, and the next sync would
+ * succeed without it.
+ */
+export async function syncIfMany(handles: HandleCache, segment: Segment): Promise<void> {
+  if (segment.unsyncedBytes < RECORDS_SYNC_BYTES) return;
+  segment.unsyncedBytes = 0;
+  await handles.use(dataPath(segment), (file) => file.sync());
+}
+
+export async function syncSegment(handles: HandleCache, segment: Segment): Promise<void> {
+  if (segment.isSynced) return;
+  segment.isSynced = true;
+  segment.unsyncedBytes = 0;
+  for (const path of [dataPath(segment), indexPath(segment)]) await handles.use(path, (file) => file.sync());
+}
+
+/** Removes a file of the store if it is there. No read may be in flight. Directories belong to the operator. */
+export async function removeFile({ fileSystem, handles }: Files, path: string): Promise<void> {
+  handles.forget(path);
+  const status = await fileSystem.status(path);
+  if (status !== null && status.type !== 'directory') await fileSystem.remove(path);
+}
+
+function encodeIndexEntries(records: readonly PendingRecord[]): Uint8Array {
+  const bytes = new Uint8Array(records.length * INDEX_ENTRY_BYTES);
+  const view = new DataView(bytes.buffer);
+  for (const [position, record] of records.entries()) {
+    const at = position * INDEX_ENTRY_BYTES;
+    view.setUint32(at, record.bytes % 0x1_0000_0000, true);
+    view.setUint32(at + 4, Math.floor(record.bytes / 0x1_0000_0000), true);
+    view.setUint32(at + 8, record.chain, true);
+  }
+  return bytes;
+}

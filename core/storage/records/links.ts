@@ -1,0 +1,169 @@
+/**
+ * The names in files/: hard links to the logs' last data files, for users to read. file-names.ts chooses them. Other
+ * files in that directory stay. If a log needs the name of such a file, the file is moved aside.
+ */
+
+import { assert } from '../../base/assert.ts';
+import { equalBytes } from '../../base/bytes.ts';
+import { FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../../base/limits.ts';
+import type { Logger } from '../../base/ports.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import { errorCode, type FileStatus, type FileSystem } from '../fs/file-system.ts';
+import { type FileNames, isFileName } from './file-names.ts';
+import { FILES_DIRECTORY } from './format.ts';
+
+/** Decides by its identity whether the file under `name` is one of the server's own files. */
+export type IsOurs = (identity: string, name: string) => Promise<boolean>;
+
+/** The paths of the logs' data files by the names that they have in files/. */
+export interface NamedFiles {
+  readonly wanted: ReadonlyMap<string, string>;
+  /** The same by the names that they may have had on another file system. */
+  readonly former: ReadonlyMap<string, string>;
+}
+
+export function namedFiles(
+  logs: Iterable<{ readonly name: string; readonly path: string }>,
+  fileName: FileNames,
+): NamedFiles {
+  const wanted = new Map<string, string>();
+  const former = new Map<string, string>();
+  for (const { name, path } of logs) {
+    wanted.set(fileName(name), path);
+    former.set(name, path);
+  }
+  return { wanted, former };
+}
+
+function namePath(name: string): string {
+  return `${FILES_DIRECTORY}/${name}`;
+}
+
+/**
+ * Makes files/`name` a link to the file at `path`, in one step. If the name is taken, changes nothing and returns
+ * false.
+ */
+export async function addName(
+  fileSystem: FileSystem,
+  { name, path }: { readonly name: string; readonly path: string },
+): Promise<boolean> {
+  assert(isFileName(name), () => `${JSON.stringify(name)} is no name of a log's file`);
+  try {
+    await fileSystem.link(path, namePath(name));
+    return true;
+  } catch (error) {
+    if (errorCode(error) === 'EEXIST') return false;
+    throw error;
+  }
+}
+
+/**
+ * Makes files/`name` a link to the file at `path`. If something else has that name, `isOurs` tells by its identity
+ * whether it is one of the server's own files. Such a file is replaced in one step.
+ */
+export async function setName(
+  fileSystem: FileSystem,
+  options: {
+    readonly name: string;
+    readonly path: string;
+    readonly isOurs: IsOurs;
+    readonly logger: Logger;
+  },
+): Promise<void> {
+  const { name, path, isOurs, logger } = options;
+  assert(isFileName(name), () => `${JSON.stringify(name)} is no name of a log's file`);
+  const target = namePath(name);
+  const [wanted, present] = [await fileSystem.status(path), await fileSystem.status(target)];
+  if (wanted === null) throw new Error(`Cannot link ${target}: ${path} is gone`);
+  if (present?.identity === wanted.identity) return;
+  const mayGo =
+    present === null ||
+    (await isOurs(present.identity, name)) ||
+    (await isCopy(fileSystem, { ...present, path: target }, path));
+  if (!mayGo) await displace(fileSystem, name, logger);
+  const temporary = `${path}.link`;
+  if ((await fileSystem.status(temporary)) !== null) await fileSystem.remove(temporary);
+  await fileSystem.link(path, temporary);
+  await fileSystem.rename(temporary, target);
+}
+
+/**
+ * Whether the file holds nothing but the beginning of the log. This happens when a person copies a directory with `scp`
+ * or `cp -r`: these turn a hard link into a second file. If such copies were moved aside, every log would lie there
+ * twice.
+ */
+async function isCopy(
+  fileSystem: FileSystem,
+  { path, size, type }: FileStatus & { readonly path: string },
+  original: string,
+): Promise<boolean> {
+  if (type !== 'file') return false;
+  const files = [await fileSystem.open(path, 'read'), await fileSystem.open(original, 'read')] as const;
+  try {
+    for (let at = 0; at < size; at += FILE_CHUNK_BYTES) {
+      const parts = files.map(async (file) => {
+        const part = new Uint8Array(Math.min(FILE_CHUNK_BYTES, size - at));
+        return part.subarray(0, await file.read(part, at));
+      });
+      const [copied, own] = await Promise.all(parts);
+      if (!equalBytes(copied as Uint8Array, own as Uint8Array)) return false;
+    }
+    return true;
+  } finally {
+    for (const file of files) await file.close();
+  }
+}
+
+/** Moves a file aside. No log's name begins with a dot, so the new name never collides with a log's. */
+async function displace(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
+  for (let count = 1; ; count++) {
+    const aside = namePath(`.displaced-${name}-${count}`);
+    if ((await fileSystem.status(aside)) !== null) continue;
+    await fileSystem.rename(namePath(name), aside);
+    logger.log('warn', 'moved a file aside that stood under the name of a log', { name, movedTo: aside });
+    return;
+  }
+}
+
+/** Removes files/`name` if it is a link to one of the server's own files. */
+export async function removeName(
+  fileSystem: FileSystem,
+  options: { readonly name: string; readonly isOurs: IsOurs; readonly logger: Logger },
+): Promise<void> {
+  const present = await fileSystem.status(namePath(options.name));
+  if (present === null) return;
+  if (await options.isOurs(present.identity, options.name)) {
+    await fileSystem.remove(namePath(options.name));
+    return;
+  }
+  options.logger.log('warn', 'left a file under the name of a deleted log, since it is not the log', {
+    name: options.name,
+  });
+}
+
+/**
+ * Repairs files/ after a crash, so that it has exactly the `wanted` links to the server's own files. `isOurs` knows the
+ * data files in the store, including those that are about to be removed. A copy of a log under a `former` name is
+ * removed.
+ */
+export async function reconcileNames(
+  fileSystem: FileSystem,
+  options: NamedFiles & { readonly isOurs: IsOurs; readonly logger: Logger },
+): Promise<void> {
+  const { wanted, former, isOurs, logger } = options;
+  const names = (await fileSystem.list(FILES_DIRECTORY)).filter((name) => !wanted.has(name));
+  await sideBySide(names, FILES_AT_ONCE, async (name) => {
+    const status = await fileSystem.status(namePath(name));
+    if (status === null) return;
+    const original = former.get(name);
+    const isOld =
+      original !== undefined && (await isCopy(fileSystem, { ...status, path: namePath(name) }, original));
+    if (isOld || (await isOurs(status.identity, name))) await fileSystem.remove(namePath(name));
+    else if (!name.startsWith('.')) {
+      logger.log('warn', 'left a file in files/ that is no log', { name });
+    }
+  });
+  await sideBySide(wanted, FILES_AT_ONCE, ([name, path]) =>
+    setName(fileSystem, { name, path, isOurs, logger }),
+  );
+}

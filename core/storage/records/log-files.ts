@@ -1,0 +1,275 @@
+/**
+ * Tracks the files in store/ and their names in files/, and removes those that nothing needs. Only the worker
+ * (worker.ts) calls it.
+ *
+ * Invariants:
+ * - A segment is removed only when no log, no read, no durable manifest and no manifest in flight needs it.
+ * - A data file loses its name in files/ durably before it is removed. Otherwise that name could not be told from an
+ *   operator's own file.
+ * - No leftover of an earlier process outlives the sync for a manifest: recovery might take it for a segment.
+ */
+
+import { FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
+import type { Clock, Logger } from '../../base/ports.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import type { StorageCounters } from '../interface.ts';
+import { DOWNGRADE_GUARD } from '../snapshot-file.ts';
+import type { Space } from '../space.ts';
+import type { FileNames } from './file-names.ts';
+import {
+  createSegment,
+  dataPath,
+  FILES_DIRECTORY,
+  type Files,
+  indexPath,
+  newSegment,
+  type Position,
+  removeFile,
+  type Segment,
+  STORE_DIRECTORY,
+  syncSegment,
+} from './format.ts';
+import type { Layout } from './layout.ts';
+import { addName, type IsOurs, namedFiles, reconcileNames, removeName, setName } from './links.ts';
+import { type Log, lastSegment, neededFrom, type Reads, segmentAt } from './log.ts';
+import type { RecoveredRecords } from './recovery.ts';
+
+/** What the parts of the record store share. */
+export interface RecordParts extends Files {
+  readonly clock: Clock;
+  readonly fileName: FileNames;
+  readonly space: Space;
+  readonly counters: StorageCounters;
+  readonly logger: Logger;
+  readonly layout: Layout;
+  readonly reads: Reads;
+}
+
+/** The segments that a manifest needs, each with its log's start in that manifest. */
+type Pins = Map<Segment, number>;
+
+export class LogFiles {
+  readonly #parts: RecordParts;
+  /** The logs that were created, trimmed or deleted, or whose segments changed, since the worker last looked. */
+  readonly changed = new Set<Log>();
+  /** While a snapshot is being received, several logs may have one name. The newest gets the name in files/. */
+  readonly #byName = new Map<string, Set<Log>>();
+  /** The data file that this process has linked each name to. */
+  readonly #linked = new Map<string, string>();
+  /** The segments that the names led to when files/ was last synced. */
+  #durablyNamed = new Set<Segment>();
+  #areDirectoriesSynced = false;
+  #durable: Pins = new Map();
+  #inFlight: Pins = new Map();
+  /** Segments that no log uses any more, with their log's name: those to look at, and those that a manifest pins. */
+  readonly #retired = new Map<Segment, string>();
+  readonly #pinned = new Map<Segment, string>();
+  /** Bytes of deleted and trimmed segments that the next snapshot frees. */
+  replacedBytes = 0;
+  /** The files that the start has found, and those of them that no segment uses. */
+  readonly #found: readonly string[];
+  readonly #leftovers: Set<string>;
+  #identities: Promise<ReadonlyMap<string, string>> | null = null;
+  #isGuarded = false;
+  #generation: number;
+
+  constructor(parts: RecordParts, { logs, found, leftovers, generationMax }: RecoveredRecords) {
+    this.#parts = parts;
+    this.#found = found;
+    this.#generation = generationMax;
+    this.#leftovers = new Set(leftovers);
+    for (const log of logs) {
+      this.add(log);
+      this.#durablyNamed.add(lastSegment(log));
+      for (const segment of log.segments) this.#durable.set(segment, log.start);
+    }
+  }
+
+  add(log: Log): void {
+    this.#byName.set(log.name, (this.#byName.get(log.name) ?? new Set<Log>()).add(log));
+  }
+
+  /** Forgets a deleted log. Returns the log that has its name now; if there is none, removes the name. */
+  async delete(log: Log): Promise<Log | null> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    this.#byName.get(log.name)?.delete(log);
+    const heir = this.#owner(log.name);
+    if (heir !== null) return heir;
+    this.#byName.delete(log.name);
+    const name = fileName(log.name);
+    await removeName(fileSystem, { name, isOurs: this.#isOurs, logger });
+    this.#linked.delete(name);
+    this.#areDirectoriesSynced = false;
+    return null;
+  }
+
+  #owner(name: string): Log | null {
+    let newest: Log | null = null;
+    for (const log of this.#byName.get(name) ?? []) if (log.id >= (newest?.id ?? 0)) newest = log;
+    return newest;
+  }
+
+  /** Returns a generation that no file has. */
+  nextGeneration(): number {
+    this.#generation += 1;
+    return this.#generation;
+  }
+
+  /** A new segment of the log. Below cluster version 5 it is the only one of a new generation, and replaces the log. */
+  segmentFrom(log: Log, base: Position): Segment {
+    const last = lastSegment(log);
+    if (this.#parts.layout.isSegmented(log)) return newSegment({ ...last, first: base.ordinal }, base);
+    return newSegment({ ...last, generation: this.nextGeneration() }, base);
+  }
+
+  /** Prepares the creation of a segment's files. Leftovers under their names belong to the segment from now on. */
+  async claim(segment: Segment): Promise<void> {
+    if (segment.first > 0 && !this.#isGuarded) {
+      await this.#parts.fileSystem.makeDirectory(DOWNGRADE_GUARD);
+      this.#isGuarded = true;
+    }
+    if (this.#leftovers.delete(dataPath(segment))) segment.isInherited = true;
+    this.#leftovers.delete(indexPath(segment));
+    this.#areDirectoriesSynced = false;
+  }
+
+  async create(segment: Segment): Promise<void> {
+    await this.claim(segment);
+    await createSegment(this.#parts.handles, segment);
+  }
+
+  /** Makes the log's name lead to its last segment, unless a newer log has the name. */
+  async link(log: Log): Promise<void> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
+    if (this.#linked.get(name) === path || this.#owner(log.name) !== log) return;
+    const isNew = log.staged === null && !this.#linked.has(name);
+    if (!isNew || !(await addName(fileSystem, { name, path }))) {
+      await setName(fileSystem, { name, path, isOurs: this.#isOurs, logger });
+    }
+    this.#linked.set(name, path);
+    this.#areDirectoriesSynced = false;
+  }
+
+  /** Whether the file of this identity, found under `name` in files/, is a data file and not an operator's own. */
+  readonly #isOurs: IsOurs = async (identity, name) => {
+    const has = async (path: string | undefined): Promise<boolean> =>
+      path !== undefined && (await this.#parts.fileSystem.status(path))?.identity === identity;
+    if (await has(this.#linked.get(name))) return true;
+    this.#identities ??= this.#identify();
+    // The file may be gone by now, and another may have its identity.
+    return has((await this.#identities).get(identity));
+  };
+
+  async #identify(): Promise<ReadonlyMap<string, string>> {
+    const paths = new Map<string, string>();
+    await sideBySide(this.#found, FILES_AT_ONCE, async (path) => {
+      const status = path.endsWith('.index') ? null : await this.#parts.fileSystem.status(path);
+      if (status !== null) paths.set(status.identity, path);
+    });
+    return paths;
+  }
+
+  /** Takes the segments from a log that it no longer needs. */
+  retire(log: Log): void {
+    const isGone = log.isDeleted && Math.min(log.heldFrom, log.syncFrom) === Number.POSITIVE_INFINITY;
+    const count = isGone ? log.segments.length : segmentAt(log, neededFrom(log));
+    for (const segment of log.segments.slice(0, count)) this.#retired.set(segment, log.name);
+    if (count > 0) log.segments = log.segments.slice(count);
+  }
+
+  /** Removes the retired segments that no manifest needs. Returns true if there were any. */
+  async removeRetired(): Promise<boolean> {
+    const { fileSystem, fileName, reads } = this.#parts;
+    const retired = [...this.#retired];
+    this.#retired.clear();
+    const unneeded: Segment[] = [];
+    await sideBySide(retired, FILES_AT_ONCE, async ([segment, name]) => {
+      const data = await fileSystem.status(dataPath(segment));
+      if (this.#durable.has(segment) || this.#inFlight.has(segment)) {
+        const index = await fileSystem.status(indexPath(segment));
+        this.#pinned.set(segment, name);
+        this.replacedBytes += (data?.size ?? 0) + (index?.size ?? 0);
+        return;
+      }
+      unneeded.push(segment);
+      const link = `${FILES_DIRECTORY}/${fileName(name)}`;
+      if (data === null || (await fileSystem.status(link))?.identity !== data.identity) return;
+      await fileSystem.remove(link);
+      this.#areDirectoriesSynced = false;
+    });
+    if (unneeded.length === 0) return false;
+    if (unneeded.some((segment) => this.#durablyNamed.has(segment))) await this.#syncDirectories();
+    await reads.drain();
+    const paths = unneeded.flatMap((segment) => [indexPath(segment), dataPath(segment)]);
+    await sideBySide(paths, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    return true;
+  }
+
+  /** `piece`, which is durable, holds the end of `source` now. */
+  split(source: Segment, piece: Segment): void {
+    for (const pins of [this.#durable, this.#inFlight]) {
+      const start = pins.get(source);
+      if (start === undefined) continue;
+      pins.set(piece, start);
+      if (piece.first <= start) pins.delete(source);
+    }
+  }
+
+  get hasLeftovers(): boolean {
+    return this.#leftovers.size > 0;
+  }
+
+  /** Repairs all names in files/, then removes the leftovers. */
+  async sweep(): Promise<void> {
+    const { fileSystem, fileName, logger } = this.#parts;
+    const logs = this.#owners().filter((log) => lastSegment(log).exists);
+    const named = logs.map((log) => ({ name: log.name, path: dataPath(lastSegment(log)) }));
+    await reconcileNames(fileSystem, { ...namedFiles(named, fileName), isOurs: this.#isOurs, logger });
+    this.#linked.clear();
+    for (const { name, path } of named) this.#linked.set(fileName(name), path);
+    this.#areDirectoriesSynced = false;
+    if (!this.hasLeftovers) return;
+    await this.#syncDirectories();
+    await sideBySide(this.#leftovers, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    this.#leftovers.clear();
+    this.#areDirectoriesSynced = false;
+  }
+
+  #owners(): Log[] {
+    return Array.from(this.#byName.keys(), (name) => this.#owner(name) as Log);
+  }
+
+  async #syncDirectories(): Promise<void> {
+    if (!this.#areDirectoriesSynced) {
+      await this.#parts.fileSystem.syncDirectory(STORE_DIRECTORY);
+      await this.#parts.fileSystem.syncDirectory(FILES_DIRECTORY);
+    }
+    this.#areDirectoriesSynced = true;
+    this.#durablyNamed = new Set(this.#owners().map(lastSegment));
+  }
+
+  /** Makes the segments of a manifest's logs durable and pins them. Returns false if the server stops meanwhile. */
+  async sync(logs: Iterable<Log>, isClosing: () => boolean): Promise<boolean> {
+    const pins: Pins = new Map();
+    for (const log of logs) {
+      for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) pins.set(segment, log.syncFrom);
+    }
+    await sideBySide(pins.keys(), WRITTEN_AT_ONCE, async (segment) => {
+      if (!isClosing()) await syncSegment(this.#parts.handles, segment);
+    });
+    if (isClosing()) return false;
+    await this.#syncDirectories();
+    this.#inFlight = pins;
+    return true;
+  }
+
+  /** The manifest in flight has become durable, or was abandoned. */
+  endManifest(isDurable: boolean): void {
+    if (isDurable) this.#durable = this.#inFlight;
+    this.#inFlight = new Map();
+    for (const [segment, name] of this.#pinned) this.#retired.set(segment, name);
+    this.#pinned.clear();
+    this.replacedBytes = 0;
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * One log as storage keeps it: its segments, and the applied records that are not written yet. Reads combine both.
+ *
+ * Invariants:
+ * - `pending` holds exactly the records from `written` to `end`, in order.
+ * - The segments hold every record from `neededFrom` to `written`. The list is replaced, never changed, so a read can
+ *   keep the list that it began with.
+ */
+
+import { assert } from '../../base/assert.ts';
+import type { FileEffect } from '../../state-machine/commands.ts';
+import type { HandleCache } from '../fs/handle-cache.ts';
+import {
+  diskBytes,
+  type PendingRecord,
+  type Position,
+  readIndex,
+  readSegment,
+  type Segment,
+} from './format.ts';
+
+export interface Log {
+  readonly id: number;
+  readonly name: string;
+  /** In ascending order. Empty only once the log is deleted. */
+  segments: readonly Segment[];
+  /** The first record that is not trimmed. */
+  start: number;
+  /** The end of the records in the files. */
+  written: Position;
+  /** The end of all applied records. */
+  end: Position;
+  pending: PendingRecord[];
+  isDeleted: boolean;
+  /** The first record that a backup or a follower may still read; Infinity if no such reader needs the log. */
+  heldFrom: number;
+  /** The log's start in the manifest that waits for its sync; Infinity if there is none. */
+  syncFrom: number;
+  /** True if this process has changed the log, and not only replayed the write-ahead log. */
+  isChanged: boolean;
+  /** Records below this ordinal came with a snapshot, and may be ahead of the state machine. Null if none did. */
+  staged: number | null;
+}
+
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+  readonly bytesMax: number;
+}
+
+export function newLog(
+  { id, name, start }: Pick<Log, 'id' | 'name' | 'start'>,
+  segments: readonly Segment[],
+  end: Position,
+): Log {
+  const unheld = { heldFrom: Number.POSITIVE_INFINITY, syncFrom: Number.POSITIVE_INFINITY };
+  const flags = { isDeleted: false, isChanged: false, staged: null };
+  return { id, name, segments, start, written: end, end, pending: [], ...unheld, ...flags };
+}
+
+/** The first record that must stay on the disk, apart from what a durable manifest needs. */
+export function neededFrom(log: Log): number {
+  return Math.min(log.start, log.heldFrom, log.syncFrom, log.end.ordinal);
+}
+
+/** The index in `log.segments` of the segment that holds the record `ordinal`, or would get it. */
+export function segmentAt({ segments }: Pick<Log, 'segments'>, ordinal: number): number {
+  return segments.findLastIndex(({ first }) => first <= ordinal);
+}
+
+export function lastSegment(log: Log): Segment {
+  return log.segments.at(-1) as Segment;
+}
+
+/** Adds a record in memory. */
+export function appendRecord(log: Log, effect: Extract<FileEffect, { type: 'append' }>): void {
+  const { offset, data, chain } = effect;
+  assert(offset === log.end.ordinal, () => `append at ${offset} to log ${log.id} of ${log.end.ordinal}`);
+  // The chain value is not recomputed. The state machine took it from the same bytes in the same turn, and every read
+  // of the file checks it.
+  const bytes = log.end.bytes + data.length;
+  log.end = { ordinal: offset + 1, bytes, chain };
+  log.pending.push({ ordinal: offset + 1, bytes, chain, data });
+}
+
+/** Returns the position before the record `ordinal`, which must be between `neededFrom` and the end. */
+export async function positionAt(handles: HandleCache, log: Log, ordinal: number): Promise<Position> {
+  if (ordinal === log.written.ordinal) return log.written;
+  const pending = log.pending[ordinal - log.written.ordinal - 1];
+  if (pending !== undefined) return { ordinal, bytes: pending.bytes, chain: pending.chain };
+  const segment = log.segments[segmentAt(log, ordinal)] as Segment;
+  return (await readIndex(handles, segment, { from: ordinal, to: ordinal }))[0];
+}
+
+/** Returns the first position from `from` on that is at most `bytesMax` before `end`, or else the last record's. */
+export async function tailStart(
+  handles: HandleCache,
+  log: Log,
+  { from, end, bytesMax }: { readonly from: number; readonly end: Position; readonly bytesMax: number },
+): Promise<Position> {
+  let low = from;
+  for (let high = end.ordinal - 1; low < high; ) {
+    const middle = Math.floor((low + high) / 2);
+    if (diskBytes(await positionAt(handles, log, middle), end) > bytesMax) low = middle + 1;
+    else high = middle;
+  }
+  return positionAt(handles, log, low);
+}
+
+/** Reads records [from, to) from the segments and from memory, as Storage.readRecords promises. */
+export async function readLog(handles: HandleCache, log: Log, range: Range): Promise<Uint8Array[]> {
+  // Everything that may change while the disk is read is taken first.
+  const { segments } = log;
+  const written = log.written.ordinal;
+  const to = Math.min(range.to, log.end.ordinal);
+  const late = log.pending.slice(Math.max(0, range.from - written), Math.max(0, to - written));
+  const records: Uint8Array[] = [];
+  let room = range.bytesMax;
+  const take = (record: Uint8Array): boolean => {
+    room -= record.length;
+    if (room < 0 && records.length > 0) return false;
+    records.push(record);
+    return true;
+  };
+  for (let { from } = range, at = segmentAt(log, from); from < Math.min(to, written); at++) {
+    const end = Math.min(to, written, segments[at + 1]?.first ?? to);
+    const found = await readSegment(handles, segments[at] as Segment, { from, to: end, bytesMax: room });
+    if (!found.every(take) || found.length < end - from || room <= 0) return records;
+    from = end;
+  }
+  late.every(({ data }) => take(data));
+  return records;
+}
+
+/** The reads in flight. Files are removed or truncated only after the reads that may know them have ended. */
+export class Reads {
+  readonly #inFlight = new Set<Promise<unknown>>();
+
+  track<T>(read: Promise<T>): Promise<T> {
+    this.#inFlight.add(read);
+    return read.finally(() => this.#inFlight.delete(read));
+  }
+
+  /** Resolves when the reads that are in flight now have ended. */
+  async drain(): Promise<void> {
+    await Promise.allSettled(this.#inFlight);
+  }
+}

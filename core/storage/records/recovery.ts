@@ -1,0 +1,152 @@
+/**
+ * Finds the logs' segments at start and checks them against the manifest. format.ts lists the states that a crash
+ * can leave.
+ *
+ * With many files a start only checks that they are there. The scrub (scrubber.ts) verifies them while the server
+ * runs, and the replay of the write-ahead log takes over the leftovers that it would otherwise write again.
+ */
+
+import { FILE_CHUNK_BYTES, FILES_AT_ONCE, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
+import type { LogInfo } from '../../state-machine/commands.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import type { HandleCache } from '../fs/handle-cache.ts';
+import { DamageError } from '../interface.ts';
+import {
+  baseOf,
+  cutSegment,
+  dataPath,
+  type Files,
+  indexPath,
+  newSegment,
+  ORIGIN,
+  type Position,
+  parseIndexName,
+  readHeader,
+  readIndex,
+  type Segment,
+  type SegmentName,
+  STORE_DIRECTORY,
+} from './format.ts';
+import { type Log, newLog, readLog, segmentAt, tailStart } from './log.ts';
+import { isDistrusted } from './verify-marker.ts';
+
+/** Records [from, to) that the start has not verified. */
+export interface Unverified {
+  readonly log: Log;
+  readonly from: number;
+  readonly to: number;
+  /** The log's end in the manifest, if the start has not checked the segments against it either. */
+  readonly end?: Position;
+}
+
+export interface RecoveredRecords {
+  readonly logs: readonly Log[];
+  readonly unverified: readonly Unverified[];
+  /** True if there are too many files to check and repair them at start. */
+  readonly isBehind: boolean;
+  /** The paths of all files in the store, and of those that the manifest does not need. */
+  readonly found: readonly string[];
+  readonly leftovers: readonly string[];
+  readonly generationMax: number;
+}
+
+/** Changes nothing. Throws a DamageError that names the file and the offset. */
+export async function recoverRecords(
+  { fileSystem, handles }: Files,
+  manifest: { readonly logs: readonly LogInfo[]; readonly generations: ReadonlyMap<number, number> },
+  limits: { readonly verifyBytesMax?: number; readonly logsMax?: number },
+): Promise<RecoveredRecords> {
+  const names = await fileSystem.list(STORE_DIRECTORY);
+  const isTrusted = !isDistrusted(names);
+  const found = names.map((name) => `${STORE_DIRECTORY}/${name}`);
+  const unused = new Set(found);
+  const indexes = new Map<number, SegmentName[]>();
+  let generationMax = 1;
+  for (const name of names.flatMap((name) => parseIndexName(name) ?? [])) {
+    if (!indexes.has(name.id)) indexes.set(name.id, []);
+    indexes.get(name.id)?.push(name);
+    generationMax = Math.max(generationMax, name.generation);
+  }
+  const logs = manifest.logs.map((info): Log => {
+    const own = { id: info.id, generation: manifest.generations.get(info.id) ?? 0, first: 0 };
+    const candidates = (indexes.get(info.id) ?? []).filter(({ generation }) => generation === own.generation);
+    const end = { ordinal: info.count, bytes: info.bytes, chain: info.chain };
+    const segments = neededSegments(info, [own, ...candidates.filter(({ first }) => first > 0)]).map(
+      (name) => {
+        const missing = [dataPath(name), indexPath(name)].filter((path) => !unused.delete(path));
+        // An empty segment may be torn, but the manifest says all that its header does.
+        if (name.first > 0 && name.first === info.count)
+          return { ...newSegment(name, end), isInherited: isTrusted };
+        if (missing[0] !== undefined) throw new DamageError('it is missing', missing[0], 0);
+        const base = name.first === 0 && info.start === 0 ? ORIGIN : null;
+        return { ...newSegment(name, base), exists: true, isInherited: true, isSynced: true };
+      },
+    );
+    // The manifest of a follower that was short of space may be ahead of its state machine.
+    return { ...newLog(info, segments, end), staged: info.count };
+  });
+  // A log has at least two files.
+  const isBehind = isTrusted && names.length > 2 * (limits.logsMax ?? Number.POSITIVE_INFINITY);
+  const unverified = isBehind
+    ? logs.map((log) => ({ log, from: log.start, to: log.end.ordinal, end: log.end }))
+    : await verify(handles, logs, limits.verifyBytesMax ?? VERIFY_AT_OPEN_BYTES);
+  return { logs, unverified, isBehind, found, leftovers: [...unused], generationMax };
+}
+
+function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]): SegmentName[] {
+  const sorted = names
+    .filter(({ first }) => first < count || first <= start)
+    .sort((a, b) => a.first - b.first);
+  return sorted.slice(sorted.findLastIndex(({ first }) => first <= start));
+}
+
+/** Verifies logs whole as long as `bytesMax` lasts, and the tails of the others. Returns what is left. */
+async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: number): Promise<Unverified[]> {
+  const unverified: Unverified[] = [];
+  let room = bytesMax;
+  await sideBySide(logs, FILES_AT_ONCE, async (log) => {
+    const { start, end } = log;
+    await checkSegments(handles, log, end);
+    const bytes = end.bytes - ((log.segments[0] as Segment).base as Position).bytes;
+    let from = start;
+    if (bytes <= room) room -= bytes;
+    else from = (await tailStart(handles, log, { from, end, bytesMax: FILE_CHUNK_BYTES })).ordinal;
+    if (from > start) unverified.push({ log, from: start, to: from });
+    while (from < end.ordinal) {
+      from += (await readLog(handles, log, { from, to: end.ordinal, bytesMax: FILE_CHUNK_BYTES })).length;
+    }
+  });
+  return unverified;
+}
+
+/** Throws a DamageError unless each segment ends where the next begins, and the last one at the manifest's `end`. */
+export async function checkSegments(handles: HandleCache, log: Log, end: Position): Promise<void> {
+  const { start } = log;
+  const segments = log.segments.slice(segmentAt(log, start), segmentAt(log, end.ordinal) + 1);
+  let expected = end;
+  for (const segment of segments.filter(({ exists }) => exists).reverse()) {
+    const path = indexPath(segment);
+    const base = await readHeader(handles, segment);
+    if (base.ordinal > start && segment.first === 0) {
+      throw new DamageError(`it begins with record ${base.ordinal}, the manifest with ${start}`, path, 0);
+    }
+    segment.base = base;
+    const { ordinal } = expected;
+    const [{ bytes, chain }] = await readIndex(handles, segment, { from: ordinal, to: ordinal });
+    if (bytes !== expected.bytes || chain !== expected.chain) {
+      const found = `record ${ordinal} begins at byte ${bytes} with chain value ${chain}`;
+      throw new DamageError(`${found}, not at byte ${expected.bytes} with ${expected.chain}`, path, 0);
+    }
+    expected = base;
+  }
+}
+
+/** Cuts off what an earlier process has left beyond the ends of a log's segments. */
+export async function cutInherited(files: Files, log: Log): Promise<void> {
+  for (const [at, segment] of log.segments.entries()) {
+    const next = log.segments[at + 1];
+    // If records are pending, their write compares them with what is there.
+    if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
+    await cutSegment(files, segment, next === undefined ? log.written : await baseOf(files.handles, next));
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Frees the trimmed records at the beginning of a segment that also holds records that are needed. Usually this is
+ * left to the trim that deletes the whole segment. But a log that had no retention, or was written before cluster
+ * version 5, is one segment of any size.
+ *
+ * Such a segment is split from its end: its last records are copied into a new segment, then it is truncated, and so on
+ * until it holds only trimmed records and can be deleted. That needs free space for one piece only, so it works on a
+ * full disk, and it leaves segments of the usual size, so it is not repeated.
+ *
+ * Below cluster version 5 a log cannot be split, and a trim only moves its start. Only when the disk runs short is a
+ * small remainder copied, in one piece that replaces the log's file.
+ */
+
+import { FILE_CHUNK_BYTES } from '../../base/limits.ts';
+import { isNoSpace } from '../fs/file-system.ts';
+import { DamageError } from '../interface.ts';
+import {
+  baseOf,
+  copySegment,
+  cutSegment,
+  dataPath,
+  diskBytes,
+  type Position,
+  readSegment,
+  removeFile,
+  type Segment,
+  syncSegment,
+} from './format.ts';
+import { type Log, neededFrom, positionAt, segmentAt, tailStart } from './log.ts';
+import type { LogFiles, RecordParts } from './log-files.ts';
+
+/** No records are written while a piece is copied. This takes an SD card about a second. */
+export const PIECE_BYTES_MAX = 8 * 1_048_576;
+/** The largest remainder that is copied below cluster version 5. */
+const REMAINDER_BYTES_MAX = 8 * PIECE_BYTES_MAX;
+
+/** The trimmed records at the beginning of a log's first segment. */
+interface Waste {
+  readonly bytes: number;
+  readonly end: Position;
+}
+
+export class RecordSplitter {
+  readonly #parts: RecordParts;
+  readonly #files: LogFiles;
+  /** The logs that the next steps look at. */
+  readonly due = new Set<Log>();
+  /** Waste that is not worth a split now, but may be once the disk fills up or the cluster version is raised. */
+  readonly waiting = new Map<Log, Waste>();
+
+  constructor(parts: RecordParts, files: LogFiles) {
+    this.#parts = parts;
+    this.#files = files;
+  }
+
+  review(): void {
+    for (const [log, waste] of this.waiting) if (this.#isWorthwhile(log, waste)) this.due.add(log);
+  }
+
+  /** With enough free space, a split must free at least as much as the log keeps, and so as much as it copies. */
+  #isWorthwhile(log: Log, waste: Waste): boolean {
+    const { layout, space } = this.#parts;
+    if (log.isDeleted) return false;
+    const keptBytes = diskBytes(waste.end, log.end);
+    const isSegmented = layout.isSegmented(log);
+    if (!space.isShort && waste.bytes < space.freeBytes) {
+      const logBytes = keptBytes === 0 ? 0 : layout.logBytes(log, keptBytes);
+      return isSegmented && waste.bytes >= Math.max(layout.segmentBytesMin, logBytes);
+    }
+    if (keptBytes === 0) return waste.bytes >= layout.segmentBytesMin / 4;
+    if (isSegmented) return waste.bytes >= this.#pieceBytes(log, waste) / 4;
+    const lentBytes = Math.min(FILE_CHUNK_BYTES, space.ballastBytes);
+    const fits = keptBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + lentBytes);
+    return fits && waste.bytes >= Math.max(layout.segmentBytesMin, keptBytes) / 4;
+  }
+
+  #pieceBytes(log: Log, waste: Waste): number {
+    return Math.min(PIECE_BYTES_MAX, this.#parts.layout.segmentBytes(log, diskBytes(waste.end, log.end)));
+  }
+
+  /** Measures the waste of one log that is due, and splits off one piece if that is worthwhile. */
+  async step(): Promise<void> {
+    const [log] = this.due;
+    if (log === undefined) return;
+    this.due.delete(log);
+    this.waiting.delete(log);
+    const from = neededFrom(log);
+    const source = log.segments[segmentAt(log, from)];
+    if (log.isDeleted || source === undefined || from === source.first) return;
+    const { handles, layout, logger } = this.#parts;
+    try {
+      const base = await baseOf(handles, source);
+      if (diskBytes(base, log.end) < layout.segmentBytesMin / 4) return;
+      const end = await positionAt(handles, log, from);
+      const waste = { bytes: diskBytes(base, end), end };
+      if (waste.bytes === 0) return;
+      const isWritten = source.exists && from <= log.written.ordinal;
+      const isSplit = isWritten && this.#isWorthwhile(log, waste) && (await this.#split(log, source, waste));
+      if (!isSplit) this.waiting.set(log, waste);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      logger.log('warn', 'trimmed records stay on the disk', { log: log.name, problem: error.message });
+    }
+  }
+
+  /** Returns false if the disk has no space for a piece. */
+  async #split(log: Log, source: Segment, waste: Waste): Promise<boolean> {
+    const { handles, layout, reads, space } = this.#parts;
+    const at = log.segments.indexOf(source) + 1;
+    const next = log.segments[at];
+    const end = next === undefined ? log.written : await baseOf(handles, next);
+    const from = layout.isSegmented(log) ? await this.#pieceStart(log, waste, end) : waste.end;
+    // The source is truncated at this position, so its index entry must be right.
+    await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });
+    const bytes = diskBytes(from, end);
+    if (bytes > space.freeBytes && !(await space.makeRoom(bytes - space.freeBytes))) return false;
+    const piece = this.#files.segmentFrom(log, from);
+    try {
+      await this.#files.claim(piece);
+      await copySegment(this.#parts, { source, piece, end });
+    } catch (error) {
+      if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
+      await removeFile(this.#parts, dataPath(piece));
+      if (error instanceof DamageError) throw error;
+      // The next review retries, with one more step of the ballast.
+      await space.makeRoom(0);
+      return false;
+    }
+    log.segments = log.segments.toSpliced(at, 0, piece);
+    this.#files.changed.add(log);
+    await this.#files.link(log).catch((error) => {
+      // The writer retries it.
+      if (!isNoSpace(error)) throw error;
+    });
+    if (piece.generation !== source.generation) return true;
+    this.#files.split(source, piece);
+    await reads.drain();
+    await cutSegment(this.#parts, source, from);
+    // Journalling file systems release the blocks only after a commit.
+    source.isSynced = false;
+    await syncSegment(handles, source);
+    return true;
+  }
+
+  async #pieceStart(log: Log, waste: Waste, end: Position): Promise<Position> {
+    const { handles, space } = this.#parts;
+    // Each piece wastes a part of two blocks, so pieces must be large. The ballast lends space for that.
+    const wanted = Math.min(this.#pieceBytes(log, waste), diskBytes(waste.end, end));
+    const missing = 0.75 * wanted - space.freeBytes;
+    if (missing > 0) await space.makeRoom(missing);
+    const bytesMax = Math.min(wanted, 0.875 * space.freeBytes);
+    return tailStart(handles, log, { from: waste.end.ordinal, end, bytesMax });
+  }
+}

@@ -1,0 +1,318 @@
+/**
+ * Keeps the logs' records in files, which are written after the write-ahead log. format.ts has the format and the
+ * states that a crash can leave.
+ *
+ * This class holds the logs as the applied entries have them, and serves reads. The worker (worker.ts) follows
+ * with the files.
+ */
+
+import { assert, unreachable } from '../../base/assert.ts';
+import { crc32c } from '../../base/crc32c.ts';
+import { FILES_AT_ONCE } from '../../base/limits.ts';
+import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
+import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts';
+import { Layout } from './layout.ts';
+import {
+  appendRecord,
+  type Log,
+  lastSegment,
+  newLog,
+  positionAt,
+  type Range,
+  Reads,
+  readLog,
+} from './log.ts';
+import type { RecordParts } from './log-files.ts';
+import { cutInherited, type RecoveredRecords } from './recovery.ts';
+import { Scrub } from './scrubber.ts';
+import { distrustFiles } from './verify-marker.ts';
+import { RecordWorker } from './worker.ts';
+
+export type StagedEffect = Parameters<Storage['stage']>[0][number];
+
+export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads'> {
+  /** The segment size of the write-ahead log. */
+  readonly segmentBytes: number;
+  /** True if other servers have replicas: damage that the scrub finds then makes the next start fetch everything. */
+  readonly setsDamageAside: boolean;
+}
+
+function stateOf({ id, name, start, end }: Log): RecordsState {
+  return { id, name, start, count: end.ordinal, bytes: end.bytes, chain: end.chain };
+}
+
+export class RecordStore {
+  readonly #parts: RecordParts;
+  readonly #recovered: RecoveredRecords;
+  readonly #setsDamageAside: boolean;
+  readonly #logs: Map<number, Log>;
+  readonly #worker: RecordWorker;
+  #scrub: Scrub | null = null;
+  #holds = 0;
+
+  private constructor(options: RecordStoreOptions, recovered: RecoveredRecords) {
+    this.#parts = { ...options, layout: new Layout(options.segmentBytes), reads: new Reads() };
+    this.#recovered = recovered;
+    this.#setsDamageAside = options.setsDamageAside;
+    this.#logs = new Map(recovered.logs.map((log) => [log.id, log]));
+    this.#worker = new RecordWorker(this.#parts, recovered);
+  }
+
+  /** Repairs what a crash has left, unless there are so many files that this must wait until the server runs. */
+  static async open(options: RecordStoreOptions, recovered: RecoveredRecords): Promise<RecordStore> {
+    const store = new RecordStore(options, recovered);
+    // The last process may have ended before the name of a segment was durable that replaces the end of another.
+    if (recovered.logs.some((log) => lastSegment(log).first > 0)) {
+      await options.fileSystem.syncDirectory(STORE_DIRECTORY);
+    }
+    if (!recovered.isBehind) {
+      await sideBySide(recovered.logs, FILES_AT_ONCE, (log) => cutInherited(options, log));
+      await store.#worker.files.sweep();
+    }
+    return store;
+  }
+
+  /** Begins the work in the background. `onFatal` is called if the disk fails. */
+  start(onFatal: (error: unknown) => void): void {
+    const { clock, fileSystem } = this.#parts;
+    const { logs, unverified, isBehind } = this.#recovered;
+    const worker = this.#worker;
+    worker.onFatal = onFatal;
+    for (const log of logs) {
+      if (!lastSegment(log).exists || (log.start > 0 && !isBehind)) worker.files.changed.add(log);
+    }
+    worker.startSoon();
+    this.#scrub = new Scrub(this.#parts, unverified, {
+      onChecked: (log) => worker.settle(log),
+      onDamage: async () => {
+        if (this.#setsDamageAside) await distrustFiles(fileSystem, clock);
+      },
+    });
+  }
+
+  setRetentionSource(source: RetentionSource): void {
+    this.#parts.layout.source = source;
+  }
+
+  /** True if the start has left the files to be repaired while the server runs. */
+  get isBehind(): boolean {
+    return this.#recovered.isBehind;
+  }
+
+  /** Bytes that were applied and are not yet written into the files. */
+  get bufferedBytes(): number {
+    return this.#worker.writer.bufferedBytes;
+  }
+
+  /** Bytes of deleted and trimmed segments that the next snapshot frees. */
+  get replacedBytes(): number {
+    return this.#worker.files.replacedBytes;
+  }
+
+  /** The state of every log, including records that are not written yet. */
+  states(): RecordsState[] {
+    return Array.from(this.#logs.values(), stateOf);
+  }
+
+  state(id: number): RecordsState | null {
+    const log = this.#logs.get(id);
+    return log === undefined ? null : stateOf(log);
+  }
+
+  /**
+   * Keeps what is deleted or trimmed from now on readable, until the returned function is called or the disk runs
+   * short of space.
+   */
+  hold(): () => void {
+    this.#holds += 1;
+    return () => {
+      this.#holds -= 1;
+      if (this.#holds > 0) return;
+      this.#worker.releaseHeld();
+      this.#worker.startSoon();
+    };
+  }
+
+  /** Returns the log of this id. Throws a RangeError unless it can be read from `ordinal` on. */
+  #readable(id: number, ordinal: number): Log {
+    const log = this.#logs.get(id) ?? this.#worker.held.get(id);
+    if (log === undefined) throw new RangeError(`Cannot read log ${id}: there is none of that id`);
+    const first = Math.min(log.start, log.heldFrom);
+    if (ordinal < first)
+      throw new RangeError(`Cannot read log ${id} from ${ordinal}: its first record is ${first}`);
+    return log;
+  }
+
+  async read(id: number, range: Range): Promise<Uint8Array[]> {
+    const { handles, reads } = this.#parts;
+    return reads.track(readLog(handles, this.#readable(id, range.from), range));
+  }
+
+  /** The bytes of all records before `ordinal`, and the chain value there. Rejects if the log lacks that position. */
+  async before(id: number, ordinal: number): Promise<Omit<Position, 'ordinal'>> {
+    const { handles, reads } = this.#parts;
+    const log = this.#readable(id, ordinal);
+    if (ordinal > log.end.ordinal) {
+      throw new RangeError(`Cannot look before record ${ordinal} of log ${id}: it is not there`);
+    }
+    const { bytes, chain } = await reads.track(positionAt(handles, log, ordinal));
+    return { bytes, chain };
+  }
+
+  /**
+   * Takes records that come with another server's snapshot, before the state machine has applied their entries. When it
+   * applies them later, the records are already here and are skipped.
+   */
+  stage(effects: readonly StagedEffect[]): void {
+    for (const effect of effects) {
+      const log = effect.type === 'begin' ? this.#begin(effect) : this.#stageRecord(effect);
+      log.staged = log.end.ordinal;
+      log.isChanged = true;
+    }
+    this.#worker.start();
+  }
+
+  #begin({ id, name, start, bytes, chain }: Extract<StagedEffect, { type: 'begin' }>): Log {
+    if (this.#logs.has(id)) this.#apply({ type: 'delete', id, name });
+    return this.#create({ id, name }, this.#worker.files.nextGeneration(), { ordinal: start, bytes, chain });
+  }
+
+  #stageRecord({ id, data }: Extract<StagedEffect, { type: 'record' }>): Log {
+    const { ordinal, chain } = this.#log(id).end;
+    return this.#apply({ type: 'append', id, offset: ordinal, data, chain: crc32c(data, chain) });
+  }
+
+  #create({ id, name }: Pick<Log, 'id' | 'name'>, generation: number, base: Position): Log {
+    const log = newLog(
+      { id, name, start: base.ordinal },
+      [newSegment({ id, generation, first: 0 }, base)],
+      base,
+    );
+    this.#logs.set(id, log);
+    // An earlier log of this id cannot be read any more.
+    const earlier = this.#worker.held.get(id);
+    if (earlier !== undefined) this.#worker.releaseHeld([earlier]);
+    this.#worker.files.changed.add(log);
+    return log;
+  }
+
+  apply(effects: readonly FileEffect[], options: { readonly isNews: boolean }): void {
+    for (const effect of effects) {
+      const log = this.#apply(effect);
+      log.isChanged ||= options.isNews;
+    }
+    this.#worker.startSoon();
+  }
+
+  #apply(effect: FileEffect): Log {
+    if (effect.type === 'create' && !this.#logs.has(effect.id)) return this.#create(effect, 1, ORIGIN);
+    const log = this.#log(effect.id);
+    const { writer } = this.#worker;
+    switch (effect.type) {
+      case 'create':
+        assert(log.staged !== null, () => `log ${log.id} is created twice`);
+        return log;
+      case 'append':
+        // A snapshot has already brought this record. It holds only committed records, so the record is the same.
+        if (effect.offset < (log.staged ?? 0)) return log;
+        appendRecord(log, effect);
+        writer.bufferedBytes += effect.data.length;
+        writer.dirty.add(log);
+        return log;
+      case 'delete':
+        this.#beforeRemoval(log);
+        log.isDeleted = true;
+        this.#logs.delete(log.id);
+        return log;
+      case 'trim':
+        assert(
+          effect.before <= log.end.ordinal || log.staged !== null,
+          () => `trim before ${effect.before} of log ${log.id} of ${log.end.ordinal}`,
+        );
+        if (effect.before <= log.start) return log;
+        this.#beforeRemoval(log);
+        log.start = effect.before;
+        return log;
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #beforeRemoval(log: Log): void {
+    this.#worker.files.changed.add(log);
+    if (this.#holds === 0) return;
+    log.heldFrom = Math.min(log.heldFrom, log.start);
+    this.#worker.held.set(log.id, log);
+  }
+
+  #log(id: number): Log {
+    const log = this.#logs.get(id);
+    assert(log !== undefined, () => `there is no log ${id}`);
+    return log;
+  }
+
+  /**
+   * Makes every record and name that was applied before this call durable. Returns the generation of each log's files
+   * for the manifest; these files stay until the next manifest. If there is no space, a patient caller waits, and any
+   * other gets null.
+   */
+  sync(
+    manifest: readonly LogInfo[],
+    { patient }: { readonly patient: boolean },
+  ): Promise<Map<number, number> | null> {
+    const logs = new Map<Log, number>();
+    for (const { id, start, count, bytes, chain } of manifest) {
+      const log = this.#log(id);
+      const { end } = log;
+      assert(
+        start === log.start && count === end.ordinal && bytes === end.bytes && chain === end.chain,
+        () => `log ${id} is not as the snapshot's manifest has it`,
+      );
+      logs.set(log, count);
+    }
+    assert(logs.size === this.#logs.size, () => `the manifest has ${logs.size} of ${this.#logs.size} logs`);
+    const generations = () =>
+      new Map(Array.from(logs.keys(), (log) => [log.id, lastSegment(log).generation]));
+    return new Promise((resolve) => {
+      this.#worker.sync({ logs, patient, done: (isDurable) => resolve(isDurable ? generations() : null) });
+    });
+  }
+
+  /** The manifest in flight is abandoned. */
+  abandon(): void {
+    void this.#worker.endManifest(false);
+  }
+
+  /** The manifest in flight is durable now. Removes the segments that only the previous one needed. */
+  retire(): Promise<void> {
+    return this.#worker.endManifest(true);
+  }
+
+  /** The server stops: the work in flight gets a limited time. */
+  closing(): void {
+    const { files, writer } = this.#worker;
+    // The files of logs that this process has not changed are as the last one left them, and the next start continues.
+    for (const log of this.isBehind ? [...files.changed, ...writer.dirty] : []) {
+      if (log.isChanged) continue;
+      files.changed.delete(log);
+      writer.drop(log);
+    }
+    this.#worker.closing();
+  }
+
+  /**
+   * Writes the remaining records, as far as the time for a stop allows. The next start replays the write-ahead log,
+   * which has the rest.
+   */
+  async close(): Promise<void> {
+    await this.#scrub?.close();
+    await this.#worker.close();
+  }
+
+  /** Resolves when no work is left, or when the store has failed. */
+  idle(): Promise<void> {
+    return this.#worker.idle();
+  }
+}

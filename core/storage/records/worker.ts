@@ -1,0 +1,311 @@
+/**
+ * The worker of the record store. It brings the files in line with the logs in memory, in rounds. A round frees space
+ * first, then writes records, then syncs for a snapshot, then splits an oversized segment. Since it works from the
+ * present state and not from a queue of operations, a replay of the write-ahead log skips what later entries undo.
+ *
+ * Invariants:
+ * - Only the worker changes files, one step at a time.
+ * - A snapshot's sync covers every record that was applied before the snapshot was requested.
+ */
+
+import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, FILES_AT_ONCE, SPACE_CHECK_MS } from '../../base/limits.ts';
+import type { Timer } from '../../base/ports.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import { isNoSpace } from '../fs/file-system.ts';
+import { DamageError } from '../interface.ts';
+import { ClosingError } from '../space.ts';
+import { type Log, lastSegment } from './log.ts';
+import { LogFiles, type RecordParts } from './log-files.ts';
+import { cutInherited, type RecoveredRecords } from './recovery.ts';
+import { RecordSplitter } from './splitter.ts';
+import { distrustFiles } from './verify-marker.ts';
+import { RecordWriter } from './writer.ts';
+
+/**
+ * After the files were written, new records wait this long (in milliseconds), or until GATHER_BYTES are waiting, and
+ * are then written together. This is safe because the write-ahead log already has them. After a longer pause a record
+ * is written at once, so that a client that appends one and looks into the file finds it.
+ */
+const GATHER_MS = 50;
+const GATHER_BYTES = FILE_CHUNK_BYTES;
+
+export interface SyncRequest {
+  /** The manifest's logs, each with its count. */
+  readonly logs: ReadonlyMap<Log, number>;
+  /** True: the request waits for space. False: it is refused if its records cannot be written. */
+  readonly patient: boolean;
+  readonly done: (isDurable: boolean) => void;
+}
+
+export class RecordWorker {
+  readonly files: LogFiles;
+  readonly writer: RecordWriter;
+  /** The logs with deleted or trimmed records that are kept for a backup or a follower, by id. */
+  readonly held = new Map<number, Log>();
+  onFatal: (error: unknown) => void = () => {};
+  readonly #parts: RecordParts;
+  readonly #splitter: RecordSplitter;
+  /** Recovered logs whose files are still to be repaired. */
+  readonly #unsettled = new Set<Log>();
+  #sync: SyncRequest | null = null;
+  readonly #manifestEnds: { readonly isDurable: boolean; readonly done: () => void }[] = [];
+  #isWriteDue = false;
+  #running: Promise<void> | null = null;
+  #waitingForRoom: Promise<void> | null = null;
+  #gathering: Timer | null = null;
+  #reviewing: Timer | null = null;
+  #closingTimer: Timer | null = null;
+  #wroteAt = Number.NEGATIVE_INFINITY;
+  #isStopped = false;
+  #isClosing = false;
+
+  constructor(parts: RecordParts, recovered: RecoveredRecords) {
+    this.#parts = parts;
+    this.files = new LogFiles(parts, recovered);
+    this.writer = new RecordWriter(parts, this.files);
+    this.#splitter = new RecordSplitter(parts, this.files);
+  }
+
+  start(): void {
+    this.#gathering?.cancel();
+    this.#gathering = null;
+    if (this.#isStopped) return;
+    this.#isWriteDue = true;
+    this.#running ??= Promise.resolve().then(() => this.#run());
+  }
+
+  /** Begins now if a log has changed or there is much to write, else when some records have gathered. */
+  startSoon(): void {
+    const { clock } = this.#parts;
+    if (this.files.changed.size > 0 || this.writer.bufferedBytes >= GATHER_BYTES) return this.start();
+    if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
+    if (this.#gathering !== null || this.#isStopped) return;
+    const waitMs = this.#wroteAt + GATHER_MS - clock.now();
+    if (waitMs <= 0) this.start();
+    else this.#gathering = clock.after(waitMs, () => this.start());
+  }
+
+  /** Repairs the files and the name of a recovered log. */
+  settle(log: Log): void {
+    this.#unsettled.add(log);
+    this.start();
+  }
+
+  sync(request: SyncRequest): void {
+    for (const log of request.logs.keys()) log.syncFrom = log.start;
+    this.#sync = request;
+    if (this.#isStopped || this.#isClosing) this.#endSync(false);
+    else this.start();
+  }
+
+  #endSync(isDurable: boolean): void {
+    const request = this.#sync;
+    this.#sync = null;
+    for (const log of request?.logs.keys() ?? []) {
+      if (log.isDeleted || log.syncFrom < log.start) this.files.changed.add(log);
+      log.syncFrom = Number.POSITIVE_INFINITY;
+    }
+    request?.done(isDurable);
+  }
+
+  /** The manifest in flight is durable, or abandoned. Resolves when the segments that this frees are removed. */
+  endManifest(isDurable: boolean): Promise<void> {
+    if (this.#isStopped) return Promise.resolve();
+    this.start();
+    return new Promise((done) => this.#manifestEnds.push({ isDurable, done }));
+  }
+
+  /** Gives up the records that are kept for backups and followers. */
+  releaseHeld(logs: Iterable<Log> = this.held.values()): void {
+    for (const log of logs) {
+      log.heldFrom = Number.POSITIVE_INFINITY;
+      this.held.delete(log.id);
+      this.files.changed.add(log);
+    }
+  }
+
+  async #run(): Promise<void> {
+    try {
+      do await this.#round();
+      while (!this.#isStopped && this.#hasWork());
+    } catch (error) {
+      this.#stop();
+      await distrustFiles(this.#parts.fileSystem, this.#parts.clock);
+      this.onFatal(error);
+    } finally {
+      // This happens in the same turn as the last look for work, so that none can be missed.
+      this.#running = null;
+      if (this.#isStopped) this.#endRequests();
+      else this.#schedule();
+    }
+  }
+
+  #hasWork(): boolean {
+    const isSplitDue = this.#splitter.due.size > 0 && !this.#isClosing;
+    return this.#isWriteDue || this.files.changed.size > 0 || isSplitDue;
+  }
+
+  async #round(): Promise<void> {
+    const { writer } = this;
+    // Requests that arrive later wait for the next round, which sees the changes that came before them.
+    const [sync, isWriteDue] = [this.#sync, this.#isWriteDue];
+    this.#isWriteDue = false;
+    const mayHaveRoom = await this.#free();
+    if (mayHaveRoom) writer.blockedBytes = null;
+    if ((isWriteDue || mayHaveRoom) && writer.dirty.size > 0) {
+      this.#wroteAt = this.#parts.clock.now();
+      if (await writer.writeRound(() => this.#isStopped)) this.#isWriteDue ||= writer.blockedBytes === null;
+    }
+    if (sync !== null && !this.#isStopped) await this.#continueSync(sync);
+    if (writer.blockedBytes !== null) this.#waitingForRoom ??= this.#waitForRoom();
+    if (!this.#isClosing && !this.#isStopped) await this.#splitter.step();
+  }
+
+  /** Removes what is no longer needed. Returns true if a write that found the disk full is worth another attempt. */
+  async #free(): Promise<boolean> {
+    const { files, writer } = this;
+    const ends = this.#manifestEnds.slice();
+    for (const { isDurable } of ends) files.endManifest(isDurable);
+    const isShort = () => writer.blockedBytes !== null || this.#parts.space.isShort;
+    if (this.held.size > 0 && isShort()) this.releaseHeld();
+    await this.#settleAll();
+    const hasChanges = await this.#admit();
+    const isRemoved = await files.removeRetired();
+    for (const { done } of this.#manifestEnds.splice(0, ends.length)) done();
+    const isSwept = files.hasLeftovers && isShort() && (await this.#sweep());
+    return hasChanges || isRemoved || isSwept;
+  }
+
+  async #settleAll(): Promise<void> {
+    const logs = this.#isClosing ? [] : [...this.#unsettled].filter((log) => !log.isDeleted);
+    this.#unsettled.clear();
+    await sideBySide(logs, FILES_AT_ONCE, async (log) => {
+      await cutInherited(this.#parts, log).catch((error) => {
+        // The scrub has reported it.
+        if (!(error instanceof DamageError)) throw error;
+      });
+      this.files.changed.add(log);
+    });
+  }
+
+  /** Takes note of new, trimmed and deleted logs. Returns true if there were any. */
+  async #admit(): Promise<boolean> {
+    const { files, writer } = this;
+    const hasChanges = files.changed.size > 0;
+    for (const log of files.changed) {
+      if (this.#isStopped) break;
+      files.changed.delete(log);
+      if (!log.isDeleted || log.syncFrom !== Number.POSITIVE_INFINITY) {
+        files.add(log);
+        writer.dirty.add(log);
+      } else {
+        writer.drop(log);
+        const heir = await files.delete(log);
+        if (heir !== null) writer.dirty.add(heir);
+      }
+      files.retire(log);
+      if (log.start > 0) this.#splitter.due.add(log);
+    }
+    return hasChanges;
+  }
+
+  /** Returns false if the disk has no space for a name. */
+  async #sweep(): Promise<boolean> {
+    try {
+      await this.files.sweep();
+      return true;
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      if (await this.#parts.space.makeRoom(0)) return this.#sweep();
+      this.writer.blockedBytes ??= 0;
+      return false;
+    }
+  }
+
+  async #continueSync(request: SyncRequest): Promise<void> {
+    const { files, writer } = this;
+    const isClosing = () => this.#isClosing;
+    if (isClosing()) return this.#endSync(false);
+    const isWritten = [...request.logs].every(
+      ([log, count]) => log.written.ordinal >= count && lastSegment(log).exists,
+    );
+    if (isWritten && (!files.hasLeftovers || (await this.#sweep()))) {
+      this.#endSync(await files.sync(request.logs.keys(), isClosing));
+    } else if (writer.blockedBytes === null) this.#isWriteDue = true;
+    else if (!request.patient) this.#endSync(false);
+  }
+
+  async #waitForRoom(): Promise<void> {
+    const { space } = this.#parts;
+    try {
+      // The blocked write may be dropped meanwhile, so the need is looked up again after each pause.
+      do await space.waitForRoom(0);
+      while (space.freeBytes < (this.writer.blockedBytes ?? 0));
+      this.writer.blockedBytes = null;
+      this.start();
+    } catch (error) {
+      this.#stop();
+      if (!(error instanceof ClosingError)) this.onFatal(error);
+    } finally {
+      this.#waitingForRoom = null;
+    }
+  }
+
+  /** Sets the timers for the work that is left. */
+  #schedule(): void {
+    const { clock, space } = this.#parts;
+    if (this.writer.blockedBytes === null) this.startSoon();
+    if (this.#reviewing !== null || this.#isClosing) return;
+    if (this.held.size === 0 && this.#splitter.waiting.size === 0) return;
+    this.#reviewing = clock.after(SPACE_CHECK_MS, () => {
+      this.#reviewing = null;
+      this.#splitter.review();
+      if (this.#splitter.due.size > 0 || space.isShort) this.start();
+      else this.#schedule();
+    });
+  }
+
+  /**
+   * The server stops. A snapshot that is not synced yet is abandoned, since with many logs its syncs take longer than a
+   * stop may. Other work gets a limited time.
+   */
+  closing(): void {
+    const { clock, logger } = this.#parts;
+    this.#isClosing = true;
+    this.#reviewing?.cancel();
+    this.start();
+    this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
+      logger.log('info', 'the files of the logs are left behind the log; the next start puts that right');
+      this.#stop();
+    });
+  }
+
+  /** Ends the worker after its present step. */
+  #stop(): void {
+    this.#isStopped = true;
+    this.#gathering?.cancel();
+    this.#gathering = null;
+    this.#reviewing?.cancel();
+    if (this.#running === null) this.#endRequests();
+  }
+
+  #endRequests(): void {
+    this.#endSync(false);
+    for (const { done } of this.#manifestEnds.splice(0)) done();
+  }
+
+  async close(): Promise<void> {
+    await this.idle();
+    this.#stop();
+    this.#closingTimer?.cancel();
+  }
+
+  /** Resolves when no work is left, or when the worker has stopped. */
+  async idle(): Promise<void> {
+    const isBlocked = () => this.writer.blockedBytes !== null && this.#waitingForRoom !== null;
+    while (this.#running !== null || this.#gathering !== null || isBlocked()) {
+      if (this.#gathering !== null) this.start();
+      await (this.#running ?? this.#waitingForRoom);
+    }
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Brings the logs' files up to date: creates segments, links their names, and writes applied records, one batch of each
+ * log in turn.
+ *
+ * A full disk stops only the writer. Deletions and trims continue, since they are what frees space.
+ */
+
+import { Writer } from '../../base/bytes.ts';
+import { FILE_CHUNK_BYTES, FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
+import { sideBySide } from '../fs/concurrency.ts';
+import { isNoSpace } from '../fs/file-system.ts';
+import {
+  baseOf,
+  cutSegment,
+  diskBytes,
+  type PendingRecord,
+  type Position,
+  syncIfMany,
+  writeRecords,
+} from './format.ts';
+import { type Log, lastSegment, neededFrom, positionAt } from './log.ts';
+import type { LogFiles, RecordParts } from './log-files.ts';
+
+export class RecordWriter {
+  readonly #parts: RecordParts;
+  readonly #files: LogFiles;
+  /** The logs whose files or name are out of date. */
+  readonly dirty = new Set<Log>();
+  /** Buffers, one for each log that is written at the same time. */
+  readonly #buffers: Writer[] = [];
+  /** Bytes that were applied and are not yet written into the files. */
+  bufferedBytes = 0;
+  /** The size of the write that found the disk full. Nothing is written until this is null again. */
+  blockedBytes: number | null = null;
+
+  constructor(parts: RecordParts, files: LogFiles) {
+    this.#parts = parts;
+    this.#files = files;
+  }
+
+  /** The log's pending records will not be written. */
+  drop(log: Log): void {
+    if (this.dirty.delete(log)) this.bufferedBytes -= log.end.bytes - log.written.bytes;
+  }
+
+  /** Writes one batch of every dirty log. Returns true if some batch left records behind. */
+  async writeRound(isStopped: () => boolean): Promise<boolean> {
+    let hasMore = false;
+    const write = async (log: Log): Promise<void> => {
+      if (isStopped() || this.blockedBytes !== null || !this.dirty.has(log)) return;
+      const wanted = log.end.ordinal;
+      await this.#write(log);
+      hasMore ||= log.written.ordinal < wanted;
+    };
+    const fresh = [...this.dirty].filter((log) => !lastSegment(log).exists);
+    const others = [...this.dirty].filter((log) => lastSegment(log).exists);
+    await sideBySide(fresh, FILES_AT_ONCE, write);
+    await sideBySide(others, WRITTEN_AT_ONCE, write);
+    return hasMore;
+  }
+
+  async #write(log: Log): Promise<void> {
+    const { handles } = this.#parts;
+    const room = await this.#roll(log);
+    const segment = lastSegment(log);
+    const from = log.written;
+    const batch = nextBatch(log, Math.min(room, FILE_CHUNK_BYTES));
+    const end = batch.at(-1) ?? from;
+    const writer = this.#buffers.pop() ?? new Writer();
+    const isWritten = await this.#attempt(diskBytes(from, end), async () => {
+      if (!segment.exists) await this.#files.create(segment);
+      await this.#files.link(log);
+      await writeRecords(handles, segment, { batch, from, writer });
+    });
+    this.#buffers.push(writer);
+    if (!isWritten) {
+      // A partial write would hold the space that the write-ahead log needs for a deletion.
+      if (segment.exists) await cutSegment(this.#parts, segment, from);
+      return;
+    }
+    this.#advance(log, end);
+    if (log.pending.length === 0) this.dirty.delete(log);
+    await syncIfMany(handles, segment);
+  }
+
+  #advance(log: Log, { ordinal, bytes, chain }: Position): void {
+    log.pending.splice(0, ordinal - log.written.ordinal);
+    this.bufferedBytes -= bytes - log.written.bytes;
+    log.written = { ordinal, bytes, chain };
+  }
+
+  /**
+   * Begins a new segment if the last one is full, and skips pending records that are trimmed already. Returns how many
+   * bytes the last segment still takes.
+   */
+  async #roll(log: Log): Promise<number> {
+    const { handles, layout, space } = this.#parts;
+    if (log.pending.length === 0) return Number.POSITIVE_INFINITY;
+    const last = lastSegment(log);
+    const base = await baseOf(handles, last);
+    const logBytes = diskBytes(log.segments[0]?.base ?? base, log.written);
+    const size = layout.isSegmented(log) ? layout.segmentBytes(log, logBytes) : Number.POSITIVE_INFINITY;
+    const next = await positionAt(handles, log, Math.max(neededFrom(log), log.written.ordinal));
+    const mustSkip = next !== log.written && space.isShort;
+    if (diskBytes(base, next) < size && !mustSkip) return size - diskBytes(base, log.written);
+    if (last.isInherited) await cutSegment(this.#parts, last, log.written);
+    log.segments = [...log.segments, this.#files.segmentFrom(log, next)];
+    this.#advance(log, next);
+    this.#files.changed.add(log);
+    return size;
+  }
+
+  /** Runs `work`, with space from the ballast if necessary. Returns false if the disk stays full. */
+  async #attempt(bytes: number, work: () => Promise<void>): Promise<boolean> {
+    const { counters, space } = this.#parts;
+    do {
+      try {
+        await work();
+        return true;
+      } catch (error) {
+        if (!isNoSpace(error)) throw error;
+        counters.noSpace += 1;
+      }
+    } while (await space.makeRoom(bytes));
+    this.blockedBytes = bytes;
+    return false;
+  }
+}
+
+/** Returns the next records to write, up to the one that reaches `bytesMax`. */
+function nextBatch({ pending, written }: Log, bytesMax: number): readonly PendingRecord[] {
+  const last = pending.findIndex((record) => diskBytes(written, record) >= bytesMax);
+  return pending.slice(0, last < 0 ? pending.length : last + 1);
+}

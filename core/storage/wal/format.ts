@@ -1,0 +1,272 @@
+/**
+ * The format of the write-ahead log. All numbers are little-endian.
+ *
+ *   wal/<number, 16 digits>.wal    one segment; the numbers grow by one
+ *     header      magic "brmblwal" | body size u32 | CRC-32C of the body u32 | body
+ *                 body: version u16 | storage id 16 | segment number u64 | salt 16 | marker 8 | the log's last
+ *                 index u64 and its term u64 | size of the previous segment u64 | hard state
+ *     record      marker 8 | payload size u32 | checksum u32 | payload
+ *                 payload: type u8 (1 batch, 2 seal) | segment u64 and offset u64 up to which the log was known to be
+ *                 durable when this was written | optional hard state | entries (list: index varint, term varint,
+ *                 type u8, data)
+ *     hard state  term varint | vote (optional text) | commit index varint
+ *
+ * A record is one batch: one write and one fdatasync. The next one begins only after the fdatasync has returned.
+ *
+ * The checksum is the CRC-32C over the segment's salt and number, the record's offset, the payload size and the
+ * payload. The marker consists of random bytes that the segment was created with. So bytes of another segment, bytes
+ * from another place and bytes that a client sent never pass for a record. A search for the marker finds a record that
+ * lies behind damage.
+ *
+ * A segment is written under a temporary name, synced and renamed, and the directory is synced. Only then are records
+ * written to it. So a segment under its final name always has a whole header.
+ *
+ * Every state that a crash can leave:
+ * - A temporary segment. It is removed.
+ * - An empty segment, with only its header. The log goes on there.
+ * - A last segment whose end is not a valid record. This is the batch that was being written. Whatever it holds (part
+ *   of the batch in any pattern of pages, zeros, garbage) is cut off, unless a valid record follows. Batches are
+ *   written one after another, so a valid record behind it shows that the invalid one had been durable, and that is
+ *   damage. If the *final* batch was durable and was then flipped or lost, it looks like a torn one and is cut off too.
+ *   After a clean stop the two can be told apart, because the seal follows the batch.
+ * - Zeros behind the last record, written ahead for the next ones. They are cut off.
+ * - Part of a batch that met a full disk and was not yet cut off. It is treated like a torn batch.
+ * - Segments that a snapshot covers and that were about to be removed. The next snapshot removes them. The oldest go
+ *   first, so the numbers stay without gaps.
+ * - A snapshot beyond the end of the log, or with another term there. The server received it from a leader and crashed
+ *   before the log's new start was written. The snapshot covers the whole log, so the log is skipped.
+ *
+ * Anything else is damage: an invalid header; an invalid record in a segment that another follows; a missing segment
+ * that the snapshot does not cover; a segment of another storage id; a segment that is shorter or longer than the next
+ * one's header says; a gap between entries.
+ */
+
+import { assert } from '../../base/assert.ts';
+import { decode, equalBytes, hex, Reader, unhex, utf8, Writer } from '../../base/bytes.ts';
+import { crc32c } from '../../base/crc32c.ts';
+import type { EntryType, HardState, LogEntry } from '../../raft/types.ts';
+
+export const WAL_DIRECTORY = 'wal';
+const MAGIC = utf8('brmblwal');
+const VERSION = 1;
+const MARKER_BYTES = 8;
+export const SALT_BYTES = 16;
+/** The part before the payload: marker, size and checksum. */
+export const RECORD_PREFIX_BYTES = MARKER_BYTES + 8;
+const HEADER_PREFIX_BYTES = MAGIC.length + 8;
+const HEADER_BODY_BYTES_MAX = 1_024;
+/** Generous: a vote is a node and a storage id. */
+const VOTE_BYTES_MAX = 256;
+/** The type, the durable place, and two empty parts. */
+const PAYLOAD_BYTES_MIN = 1 + 16 + 2;
+const ENTRIES_PER_RECORD_MAX = 0x1000_0000;
+
+const ENTRY_TYPES: readonly EntryType[] = ['no-op', 'command', 'configuration'];
+
+export function segmentName(number: number): string {
+  return `${String(number).padStart(16, '0')}.wal`;
+}
+
+/** Returns the number in a segment's name, or null if the name is not a segment's. */
+export function segmentNumber(name: string): number | null {
+  const match = /^([0-9]{16})\.wal$/.exec(name);
+  return match === null ? null : Number(match[1]);
+}
+
+export interface SegmentHeader {
+  readonly storageId: string;
+  readonly number: number;
+  readonly salt: Uint8Array;
+  readonly marker: Uint8Array;
+  /** The log's last entry when the segment was begun. Entries beyond it in earlier segments are void. */
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** The size of the previous segment, all of it durable; 0 for the first segment. */
+  readonly previousSize: number;
+  readonly hardState: HardState;
+}
+
+/** A place in the log. Everything before it is durable. */
+export interface Place {
+  readonly segment: number;
+  readonly offset: number;
+}
+
+export type WalRecord =
+  | {
+      readonly type: 'batch';
+      readonly proved: Place;
+      readonly hardState: HardState | null;
+      readonly entries: readonly LogEntry[];
+    }
+  | { readonly type: 'seal'; readonly proved: Place };
+
+function writeHardState(writer: Writer, state: HardState): void {
+  writer.varint(state.term).optional(state.votedFor, (vote) => writer.text(vote));
+  writer.varint(state.commitIndex);
+}
+
+function readHardState(reader: Reader): HardState {
+  return {
+    term: reader.varint(),
+    votedFor: reader.optional(() => reader.text(VOTE_BYTES_MAX)),
+    commitIndex: reader.varint(),
+  };
+}
+
+export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
+  const storageId = unhex(header.storageId);
+  assert(storageId !== null && storageId.length === 16, () => `storage id "${header.storageId}"`);
+  assert(header.salt.length === SALT_BYTES, () => `salt of ${header.salt.length} bytes`);
+  assert(header.marker.length === MARKER_BYTES, () => `marker of ${header.marker.length} bytes`);
+  const body = new Writer()
+    .u16(VERSION)
+    .raw(storageId)
+    .u64(header.number)
+    .raw(header.salt)
+    .raw(header.marker)
+    .u64(header.lastIndex)
+    .u64(header.lastTerm)
+    .u64(header.previousSize);
+  writeHardState(body, header.hardState);
+  const bytes = body.finish();
+  return new Writer().raw(MAGIC).u32(bytes.length).u32(crc32c(bytes)).raw(bytes).finish();
+}
+
+/**
+ * Decodes the header at the beginning of a segment's bytes. Returns it with its size, or says what is wrong with it.
+ */
+export function decodeSegmentHeader(
+  bytes: Uint8Array,
+):
+  | { readonly ok: true; readonly header: SegmentHeader; readonly size: number }
+  | { readonly ok: false; readonly problem: string } {
+  if (bytes.length < HEADER_PREFIX_BYTES) return { ok: false, problem: 'the header is cut off' };
+  const prefix = new Reader(bytes.subarray(0, HEADER_PREFIX_BYTES));
+  if (!equalBytes(prefix.raw(MAGIC.length), MAGIC)) return { ok: false, problem: 'not a log segment' };
+  const size = prefix.u32();
+  const checksum = prefix.u32();
+  if (size > HEADER_BODY_BYTES_MAX || size > bytes.length - HEADER_PREFIX_BYTES) {
+    return { ok: false, problem: 'the header is cut off' };
+  }
+  const body = bytes.subarray(HEADER_PREFIX_BYTES, HEADER_PREFIX_BYTES + size);
+  if (crc32c(body) !== checksum) return { ok: false, problem: 'the header does not match its checksum' };
+  const decoded = decode(body, (reader): SegmentHeader => {
+    const version = reader.u16();
+    if (version !== VERSION) reader.fail(`format version ${version} is not known to this program`);
+    return {
+      storageId: hex(reader.raw(16)),
+      number: reader.u64(),
+      salt: reader.raw(SALT_BYTES).slice(),
+      marker: reader.raw(MARKER_BYTES).slice(),
+      lastIndex: reader.u64(),
+      lastTerm: reader.u64(),
+      previousSize: reader.u64(),
+      hardState: readHardState(reader),
+    };
+  });
+  if (!decoded.ok) return { ok: false, problem: decoded.problem };
+  return { ok: true, header: decoded.value, size: HEADER_PREFIX_BYTES + size };
+}
+
+function checksumOf(
+  header: SegmentHeader,
+  place: { readonly offset: number; readonly payload: Uint8Array },
+): number {
+  const prefix = new Writer(64)
+    .raw(header.salt)
+    .u64(header.number)
+    .u64(place.offset)
+    .u32(place.payload.length)
+    .finish();
+  return crc32c(place.payload, crc32c(prefix));
+}
+
+/** Estimates how many bytes an entry takes in a record. The estimate is never too low. */
+export function entryBytes(entry: LogEntry): number {
+  return entry.data.length + 24;
+}
+
+/** Writes a record without its size and checksum. `stampRecord` adds them. */
+export function writeRecord(writer: Writer, header: SegmentHeader, record: WalRecord): void {
+  writer.raw(header.marker).u32(0).u32(0);
+  writer
+    .u8(record.type === 'batch' ? 1 : 2)
+    .u64(record.proved.segment)
+    .u64(record.proved.offset);
+  writer.optional(record.type === 'batch' ? record.hardState : null, (state) =>
+    writeHardState(writer, state),
+  );
+  writer.list(record.type === 'batch' ? record.entries : [], (entry) => {
+    writer.varint(entry.index).varint(entry.term).u8(ENTRY_TYPES.indexOf(entry.type)).bytes(entry.data);
+  });
+}
+
+/** Puts size and checksum into a record that will stand at `offset` of the segment with this header. */
+export function stampRecord(header: SegmentHeader, offset: number, record: Uint8Array): void {
+  const payload = record.subarray(RECORD_PREFIX_BYTES);
+  const view = new DataView(record.buffer, record.byteOffset, RECORD_PREFIX_BYTES);
+  view.setUint32(MARKER_BYTES, payload.length, true);
+  view.setUint32(MARKER_BYTES + 4, checksumOf(header, { offset, payload }), true);
+}
+
+/**
+ * Decodes the record at `offset` of a segment's bytes. Returns null if the bytes there are not a record with a matching
+ * checksum. Throws if the checksum matches but the record cannot be read: only another version of this program can have
+ * written it.
+ */
+export function decodeRecord(
+  header: SegmentHeader,
+  segment: Uint8Array,
+  offset: number,
+): { readonly record: WalRecord; readonly end: number } | null {
+  if (segment.length - offset < RECORD_PREFIX_BYTES + PAYLOAD_BYTES_MIN) return null;
+  const reader = new Reader(segment.subarray(offset, offset + RECORD_PREFIX_BYTES));
+  if (!equalBytes(reader.raw(MARKER_BYTES), header.marker)) return null;
+  const size = reader.u32();
+  const checksum = reader.u32();
+  const start = offset + RECORD_PREFIX_BYTES;
+  if (size < PAYLOAD_BYTES_MIN || size > segment.length - start) return null;
+  const payload = segment.subarray(start, start + size);
+  if (checksumOf(header, { offset, payload }) !== checksum) return null;
+  const decoded = decode(payload, readRecord);
+  if (!decoded.ok) throw new Error(decoded.problem);
+  return { record: decoded.value, end: start + size };
+}
+
+function readRecord(reader: Reader): WalRecord {
+  const type = reader.u8();
+  const proved = { segment: reader.u64(), offset: reader.u64() };
+  const hardState = reader.optional(() => readHardState(reader));
+  const entries = reader.list(ENTRIES_PER_RECORD_MAX, (): LogEntry => {
+    const index = reader.varint();
+    const term = reader.varint();
+    const kind = ENTRY_TYPES[reader.u8()];
+    if (kind === undefined) reader.fail('entry of an unknown type');
+    // Copied, so that one small entry does not keep its whole segment in memory.
+    return { index, term, type: kind, data: reader.bytes(0x7fff_ffff).slice() };
+  });
+  if (type === 1) return { type: 'batch', proved, hardState, entries };
+  if (type !== 2) reader.fail(`record of unknown type ${type}`);
+  return { type: 'seal', proved };
+}
+
+/**
+ * Returns the offset of the first valid record at or after `offset`, or null. The marker is random, so a plain search
+ * for it is enough.
+ */
+export function findRecord(header: SegmentHeader, segment: Uint8Array, offset: number): number | null {
+  const { marker } = header;
+  // A byte that is not 0, since the space behind the last record is full of zeros.
+  const ahead = Math.max(
+    0,
+    marker.findIndex((byte) => byte !== 0),
+  );
+  const sought = marker[ahead] as number;
+  const next = (from: number): number => segment.indexOf(sought, from + ahead) - ahead;
+  for (let at = next(offset); at >= 0; at = next(at + 1)) {
+    const isMarked = marker.every((byte, place) => segment[at + place] === byte);
+    if (isMarked && decodeRecord(header, segment, at) !== null) return at;
+  }
+  return null;
+}

@@ -1,0 +1,30 @@
+/** Prepares a log that was read at start for new records. Recovery itself changes nothing (recovery.ts). */
+
+import { assert } from '../../base/assert.ts';
+import type { FileSystem } from '../fs/file-system.ts';
+import { segmentName, WAL_DIRECTORY } from './format.ts';
+import type { RecoveredLog } from './recovery.ts';
+
+/**
+ * Cuts off the torn tail and writes the last record again. Without that, the server might acknowledge entries from a
+ * page that never reached the disk: if Linux fails to write a page, it keeps the page as clean, and a later fdatasync
+ * writes nothing and succeeds (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
+ * Earlier records need no second write, since each was durable before the next one was written.
+ */
+export async function settleLog(fileSystem: FileSystem, log: RecoveredLog): Promise<void> {
+  const present = log.segments.at(-1);
+  assert(present !== undefined, 'a log has at least one segment');
+  const file = await fileSystem.open(`${WAL_DIRECTORY}/${segmentName(present.number)}`, 'write');
+  try {
+    if (log.hasTail) await file.truncate(present.size);
+    const record = new Uint8Array(log.sealed ? 0 : present.size - log.lastRecordAt);
+    if (record.length > 0) {
+      const size = await file.read(record, log.lastRecordAt);
+      assert(size === record.length, () => `the last record has ${size} of its ${record.length} bytes`);
+      await file.write(record, log.lastRecordAt);
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,295 @@
+/**
+ * The files of the write-ahead log: writes the present segment, begins the next one and removes old ones. What is
+ * written and when is decided in wal.ts; the format is in format.ts.
+ *
+ * A write that makes its file longer also waits for the file system's journal. It takes up to twice as long and wears
+ * the memory card with as many bytes again. So zeros are written ahead for many small records at once, and the records
+ * are then written over them.
+ *
+ * Invariants:
+ * - An append is done when its durable write has returned. Only then does `size` grow.
+ * - A segment begins only when everything in the previous one is durable and nothing stands behind its last record.
+ * - The oldest segments are removed first.
+ */
+
+import { assert } from '../../base/assert.ts';
+import { Writer } from '../../base/bytes.ts';
+import { RUNWAY_BYTES, RUNWAY_RECORD_BYTES_MAX } from '../../base/limits.ts';
+import type { Clock, Entropy } from '../../base/ports.ts';
+import type { HardState, LogEntry } from '../../raft/types.ts';
+import { type FileSystem, isNoSpace, type OpenFile, writeAtomically } from '../fs/file-system.ts';
+import type { StorageCounters } from '../interface.ts';
+import {
+  encodeSegmentHeader,
+  type Place,
+  SALT_BYTES,
+  type SegmentHeader,
+  segmentName,
+  stampRecord,
+  WAL_DIRECTORY,
+  writeRecord,
+} from './format.ts';
+import type { RecoveredLog, SegmentState } from './recovery.ts';
+
+/** How many recent syncs the p99 covers. On an idle server these reach further back in time. */
+const RECENT_SYNCS = 256;
+const PAGE_BYTES = 4_096;
+const ZEROS = new Uint8Array(PAGE_BYTES);
+/** Upper bounds of the fdatasync histogram, in milliseconds. */
+export const SYNC_BUCKETS_MS = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000, Infinity];
+
+/** An entry's place in the log. */
+export interface Position {
+  readonly index: number;
+  readonly term: number;
+}
+
+/** A record without the place up to which the log is durable. WalSegments adds that. */
+export type RecordBody =
+  | {
+      readonly type: 'batch';
+      readonly hardState: HardState | null;
+      readonly entries: readonly LogEntry[];
+    }
+  | { readonly type: 'seal' };
+
+/** Creates a segment. It is durable when this returns. */
+export async function createSegment(
+  fileSystem: FileSystem,
+  entropy: Entropy,
+  header: Omit<SegmentHeader, 'salt' | 'marker'>,
+): Promise<{ readonly header: SegmentHeader; readonly size: number }> {
+  const whole = { ...header, salt: entropy.bytes(SALT_BYTES), marker: entropy.bytes(8) };
+  const bytes = encodeSegmentHeader(whole);
+  const name = segmentName(header.number);
+  await writeAtomically(fileSystem, { directory: WAL_DIRECTORY, name }, (file) => file.write(bytes, 0));
+  return { header: whole, size: bytes.length };
+}
+
+export class WalSegments {
+  readonly #recentSyncs: number[] = [];
+  #syncCount = 0;
+  readonly #fileSystem: FileSystem;
+  readonly #clock: Clock;
+  readonly #entropy: Entropy;
+  readonly #counters: StorageCounters;
+  readonly #segments: SegmentState[];
+  /** Reused for every record, since only one is written at a time. */
+  readonly #writer = new Writer();
+  #header: SegmentHeader;
+  #headerBytes: number;
+  #file: OpenFile | null = null;
+  /** Where the file ends. Between `size` and here there are only zeros. */
+  #fileEnd: number;
+  /** False after the disk was full, until the next segment begins. */
+  #withRunway = true;
+  #proved: Place;
+  #sealed: boolean;
+  #operationSince: number | null = null;
+  /** How long the last record took to become durable. */
+  lastSyncMs = 0;
+
+  constructor(options: {
+    readonly fileSystem: FileSystem;
+    readonly clock: Clock;
+    readonly entropy: Entropy;
+    readonly counters: StorageCounters;
+    readonly log: RecoveredLog;
+  }) {
+    this.#fileSystem = options.fileSystem;
+    this.#clock = options.clock;
+    this.#entropy = options.entropy;
+    this.#counters = options.counters;
+    this.#segments = options.log.segments;
+    this.#header = options.log.header;
+    this.#headerBytes = encodeSegmentHeader(this.#header).length;
+    this.#sealed = options.log.sealed;
+    this.#proved = { segment: this.number, offset: this.size };
+    this.#fileEnd = this.size;
+  }
+
+  get #present(): SegmentState {
+    const present = this.#segments.at(-1);
+    assert(present !== undefined, 'a log has at least one segment');
+    return present;
+  }
+
+  /** The number of the segment that is being written. */
+  get number(): number {
+    return this.#header.number;
+  }
+
+  /** The durable size of the segment that is being written. */
+  get size(): number {
+    return this.#present.size;
+  }
+
+  /** The size of all segments. */
+  get bytes(): number {
+    let bytes = 0;
+    for (const { size } of this.#segments) bytes += size;
+    return bytes;
+  }
+
+  /** True if the segment has no record yet. */
+  get isEmpty(): boolean {
+    return this.size === this.#headerBytes;
+  }
+
+  /** True if the last record marks a clean stop. */
+  get isSealed(): boolean {
+    return this.#sealed;
+  }
+
+  get syncP99Ms(): number {
+    const sorted = [...this.#recentSyncs].sort((a, b) => a - b);
+    return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? 0;
+  }
+
+  get stalledMs(): number {
+    return this.#operationSince === null ? 0 : Math.max(0, this.#clock.now() - this.#operationSince);
+  }
+
+  /**
+   * Appends a record and syncs it. If this throws, part of the record may be on the disk, and `cutBack` must cut it
+   * off.
+   */
+  async append(body: RecordBody): Promise<void> {
+    this.#file ??= await this.#fileSystem.open(`${WAL_DIRECTORY}/${segmentName(this.number)}`, 'write');
+    const file = this.#file;
+    const offset = this.size;
+    writeRecord(this.#writer, this.#header, { ...body, proved: this.#proved });
+    const { size } = this.#writer;
+    await this.#writer.lend(async (record) => {
+      stampRecord(this.#header, offset, record);
+      if (offset + size > this.#fileEnd) await this.#layRunway(file, size);
+      this.#countSync(await this.#timed(() => file.writeDurably(record, offset, this.#fileEnd)));
+      this.#fileEnd = Math.max(this.#fileEnd, offset + size);
+    });
+    this.#counters.writes += 1;
+    this.#sealed = body.type === 'seal';
+    this.#present.size = offset + size;
+    this.#proved = { segment: this.number, offset: this.size };
+  }
+
+  /**
+   * Writes zeros behind the log's end, unless the next record is too large to gain by them. Writes them one page at a
+   * time: if one write brings in many pages, Linux counts all of them as written again whenever a part of them changes.
+   */
+  async #layRunway(file: OpenFile, recordBytes: number): Promise<void> {
+    if (!this.#withRunway || recordBytes > RUNWAY_RECORD_BYTES_MAX) return;
+    const reach = this.size + RUNWAY_BYTES;
+    const end = reach - (reach % PAGE_BYTES);
+    try {
+      await this.#timed(async () => {
+        for (let at = this.size; at < end; ) {
+          const next = Math.min(end, at - (at % PAGE_BYTES) + PAGE_BYTES);
+          await file.write(ZEROS.subarray(0, next - at), at);
+          at = next;
+        }
+        await file.sync();
+      });
+      this.#fileEnd = end;
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      await this.cutBack();
+    }
+  }
+
+  #countSync(milliseconds: number): void {
+    const counters = this.#counters;
+    this.lastSyncMs = milliseconds;
+    counters.syncs += 1;
+    counters.syncMsMax = Math.max(counters.syncMsMax, milliseconds);
+    counters.syncMsSum += milliseconds;
+    this.#recentSyncs[this.#syncCount++ % RECENT_SYNCS] = milliseconds;
+    const bucket = SYNC_BUCKETS_MS.findIndex((bound) => milliseconds <= bound);
+    counters.syncBuckets[bucket] = (counters.syncBuckets[bucket] ?? 0) + 1;
+  }
+
+  async #timed(work: () => Promise<void>): Promise<number> {
+    const since = this.#clock.now();
+    this.#operationSince = since;
+    try {
+      await work();
+    } finally {
+      this.#operationSince = null;
+    }
+    return this.#clock.now() - since;
+  }
+
+  /** Cuts off what was written before the disk turned out to be full. */
+  async cutBack(): Promise<void> {
+    this.#withRunway = false;
+    if (this.#file !== null) await this.#file.truncate(this.size);
+    this.#fileEnd = this.size;
+  }
+
+  /**
+   * Removes the zeros behind the last record, durably. Nothing may stand behind a seal, or behind the last record of a
+   * segment that another follows.
+   */
+  async trim(): Promise<void> {
+    if (this.#file === null || this.#fileEnd === this.size) return;
+    await this.#file.truncate(this.size);
+    await this.#file.sync();
+    this.#fileEnd = this.size;
+  }
+
+  /** Begins the next segment, after the entry `last`. If it throws "no space", nothing has changed. */
+  async begin(last: Position, hardState: HardState): Promise<void> {
+    const number = this.number + 1;
+    const shape = { storageId: this.#header.storageId, number, previousSize: this.size, hardState };
+    let size = 0;
+    let header = this.#header;
+    await this.#timed(async () => {
+      await this.trim();
+      ({ header, size } = await createSegment(this.#fileSystem, this.#entropy, {
+        ...shape,
+        lastIndex: last.index,
+        lastTerm: last.term,
+      }));
+    });
+    const before = this.#file;
+    this.#file = null;
+    this.#header = header;
+    this.#headerBytes = size;
+    this.#fileEnd = size;
+    this.#withRunway = true;
+    this.#sealed = false;
+    this.#segments.push({ number, size, lastIndex: last.index });
+    this.#proved = { segment: number, offset: size };
+    await before?.close();
+  }
+
+  /**
+   * Notes that the present segment now holds entries that replace the log from `lowest` on. The last of them is `last`.
+   */
+  note(lowest: number, last: number): void {
+    this.coverTo(lowest - 1);
+    this.#present.lastIndex = last;
+  }
+
+  /** Notes that no segment holds entries above `index` that are still in force. */
+  coverTo(index: number): void {
+    for (const segment of this.#segments) segment.lastIndex = Math.min(segment.lastIndex, index);
+  }
+
+  /** Removes the segments that hold nothing above `index`, except the present one. */
+  async removeCovered(index: number): Promise<void> {
+    let removed = 0;
+    while (this.#segments.length > 1) {
+      const oldest = this.#segments[0] as SegmentState;
+      if (oldest.lastIndex > index) break;
+      await this.#fileSystem.remove(`${WAL_DIRECTORY}/${segmentName(oldest.number)}`);
+      this.#segments.shift();
+      removed += 1;
+    }
+    if (removed > 0) await this.#fileSystem.syncDirectory(WAL_DIRECTORY);
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close();
+    this.#file = null;
+  }
+}

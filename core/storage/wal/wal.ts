@@ -1,0 +1,375 @@
+/**
+ * Writes the write-ahead log: one queue, one batch at a time, and one durable write for each batch (group commit). The
+ * format and the states after a crash are in format.ts.
+ *
+ * Invariants:
+ * - Batches go to the disk in the order of their writes. The next one begins only after the fdatasync of the previous
+ *   one has returned.
+ * - Each write is reported once, after its fdatasync.
+ * - A batch that meets a full disk is cut off, and written again from memory when there is room.
+ * - Any other failure stops the log for good.
+ */
+
+import { assert } from '../../base/assert.ts';
+import { BATCH_BYTES_MAX } from '../../base/limits.ts';
+import type { Clock, Entropy } from '../../base/ports.ts';
+import type { HardState, LogEntry } from '../../raft/types.ts';
+import { type FileSystem, isNoSpace } from '../fs/file-system.ts';
+import type { Durable, StorageCounters, WriteNumber } from '../interface.ts';
+import { ClosingError, type Space } from '../space.ts';
+import { WalIndex } from './entry-index.ts';
+import { entryBytes, RECORD_PREFIX_BYTES } from './format.ts';
+import { Gathering } from './group-commit.ts';
+import type { RecoveredLog } from './recovery.ts';
+import { type Position, WalSegments } from './segments.ts';
+
+interface Change {
+  readonly hardState?: HardState;
+  readonly entries?: readonly LogEntry[];
+}
+
+interface QueuedWrite {
+  readonly type: 'write';
+  readonly change: Change;
+  readonly bytes: number;
+  readonly durable: Durable;
+}
+
+/** Work that must happen between two batches. It settles its own promise. */
+interface QueuedTask {
+  readonly type: 'task';
+  readonly run: () => Promise<void>;
+  readonly cancel: (error: Error) => void;
+}
+
+export class Wal {
+  readonly #segments: WalSegments;
+  readonly #space: Space;
+  readonly #counters: StorageCounters;
+  readonly #segmentBytes: number;
+  readonly #gathering: Gathering;
+  readonly #onDurable: (durable: Durable) => void;
+  readonly #onFatal: (error: unknown) => void;
+  #hardState: HardState;
+  #queue: (QueuedWrite | QueuedTask)[] = [];
+  #running: Promise<void> | null = null;
+  #writeNumber: WriteNumber = 0;
+  #unpersisted = 0;
+  /** The log's last entry: including queued writes, and the last durable one. */
+  #last: Position;
+  #durableLast: Position;
+  /** Includes queued entries. */
+  #index: WalIndex;
+  /** True if the next write must begin a new segment, because the log begins anew after a snapshot. */
+  #restart: boolean;
+  /**
+   * Writes that wait for a snapshot to become durable: the first one with entries, and all after it. Null if no write
+   * has to wait for a snapshot.
+   */
+  #behind: QueuedWrite[] | null = null;
+  #failed = false;
+
+  constructor(options: {
+    readonly fileSystem: FileSystem;
+    readonly clock: Clock;
+    readonly entropy: Entropy;
+    readonly space: Space;
+    readonly counters: StorageCounters;
+    readonly segmentBytes: number;
+    readonly log: RecoveredLog;
+    readonly snapshot: Position;
+    readonly onDurable: (durable: Durable) => void;
+    readonly onFatal: (error: unknown) => void;
+  }) {
+    this.#segments = new WalSegments(options);
+    this.#space = options.space;
+    this.#counters = options.counters;
+    this.#segmentBytes = options.segmentBytes;
+    this.#gathering = new Gathering(options.clock);
+    this.#onDurable = options.onDurable;
+    this.#onFatal = options.onFatal;
+    const { log, snapshot } = options;
+    this.#hardState = log.hardState;
+    this.#restart = log.restart;
+    const start = log.skipped?.last ?? snapshot;
+    this.#index = new WalIndex(start, log.skipped?.bytes);
+    for (const entry of log.entries) this.#remember(entry);
+    const last = log.entries.at(-1);
+    this.#last = last === undefined ? start : { index: last.index, term: last.term };
+    this.#durableLast = this.#last;
+  }
+
+  get unpersistedBytes(): number {
+    return this.#unpersisted;
+  }
+
+  get logBytes(): number {
+    return this.#index.bytes;
+  }
+
+  get fileBytes(): number {
+    return this.#segments.bytes;
+  }
+
+  /** The number of the segment that is being written. */
+  get segment(): number {
+    return this.#segments.number;
+  }
+
+  /** The 99th percentile of the last fdatasyncs, in milliseconds; 0 if there were none. */
+  get syncP99Ms(): number {
+    return this.#segments.syncP99Ms;
+  }
+
+  get stalledMs(): number {
+    return this.#segments.stalledMs;
+  }
+
+  #remember(entry: LogEntry): void {
+    this.#index.put(entry, entryBytes(entry));
+    this.#last = { index: entry.index, term: entry.term };
+  }
+
+  /** The term of an entry, including queued ones. Null if the log does not have the entry. */
+  termAt(index: number): number | null {
+    return this.#index.termAt(index);
+  }
+
+  write(change: Change): WriteNumber {
+    let bytes = RECORD_PREFIX_BYTES + 32;
+    for (const entry of change.entries ?? []) {
+      this.#remember(entry);
+      bytes += entryBytes(entry);
+    }
+    this.#writeNumber += 1;
+    this.#unpersisted += bytes;
+    const durable = { write: this.#writeNumber, index: this.#last.index, term: this.#last.term };
+    const item = { type: 'write', change, bytes, durable } as const;
+    const stands = this.#behind !== null && (this.#behind.length > 0 || (change.entries ?? []).length > 0);
+    if (stands) this.#behind?.push(item);
+    else this.#enqueue(item);
+    return this.#writeNumber;
+  }
+
+  /**
+   * Runs `work` between two batches, after all writes that were queued before. Rejects with the error that `work`
+   * throws.
+   */
+  #task<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const run = () => work().then(resolve, reject);
+      this.#enqueue({ type: 'task', run, cancel: reject });
+    });
+  }
+
+  #enqueue(item: QueuedWrite | QueuedTask): void {
+    if (this.#failed) {
+      if (item.type === 'task') item.cancel(new Error('the disk has failed before'));
+      return;
+    }
+    this.#queue.push(item);
+    // The write starts at once, so that the disk works while the caller goes on. Waiting would gain nothing, because
+    // the caller hands over everything that it has in one write.
+    this.#running ??= this.#run();
+    this.#gathering.look();
+  }
+
+  #fail(error: unknown): void {
+    if (error instanceof ClosingError) return;
+    this.stop();
+    this.#onFatal(error);
+  }
+
+  /** The disk has failed elsewhere. From now on nothing is written or reported. */
+  stop(): void {
+    this.#failed = true;
+    for (const item of this.#queue) {
+      if (item.type === 'task') item.cancel(new Error('the disk has failed'));
+    }
+  }
+
+  async #run(): Promise<void> {
+    try {
+      while (this.#queue.length > 0 && !this.#failed) await this.#next();
+    } catch (error) {
+      this.#fail(error);
+    } finally {
+      // This happens in the same turn as the last look at the queue, so that no write can be missed.
+      this.#running = null;
+    }
+  }
+
+  /** Does the first task in the queue, or writes as many writes as fit a batch. */
+  async #next(): Promise<void> {
+    const first = this.#queue[0] as QueuedWrite | QueuedTask;
+    if (first.type === 'task') {
+      this.#queue.shift();
+      return first.run();
+    }
+    while (!this.#isGathered()) await this.#gathering.wait();
+    if (this.#failed) return;
+    let count = 0;
+    let bytes = 0;
+    for (const item of this.#queue) {
+      if (item.type === 'task' || (count > 0 && bytes + item.bytes > BATCH_BYTES_MAX)) break;
+      count += 1;
+      bytes += item.bytes;
+    }
+    await this.#commit(this.#queue.slice(0, count) as QueuedWrite[], bytes);
+    if (this.#failed) return;
+    const written = this.#queue.splice(0, count);
+    const { lastSyncMs } = this.#segments;
+    const waiting = entriesIn(this.#queue);
+    this.#gathering.synced({ written: entriesIn(written), waiting, syncMs: lastSyncMs });
+    this.#unpersisted -= bytes;
+    this.#onDurable({ write: first.durable.write + count - 1, ...this.#durableLast });
+  }
+
+  /** A term or a vote alone never waits: an election depends on it. Neither does a task. */
+  #isGathered(): boolean {
+    const isUrgent = (item: QueuedWrite | QueuedTask): boolean => entriesIn([item]) === 0;
+    return this.#failed || this.#gathering.isComplete(entriesIn(this.#queue)) || this.#queue.some(isUrgent);
+  }
+
+  async #commit(batch: readonly QueuedWrite[], bytes: number): Promise<void> {
+    let hardState: HardState | null = null;
+    const entries: LogEntry[] = [];
+    for (const { change } of batch) {
+      if (change.hardState !== undefined) hardState = change.hardState;
+      if (change.entries !== undefined) for (const entry of change.entries) entries.push(entry);
+    }
+    await this.#withRoom(bytes, async () => {
+      // This is checked again at each try: an earlier try may have begun the new segment and then met a full disk.
+      const isFull = !this.#segments.isEmpty && this.#segments.size + bytes > this.#segmentBytes;
+      if (this.#restart || isFull) await this.#nextSegment();
+      await this.#segments.append({ type: 'batch', hardState, entries });
+    });
+    if (hardState !== null) this.#hardState = hardState;
+    const last = batch.at(-1)?.durable;
+    assert(last !== undefined, 'a batch holds at least one write');
+    this.#durableLast = { index: last.index, term: last.term };
+    let lowest = Infinity;
+    for (const entry of entries) lowest = Math.min(lowest, entry.index);
+    if (entries.length > 0) this.#segments.note(lowest, last.index);
+    this.#space.refresh();
+  }
+
+  /** Runs `work` until it does not meet a full disk. Frees ballast first, then waits for room. */
+  async #withRoom(bytes: number, work: () => Promise<void>): Promise<void> {
+    for (;;) {
+      try {
+        await work();
+        return;
+      } catch (error) {
+        if (!isNoSpace(error)) throw error;
+        this.#counters.noSpace += 1;
+        // The part of the batch that was written is cut off first.
+        await this.#segments.cutBack();
+        if (!(await this.#space.makeRoom(bytes))) await this.#space.waitForRoom(bytes);
+      }
+    }
+  }
+
+  async #nextSegment(): Promise<void> {
+    await this.#segments.begin(this.#durableLast, this.#hardState);
+    this.#restart = false;
+  }
+
+  /**
+   * Begins a new segment unless the present one is empty, so that a snapshot can replace the old ones. Returns false if
+   * there is no room.
+   */
+  rotate(): Promise<boolean> {
+    return this.#task(async () => {
+      if (this.#segments.isEmpty) return true;
+      for (;;) {
+        try {
+          await this.#nextSegment();
+          return true;
+        } catch (error) {
+          if (!isNoSpace(error)) {
+            this.#fail(error);
+            throw error;
+          }
+          this.#counters.noSpace += 1;
+          if (!(await this.#space.makeRoom(0))) return false;
+        }
+      }
+    });
+  }
+
+  /**
+   * Begins the log anew after the snapshot at `position`, because the log does not reach it or has another term there.
+   * This takes effect once `durable` resolves, which says that the snapshot is durable.
+   *
+   * New entries wait for that. A new term or vote waits only if an entry was queued before it: a large snapshot takes
+   * long on a memory card, a full disk may stay full for any time, and meanwhile the other servers may need this voter.
+   */
+  async restartAfter(position: Position, durable: Promise<void>): Promise<void> {
+    this.#index = new WalIndex(position);
+    const behind: QueuedWrite[] = [];
+    this.#behind = behind;
+    try {
+      await durable;
+    } catch (error) {
+      // The waiting writes build on the snapshot, so they can never be written.
+      this.stop();
+      throw error;
+    }
+    if (behind.length === 0) this.#last = position;
+    const restarted = this.#task(async () => {
+      this.#durableLast = position;
+      await this.#withRoom(0, () => this.#nextSegment());
+      this.#segments.coverTo(position.index);
+    });
+    this.#behind = null;
+    for (const item of behind) this.#enqueue(item);
+    return restarted;
+  }
+
+  /** A durable snapshot covers the log up to `position`, and the log has that entry. Drops the entries up to there. */
+  forget(position: Position): void {
+    assert(
+      this.termAt(position.index) === position.term,
+      () => `the log has another term at ${position.index}`,
+    );
+    this.#index.forget(position);
+  }
+
+  /** Removes segments that hold nothing above `index`, the oldest first. */
+  removeCovered(index: number): Promise<void> {
+    return this.#segments.removeCovered(index);
+  }
+
+  /** Writes everything that is queued and, if `seal` is set, the mark of a clean stop. No write may follow. */
+  async close(options: { readonly seal: boolean }): Promise<void> {
+    while (this.#running !== null) await this.#running;
+    try {
+      const isClean = !this.#failed && this.#queue.length === 0;
+      if (options.seal && isClean && !this.#segments.isSealed) await this.#seal();
+    } finally {
+      await this.#segments.close();
+    }
+  }
+
+  async #seal(): Promise<void> {
+    for (;;) {
+      try {
+        if (this.#restart) await this.#nextSegment();
+        await this.#segments.append({ type: 'seal' });
+        return await this.#segments.trim();
+      } catch (error) {
+        if (!isNoSpace(error)) throw error;
+        await this.#segments.cutBack();
+        // Without the mark, the next start only does not know that the stop was clean.
+        if (!(await this.#space.makeRoom(0))) return;
+      }
+    }
+  }
+}
+
+function entriesIn(items: readonly (QueuedWrite | QueuedTask)[]): number {
+  let count = 0;
+  for (const item of items) if (item.type === 'write') count += item.change.entries?.length ?? 0;
+  return count;
+}

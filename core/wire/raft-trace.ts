@@ -1,0 +1,146 @@
+/**
+ * What a server has noted of its part in Raft, so that a person can watch an election afterwards: the types, and their
+ * bytes within the answer to `raft-notes`. server/replica/trace-buffer.ts says what is noted.
+ *
+ *   page := startedAtMs float, nowMs float, next varint, skipped bool, more bool, list of notes
+ *   note := type u8, atMs float, term varint, then
+ *           for a state: role u8, leader text, votedFor text
+ *           for a message: message u8, peer text, first varint, last varint
+ *
+ * Invariant: a note holds names of servers and numbers, never what clients store.
+ */
+
+import type { Reader, Writer } from '../base/bytes.ts';
+import { DECODED_NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
+import type { Role } from '../raft/interface.ts';
+import type { RaftBody, RaftMessage } from '../raft/messages.ts';
+import { readFloat, writeFloat } from './status-codec.ts';
+
+/** A message in a few numbers, by which its sender's note and its receiver's note find each other. */
+export interface Brief {
+  readonly message: RaftBody['type'];
+  readonly term: number;
+  /**
+   * The range of entries that the message brings or lacks, [first, last]. A message with one number has it in both: a
+   * heartbeat's round, a log's index, or 1 for a vote that is granted.
+   */
+  readonly first: number;
+  readonly last: number;
+}
+
+export interface MessageNote extends Brief {
+  readonly type: 'sent' | 'received';
+  readonly atMs: number;
+  readonly peer: string;
+}
+
+export interface StateNote {
+  readonly type: 'state';
+  readonly atMs: number;
+  readonly term: number;
+  readonly role: Role;
+  /** '' if the server knows no leader. */
+  readonly leader: string;
+  /** '' if the server has not voted in this term. */
+  readonly votedFor: string;
+}
+
+export type RaftNote = MessageNote | StateNote;
+
+/** Some notes of one server, the oldest first. All times are of the server's monotonic clock. */
+export interface RaftNotes {
+  /** A server that has started again has another time here, and counts its notes anew. */
+  readonly startedAtMs: number;
+  readonly nowMs: number;
+  /** The `since` of the next request. */
+  readonly next: number;
+  /** True if the server no longer has the first notes that were asked for. */
+  readonly skipped: boolean;
+  readonly more: boolean;
+  readonly notes: readonly RaftNote[];
+}
+
+function numberOf(body: RaftBody): number {
+  switch (body.type) {
+    case 'pre-vote':
+    case 'vote':
+      return body.lastIndex;
+    case 'pre-vote-reply':
+    case 'vote-reply':
+      return body.granted ? 1 : 0;
+    case 'heartbeat':
+    case 'heartbeat-reply':
+      return body.round;
+    case 'append-reply':
+      return body.durableIndex;
+    case 'append-conflict':
+      return body.previousIndex;
+    case 'transfer':
+      return body.number;
+    default:
+      return 0;
+  }
+}
+
+export function briefOf({ body, term }: RaftMessage): Brief {
+  const message = body.type;
+  if (body.type === 'append-gap') return { message, term, first: body.from, last: body.to };
+  if (body.type === 'append')
+    return { message, term, first: body.previousIndex + 1, last: body.previousIndex + body.entries.length };
+  const number = numberOf(body);
+  return { message, term, first: number, last: number };
+}
+
+const TYPES = ['state', 'sent', 'received'] as const;
+const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
+/** A message's place here is its tag. */
+export const NOTED_MESSAGES: readonly RaftBody['type'][] = [
+  'pre-vote',
+  'pre-vote-reply',
+  'vote',
+  'vote-reply',
+  'append',
+  'append-reply',
+  'append-gap',
+  'append-conflict',
+  'heartbeat',
+  'heartbeat-reply',
+  'transfer',
+  'newer-term',
+];
+
+export function encodeRaftNotes(writer: Writer, page: RaftNotes): void {
+  writeFloat(writer, page.startedAtMs);
+  writeFloat(writer, page.nowMs);
+  writer.varint(page.next).bool(page.skipped).bool(page.more);
+  writer.list(page.notes, (note) => {
+    writeFloat(writer.u8(TYPES.indexOf(note.type)), note.atMs);
+    writer.varint(note.term);
+    if (note.type === 'state') writer.u8(ROLES.indexOf(note.role)).text(note.leader).text(note.votedFor);
+    else writer.u8(NOTED_MESSAGES.indexOf(note.message)).text(note.peer).varint(note.first).varint(note.last);
+  });
+}
+
+function decodeNote(reader: Reader): RaftNote {
+  const name = (): string => reader.text(DECODED_NAME_BYTES_MAX);
+  const type = TYPES[reader.u8()] ?? reader.fail('unknown note');
+  const atMs = readFloat(reader);
+  const term = reader.varint();
+  if (type === 'state') {
+    const role = ROLES[reader.u8()] ?? reader.fail('unknown role');
+    return { type, atMs, term, role, leader: name(), votedFor: name() };
+  }
+  const message = NOTED_MESSAGES[reader.u8()] ?? reader.fail('unknown message');
+  return { type, atMs, term, message, peer: name(), first: reader.varint(), last: reader.varint() };
+}
+
+export function decodeRaftNotes(reader: Reader): RaftNotes {
+  return {
+    startedAtMs: readFloat(reader),
+    nowMs: readFloat(reader),
+    next: reader.varint(),
+    skipped: reader.bool(),
+    more: reader.bool(),
+    notes: reader.list(PAGE_RECORDS_MAX, () => decodeNote(reader)),
+  };
+}

@@ -1,0 +1,157 @@
+/** What a gateway says about itself, without an API token: its index, its description, its Python client, its health. */
+
+import { readFileSync } from 'node:fs';
+import type { Call } from './call.ts';
+import type { Reply } from './messages.ts';
+import { contentTypeOf } from './negotiation.ts';
+import type { Numbers } from './numbers.ts';
+import { openApi } from './openapi.ts';
+import { problem, problemTable } from './problem.ts';
+import { type Form, json, type Route } from './route.ts';
+import { Description, Index, ProblemTable, Readiness, Status, Text } from './schemas.ts';
+
+/** A bundle has the text of bramble.py in place of this name (deploy/build/bundle.ts). */
+declare const BRAMBLE_PY: string | undefined;
+
+/** Longer than an election, and shorter than the timeouts of load balancers' checks. */
+const READY_MS_MAX = 1_500;
+
+export interface AboutOptions {
+  readonly version: string;
+  readonly isOpen: boolean;
+  readonly numbers: Numbers;
+}
+
+const PYTHON = { type: 'text/x-python' };
+
+function pythonClient(version: string): Reply {
+  const text =
+    typeof BRAMBLE_PY === 'string'
+      ? BRAMBLE_PY
+      : readFileSync(new URL('../agent/gateway/bramble.py', import.meta.url), 'utf8');
+  const body = text.replace(/^__version__ = .*$/m, `__version__ = ${JSON.stringify(version)}`);
+  return { status: 200, headers: { 'content-type': contentTypeOf(PYTHON) }, body };
+}
+
+const PAGE: Form = { word: 'html', type: 'text/html', help: 'a page for a browser' };
+
+function index(call: Call, routes: readonly Route[], version: string): Reply {
+  // Relative, so that they are right below a proxy's path too.
+  const linked = routes.filter(({ method, path }) => method === 'GET' && /^\/[^{]+$/.test(path));
+  if (call.form() !== PAGE) {
+    const links = Object.fromEntries(linked.map(({ id, path }) => [id, path.slice(1)]));
+    return json(Index, { name: 'bramble gateway', version, links });
+  }
+  const rows = routes.map((route) => {
+    const path = route.path.replace('+', '');
+    const target = linked.includes(route) ? `<a href="${path.slice(1)}">${path}</a>` : path;
+    return `<tr><td>${route.method}<td><code>${target}</code><td>${route.summary}`;
+  });
+  const body = `<!doctype html>
+<html lang="en"><meta name="viewport" content="width=device-width"><title>bramble gateway</title>
+<h1>bramble gateway ${version}</h1>
+<p>Locks, append-only logs and keys over HTTP.
+<table cellpadding="4">
+${rows.join('\n')}
+</table>
+`;
+  return { status: 200, headers: { 'content-type': contentTypeOf(PAGE) }, body };
+}
+
+/** Concurrent checks share one read, so that clients without an API token cannot load the servers. */
+function readiness(): Route['run'] {
+  let reading: Promise<boolean> | null = null;
+  return async ({ client, parts }) => {
+    reading ??= client.kv
+      .get('ready')
+      .then(
+        () => true,
+        () => false,
+      )
+      .finally(() => {
+        reading = null;
+      });
+    const late = Promise.withResolvers<boolean>();
+    const timer = parts.clock.after(READY_MS_MAX, () => late.resolve(false));
+    const ready = await Promise.race([reading, late.promise]);
+    timer.cancel();
+    if (!ready) throw problem('unreachable', 'No leader responds to this gateway');
+    return json(Readiness, { ready });
+  };
+}
+
+const FREE = { method: 'GET', right: null, parameters: [] } as const;
+
+/** `others`: the rest of the table. */
+export function aboutRoutes(
+  others: readonly Route[],
+  { version, isOpen, numbers }: AboutOptions,
+): readonly Route[] {
+  let description: Reply | null = null;
+  const routes: readonly Route[] = [
+    {
+      ...FREE,
+      id: 'getIndex',
+      path: '/',
+      summary: 'List the routes',
+      details: 'A browser gets a page.',
+      forms: [{ word: 'json', type: 'application/json', help: 'links by operation', schema: Index }, PAGE],
+      hasFallbackForm: true,
+      responses: { 200: { help: 'The index' } },
+      run: async (call) => index(call, [...others, ...routes], version),
+    },
+    {
+      ...FREE,
+      id: 'getDescription',
+      path: '/v1/openapi.json',
+      summary: 'Describe the gateway in OpenAPI 3.1',
+      details: 'The description derives from the schemas that validate requests.',
+      responses: { 200: { help: 'The description', schema: Description } },
+      run: async () =>
+        (description ??= json(Description, openApi([...others, ...routes], { version, isOpen }))),
+    },
+    {
+      ...FREE,
+      id: 'getPythonClient',
+      path: '/v1/bramble.py',
+      summary: 'Get the Python client',
+      details: 'One file without dependencies, of the version that fits this gateway.',
+      responses: { 200: { help: 'The file', ...PYTHON, schema: Text } },
+      run: async () => pythonClient(version),
+    },
+    {
+      ...FREE,
+      id: 'listProblems',
+      path: '/v1/problems',
+      summary: 'List the reasons that errors can have',
+      details: 'The `type` of each problem leads here.',
+      responses: { 200: { help: 'The reasons of the gateway and of the servers', schema: ProblemTable } },
+      run: async () => json(ProblemTable, problemTable()),
+    },
+    ...healthRoutes(version, numbers),
+  ];
+  return routes;
+}
+
+function healthRoutes(version: string, numbers: Numbers): readonly Route[] {
+  return [
+    {
+      ...FREE,
+      id: 'getStatus',
+      path: '/v1/status',
+      summary: 'Check that the gateway runs',
+      details: 'It responds also while no server does. The counters begin at its start.',
+      responses: { 200: { help: 'Its version and its counters', schema: Status } },
+      run: async () => json(Status, { version, numbers: numbers.all() }),
+    },
+    {
+      ...FREE,
+      id: 'getReadiness',
+      path: '/v1/ready',
+      summary: 'Check that the gateway reaches a leader',
+      details: 'For load balancers. 503 unless a leader with a majority responds within 1.5 seconds.',
+      responses: { 200: { help: 'The gateway is ready', schema: Readiness } },
+      run: readiness(),
+    },
+  ];
+}

@@ -1,0 +1,106 @@
+/** Transactions over HTTP, and the client ids that make any write safe to retry. */
+
+import { CODES, type Write } from 'bramble';
+import type * as z from 'zod';
+import { BATCH_WRITES_MAX, parseJson } from '../core/cli/index.ts';
+import { checkRight } from './access.ts';
+import type { Call } from './call.ts';
+import { checkCharset } from './headers.ts';
+import { checkSummand } from './keys.ts';
+import type { Reply } from './messages.ts';
+import { ownerOf, WRITE, writeOptionsOf } from './parameters.ts';
+import { badRequest, refused } from './problem.ts';
+import { json, type Route } from './route.ts';
+import { IssuedClientId, Results, validate, WRITES, type Write as WriteSchema, Writes } from './schemas.ts';
+
+/** Larger than what the servers take in one transaction, with its quotes and base64. */
+const BODY_BYTES_MAX = 4 * 1_048_576;
+
+const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
+
+/** Selects the schema by the operation's kind, so that an error names a field and not five alternatives. */
+function writeOf(call: Call, given: unknown, at: number): Write {
+  const what = `Write ${at + 1}`;
+  const fields = typeof given === 'object' && given !== null ? given : {};
+  const kind = KINDS.find((one) => one in fields);
+  if (kind === undefined) throw badRequest(`${what} must be an object with one of ${KINDS.join(', ')}`);
+  const write = validate<z.output<typeof WriteSchema>>(WRITES[kind], given, what);
+  call.reach(Reflect.get(write, kind));
+  if ('add' in write) checkSummand(call, write.by ?? 1);
+  if ('cas' in write && write.expect !== null)
+    checkRight(call.holder, 'read', ', so it cannot compare values');
+  if (!('append' in write)) return write;
+  const { append, data, encoding } = write;
+  if (data === '') throw sizeRefusal(`${what}: a record has at least 1 byte`);
+  return { append, data: encoding === undefined ? data : fromBase64(data, what) };
+}
+
+/** The servers' reason for a wrong size would give 413, which is for content with too many bytes. */
+export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-size', detail, 400);
+
+/** Takes both alphabets, with or without padding and line breaks. Node would skip whatever else it finds. */
+function fromBase64(text: string, what: string): Buffer {
+  const bytes = Buffer.from(text, 'base64');
+  const digits = text
+    .replace(/\s/g, '')
+    .replace(/={1,2}$/, '')
+    .replaceAll('+', '-')
+    .replaceAll('/', '_');
+  if (bytes.length > 0 && bytes.toString('base64url') === digits) return bytes;
+  throw badRequest(`${what}: data is not valid base64`);
+}
+
+function jsonOf({ request, body }: Call): unknown {
+  checkCharset(request.headers, body);
+  try {
+    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body));
+  } catch (error) {
+    throw badRequest(`The body is not valid JSON in UTF-8: ${(error as Error).message}`);
+  }
+}
+
+async function writeAll(call: Call): Promise<Reply> {
+  const given = jsonOf(call);
+  if (!Array.isArray(given)) throw badRequest('The body must be a JSON array of writes');
+  if (given.length === 0 || given.length > BATCH_WRITES_MAX) {
+    throw sizeRefusal(`A transaction has 1 to ${BATCH_WRITES_MAX} writes, not ${given.length}`);
+  }
+  const writes = given.map((one, at) => writeOf(call, one, at));
+  const { results } = await call.client.write(writes, writeOptionsOf(call));
+  const isHidden = (at: number): boolean => !call.may('read') && 'add' in (writes[at] as Write);
+  return json(Results, { results: results.map((result, at) => (isHidden(at) ? null : result)) });
+}
+
+async function newClient(call: Call): Promise<Reply> {
+  const clientId = await call.client.newClientId({ sender: ownerOf(call) });
+  return json(IssuedClientId, { clientId }, { status: 201 });
+}
+
+export const BATCH_ROUTES: readonly Route[] = [
+  {
+    id: 'write',
+    method: 'POST',
+    path: '/v1/writes',
+    summary: 'Run a transaction: several writes, all or none',
+    details:
+      'The writes run in their order and have at most 1 MiB together. If one is refused, none is made.',
+    right: 'write',
+    parameters: WRITE,
+    body: { help: 'The writes', bytesMax: BODY_BYTES_MAX, content: { 'application/json': Writes } },
+    responses: { 200: { help: 'The result of each write', schema: Results } },
+    run: writeAll,
+  },
+  {
+    id: 'createClientId',
+    method: 'POST',
+    path: '/v1/clients',
+    summary: 'Get a client id, to number writes with',
+    details:
+      'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it. Needs cluster version 5.',
+    right: 'write',
+    parameters: [],
+    isRepeatable: true,
+    responses: { 201: { help: 'The id', schema: IssuedClientId } },
+    run: newClient,
+  },
+];

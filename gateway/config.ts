@@ -1,0 +1,100 @@
+/** The configuration of `bramble gateway`, read from its flags. A wrong value ends the gateway with exit code 78. */
+
+import { readFileSync } from 'node:fs';
+import {
+  ADDRESS_FORM,
+  badConfiguration,
+  type Context,
+  fromFolder,
+  parseAddress,
+  readInsecure,
+} from '../core/cli/index.ts';
+import type { Certificate } from './server.ts';
+
+export interface GatewayConfig {
+  readonly host: string;
+  /** 0: the system chooses. */
+  readonly port: number;
+  readonly servers: readonly string[];
+  /** Null: the servers have no key. */
+  readonly keyFile: string | null;
+  readonly timeoutMs: number;
+  /** Null: no token is needed. */
+  readonly tokensFile: string | null;
+  readonly certificate: CertificateFiles | null;
+  /** Further host names by which browsers may reach the gateway. */
+  readonly hostNames: readonly string[];
+  /** The origins of other web pages that may use the gateway, as browsers send them; `*`: all. */
+  readonly allowedOrigins: readonly string[];
+}
+
+export interface CertificateFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+export function readCertificate({ certFile, keyFile }: CertificateFiles): Certificate {
+  const read = (file: string): string => {
+    try {
+      return readFileSync(file, 'utf8');
+    } catch (error) {
+      throw badConfiguration(`Cannot read the certificate: ${(error as Error).message}`);
+    }
+  };
+  return { cert: read(certFile), key: read(keyFile) };
+}
+
+export function readGatewayConfig({ settings, folder }: Context): GatewayConfig {
+  const file = (flag: string): string | null => {
+    const path = settings.text(flag);
+    return path === null ? null : fromFolder(folder, path);
+  };
+  const address = (flag: string, text: string, options = {}): string => {
+    const parsed = parseAddress(text, options);
+    if (parsed !== null) return parsed;
+    throw badConfiguration(`--${flag} has ${JSON.stringify(text)}; it must be ${ADDRESS_FORM}`);
+  };
+  const listen = address('listen', settings.text('listen') as string, { anyPort: true });
+  const insecure = readInsecure(settings);
+  const tokensFile = file('tokens');
+  const isOpen = settings.switch('open');
+  if (tokensFile !== null && isOpen) {
+    throw badConfiguration('--tokens and --open contradict each other: with --open no token is needed');
+  }
+  if (tokensFile === null && !isOpen && !insecure) {
+    throw badConfiguration(
+      'Nothing says who may use this gateway: give --tokens FILE (bramble gateway token makes one), or --open for all who reach it',
+    );
+  }
+  const certFile = file('tls-cert');
+  const tlsKeyFile = file('tls-key');
+  if ((certFile === null) !== (tlsKeyFile === null)) {
+    throw badConfiguration('A certificate needs both --tls-cert and --tls-key');
+  }
+  const timeoutMs = settings.number('timeout') as number;
+  if (timeoutMs < 1) throw badConfiguration('--timeout must be at least 1ms');
+  return {
+    host: listen.slice(0, listen.lastIndexOf(':')).replace(/^\[|\]$/g, ''),
+    port: Number(listen.slice(listen.lastIndexOf(':') + 1)),
+    servers: (settings.list('servers') as readonly string[]).map((one) => address('servers', one)),
+    keyFile: insecure ? null : file('key-file'),
+    timeoutMs,
+    tokensFile,
+    certificate: certFile === null || tlsKeyFile === null ? null : { certFile, keyFile: tlsKeyFile },
+    hostNames: settings.list('host-names') ?? [],
+    allowedOrigins: (settings.list('allow-origin') ?? []).map((one) => originOf(one, tokensFile !== null)),
+  };
+}
+
+function originOf(text: string, hasTokens: boolean): string {
+  if (text === '*') {
+    if (hasTokens) return text;
+    throw badConfiguration('--allow-origin * needs --tokens: otherwise every web page could read and write');
+  }
+  if (/^[a-z][a-z0-9+.-]*:\/\/[^/?#@*\s]+\/?$/i.test(text) && URL.canParse(text)) {
+    const { protocol, host } = new URL(text);
+    return `${protocol}//${host}`;
+  }
+  const form = 'a scheme, a host and an optional port, such as https://app.example:8443';
+  throw badConfiguration(`--allow-origin has ${JSON.stringify(text)}; it must be ${form}`);
+}

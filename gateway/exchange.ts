@@ -1,0 +1,236 @@
+/**
+ * One request on the wire and its response.
+ *
+ * Invariants:
+ * - A handler runs only after the whole request has arrived, and never after the client was told that it was unreadable.
+ * - A download that breaks off shows as broken, also over HTTP/1.0.
+ */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Clock } from 'bramble';
+import { readBody } from '../agent/http/listener.ts';
+import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
+import { Outlet, ReaderGone, type SlowReaders } from './outlet.ts';
+import { badRequest, Problem, problem } from './problem.ts';
+import { shown } from './schemas.ts';
+
+const BODIES_BYTES_MAX = 64 * 1_048_576;
+const REPLY_MS_MAX = 60_000;
+/** A download is written in pieces of at least this size. One that is smaller is sent whole. */
+const PIECE_BYTES = 65_536;
+/** A closed socket responds to the first write with a reset, which fails the second. */
+const PROBES_AFTER_MS = [0, 200];
+const GONE = new ReaderGone();
+
+/** A browser neither guesses another type nor stores the response. */
+const COMMON_HEADERS = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' };
+
+/** What the exchanges of one server share. */
+export interface Shared {
+  readonly clock: Clock;
+  readonly slow: SlowReaders;
+  /** The bytes of all request bodies that are being read. */
+  bodiesBytes: number;
+}
+
+export class Exchange {
+  readonly #request: IncomingMessage;
+  readonly #response: ServerResponse;
+  readonly #shared: Shared;
+  readonly #headers: Headers;
+  readonly #over = new AbortController();
+  readonly #halfClosed = new AbortController();
+  #hasBegun = false;
+
+  /** `headers`: for the response, whatever it is. */
+  constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, headers: Headers) {
+    this.#request = request;
+    this.#response = response;
+    this.#shared = shared;
+    this.#headers = headers;
+    const { socket } = request;
+    const onEnd = (): void => this.#halfClosed.abort(GONE);
+    if (socket.readableEnded) onEnd();
+    socket.once('end', onEnd);
+    response.on('close', () => {
+      socket.off('end', onEnd);
+      const { code = '' } = (socket.errored ?? {}) as NodeJS.ErrnoException;
+      this.#over.abort(/TIMEDOUT|UNREACH/.test(code) ? new ReaderGone(true) : GONE);
+    });
+  }
+
+  get isGone(): boolean {
+    return this.#response.destroyed;
+  }
+
+  /**
+   * The connection has bytes that are no HTTP, such as the rest of a body that is longer than its Content-Length.
+   * Returns false if the request has already had its effect or its response.
+   */
+  withdraw(reason: Problem): boolean {
+    if (!this.#hasBegun && !this.#response.headersSent) {
+      this.#over.abort(reason);
+      return true;
+    }
+    const { socket } = this.#request;
+    this.#response.shouldKeepAlive = false;
+    this.#response.on('close', () => socket.destroySoon());
+    return false;
+  }
+
+  /** Throws a Problem if the head breaks a rule of HTTP. */
+  request(): Request {
+    const { method = 'GET', headers, headersDistinct, url = '/', socket } = this.#request;
+    checkHead(this.#request);
+    // RFC 9112, section 3.2.2: a target may name the host as well, and then overrides the header.
+    const absolute = /^https?:\/\/([^/?#]*)(.*)$/i.exec(url);
+    const [path, ...query] = (absolute?.[2] ?? url).split('?');
+    return {
+      method,
+      path: path || '/',
+      query: query.join('?'),
+      headers,
+      repeated: Object.keys(headersDistinct).filter((name) => headersDistinct[name]?.length !== 1),
+      host: absolute?.[1] ?? headers.host ?? null,
+      peer: socket.remoteAddress ?? '',
+      signal: this.#over.signal,
+      halfClosed: this.#halfClosed.signal,
+      cancel: (reason) => this.#over.abort(reason),
+      body: (bytesMax) => this.#readBody(bytesMax),
+    };
+  }
+
+  async #readBody(bytesMax: number): Promise<Buffer | null> {
+    const { headers, httpVersion } = this.#request;
+    if (Number(headers['content-length'] ?? 0) > bytesMax) return null;
+    // Only now, so that a client does not upload what its head already rules out.
+    if (headers.expect !== undefined && httpVersion !== '1.0') this.#response.writeContinue();
+    let size = 0;
+    const refuse = (partBytes: number): Error | null => {
+      size += partBytes;
+      this.#shared.bodiesBytes += partBytes;
+      const isOver = size > bytesMax || this.#shared.bodiesBytes > BODIES_BYTES_MAX;
+      return isOver ? problem('too-busy', 'Too many large requests are in flight') : null;
+    };
+    try {
+      const body = await readBody(this.#request, refuse, badRequest);
+      this.#over.signal.throwIfAborted();
+      this.#hasBegun = true;
+      return body;
+    } catch (error) {
+      if (size > bytesMax) return null;
+      throw error;
+    } finally {
+      this.#shared.bodiesBytes -= size;
+    }
+  }
+
+  #writeHead(status: number, headers: Headers): void {
+    const vary = [this.#headers.vary ?? [], headers.vary ?? []].flat().join(', ');
+    const all = { ...COMMON_HEADERS, ...this.#headers, ...headers, ...(vary && { vary }) };
+    this.#response.writeHead(status, all);
+  }
+
+  reply({ status, headers = {}, body = '' }: Reply): void {
+    const response = this.#response;
+    if (response.destroyed) return;
+    const isEmpty = status === 204 || status === 304;
+    const length: Headers = isEmpty ? {} : { 'content-length': String(Buffer.byteLength(body)) };
+    // If a body was refused before its end, the rest of it would be taken for the next request.
+    const close: Headers = this.#request.complete ? {} : { connection: 'close' };
+    this.#writeHead(status, { ...headers, ...length, ...close });
+    const late = this.#shared.clock.after(REPLY_MS_MAX, () => response.destroy());
+    response.on('close', () => late.cancel());
+    response.end(this.#request.method === 'HEAD' || isEmpty ? undefined : body);
+  }
+
+  /**
+   * Reads the beginning of a download, so that an early error has its status. HTTP/1.0 has no chunks, and there the end
+   * of the connection looks like the end of the body. So the whole download is read once to learn its length.
+   */
+  async prepare(download: Download): Promise<Reply | Stream> {
+    const { headers } = download;
+    let pieces = joined(download.pieces());
+    const first = (await pieces.next()).value ?? Buffer.alloc(0);
+    if (first.length < PIECE_BYTES) return { status: 200, headers, body: first };
+    const sending = (more: Headers, start: readonly Uint8Array[]): Stream => ({
+      headers: { ...headers, ...more },
+      filler: '',
+      async stream(outlet) {
+        for (const piece of start) await outlet.write(piece);
+        for await (const piece of pieces) await outlet.write(piece);
+      },
+    });
+    if (this.#request.httpVersion !== '1.0') return sending({}, [first]);
+    let length = first.length;
+    for await (const piece of pieces) length += piece.length;
+    pieces = joined(download.pieces());
+    return sending({ 'content-length': String(length) }, []);
+  }
+
+  /** Rejects if the stream fails while its reader is there. */
+  async stream(stream: Stream, onHolding: () => void): Promise<void> {
+    const response = this.#response;
+    // nginx would keep the pieces until it has many of them.
+    this.#writeHead(200, { 'x-accel-buffering': 'no', ...stream.headers });
+    if (this.#request.method === 'HEAD') return void response.end();
+    response.flushHeaders();
+    const outlet = new Outlet(response, this.#shared.clock, this.#shared.slow, onHolding);
+    whenAborted(this.#over.signal, () => outlet.end(this.#over.signal.reason));
+    whenAborted(this.#halfClosed.signal, () => this.#afterHalfClose(stream, outlet));
+    try {
+      await stream.stream(outlet);
+      response.end();
+    } catch (error) {
+      const wasRead = !outlet.signal.aborted;
+      outlet.destroy();
+      if (wasRead) throw error;
+    } finally {
+      // A cancelled stream does not wait for a reader that takes nothing.
+      if (outlet.signal.reason instanceof Problem) this.#shared.clock.after(1_000, () => this.#cutOff());
+    }
+  }
+
+  #cutOff(): void {
+    if (!this.#response.writableFinished) this.#response.destroy();
+  }
+
+  #afterHalfClose({ filler }: Stream, outlet: Outlet): void {
+    const { clock } = this.#shared;
+    if (filler === undefined) outlet.end();
+    else if (filler !== '') for (const ms of PROBES_AFTER_MS) clock.after(ms, () => outlet.tell(filler));
+  }
+}
+
+function whenAborted(signal: AbortSignal, run: () => void): void {
+  if (signal.aborted) run();
+  else signal.addEventListener('abort', run, { once: true });
+}
+
+function checkHead({ headers, httpVersion, url = '' }: IncomingMessage): void {
+  const { host, expect, 'transfer-encoding': coding } = headers;
+  if (host === undefined && httpVersion === '1.1')
+    throw badRequest('An HTTP/1.1 request needs a Host header');
+  if (url.includes('#')) throw badRequest('The request target has a fragment; write # as %23');
+  if (expect !== undefined && expect.toLowerCase() !== '100-continue') {
+    throw problem('expectation-failed', `Expect is ${shown(expect)}; only 100-continue is supported`);
+  }
+  if (coding !== undefined && coding.toLowerCase() !== 'chunked') {
+    throw problem('not-supported', `Transfer-Encoding is ${shown(coding)}; only chunked is supported`);
+  }
+}
+
+/** Every piece but the last has at least PIECE_BYTES. */
+async function* joined(pieces: ReturnType<Download['pieces']>): AsyncGenerator<Uint8Array, undefined> {
+  let parts: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const part of pieces) {
+    parts.push(part);
+    bytes += part.length;
+    if (bytes < PIECE_BYTES) continue;
+    yield Buffer.concat(parts);
+    parts = [];
+    bytes = 0;
+  }
+  if (bytes > 0) yield Buffer.concat(parts);
+}

@@ -1,0 +1,203 @@
+/** Reads a log over HTTP, to its present end or for as long as the client stays. */
+
+import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
+import * as z from 'zod';
+import { recordJson, recordLine } from '../core/cli/index.ts';
+import type { Call } from './call.ts';
+import { jsonArray, jsonLine, mapped } from './collections.ts';
+import { eventStream, eventText, outlastOutage } from './events.ts';
+import { memoize } from './feed.ts';
+import { LOG } from './logs.ts';
+import type { Outcome, Stream } from './messages.ts';
+import { contentTypeOf } from './negotiation.ts';
+import type { Outlet } from './outlet.ts';
+import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
+import { badRequest, refused } from './problem.ts';
+import type { Form, Route } from './route.ts';
+import { decimal, LogEntry, RecordEventId, Switch, Whole } from './schemas.ts';
+
+const FROM = inQuery('from', decimal(Whole), 'The offset of the first record.');
+const LAST = inQuery('last', decimal(Whole), 'Begin this many records before the end; 0: only new ones.');
+const LAST_EVENT_ID = lastEventId(RecordEventId);
+const LIMIT = inQuery('limit', decimal(Whole), 'At most this many records.');
+const FOLLOW = inQuery(
+  'follow',
+  Switch,
+  'Wait for new records. Events do so by default; a JSON array cannot.',
+);
+
+const TEXT: Form = {
+  word: 'text',
+  type: 'text/plain',
+  help: 'each record, and a newline unless it ends in one',
+};
+const BYTES: Form = { word: 'bytes', type: 'application/octet-stream', help: 'the records as they are' };
+const ARRAY: Form = {
+  word: 'json',
+  type: 'application/json',
+  help: 'one JSON array',
+  schema: z.array(LogEntry),
+  losesTies: true,
+};
+
+const entryOf = ({ log, offset, data }: LogRecord) => recordJson(log, offset, data);
+
+/** A cursor is the offset of the next record, then `@` and the identity of the log. An event's id has the offset before. */
+const identityOf = (cursor: string): string => cursor.slice(cursor.indexOf('@'));
+const idBefore = (cursor: string): string => `${Number.parseInt(cursor, 10) - 1}${identityOf(cursor)}`;
+
+const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
+  [TEXT, ({ data }) => recordLine(data)],
+  [BYTES, ({ data }) => data],
+  [LINES, memoize((record) => jsonLine(entryOf(record)))],
+  [
+    EVENTS,
+    memoize((record) => Buffer.from(eventText({ id: idBefore(record.cursor), data: entryOf(record) }))),
+  ],
+]);
+
+/** Where a read begins. Its first record is read at once, so that an error still has its status. */
+interface Start {
+  readonly first: readonly LogRecord[];
+  /** Behind `first`. */
+  readonly cursor: string;
+  /** How many records the log had behind `first`. */
+  readonly more: number;
+}
+
+/** The place after `Last-Event-ID`; undefined: the request has none. */
+function resumedAt(call: Call): { readonly offset: number; readonly from: number | string } | undefined {
+  const id = call.get(LAST_EVENT_ID);
+  if (!id) return undefined;
+  const offset = Number.parseInt(id, 10) + 1;
+  return { offset, from: id.includes('@') ? `${offset}${identityOf(id)}` : offset };
+}
+
+async function startOf(call: Call): Promise<Start> {
+  const log = call.need(LOG);
+  const stale = call.get(STALE);
+  const resumed = resumedAt(call);
+  const last = resumed === undefined ? call.get(LAST) : undefined;
+  const from = resumed?.from ?? call.get(FROM);
+  const limit = Math.min(1, call.get(LIMIT) ?? 1);
+  const { records, cursor, next, count } = await call.client.read(log, { from, last, limit, stale });
+  // The client has seen a record that this log does not have. Waiting for that offset would skip the records before it.
+  if (resumed !== undefined && resumed.offset > count && !stale) {
+    const detail = `Cannot resume log "${log}" at ${resumed.offset}: it has ${count} records, so it is another log`;
+    throw refused(CODES.notFound, 'no-such-log', detail);
+  }
+  return { first: records, cursor, more: Math.max(0, count - next) };
+}
+
+/** All records behind a cursor, and those to come. */
+function following(
+  { client, parts }: Call,
+  log: string,
+  cursor: string,
+  signal: AbortSignal,
+): AsyncIterable<LogRecord> {
+  async function* tail(start: string, until: AbortSignal): AsyncGenerator<LogRecord> {
+    for (let from = start; ; ) {
+      const records = (): AsyncGenerator<LogRecord, void> =>
+        client.tail(log, { from, follow: true, signal: until, onOutage: () => {} });
+      try {
+        for await (const record of records()) {
+          yield record;
+          from = record.cursor;
+        }
+      } catch (error) {
+        if (!(error instanceof UnavailableError)) throw error;
+        await outlastOutage(parts.clock, until, () => client.read(log, { from, limit: 0 }));
+      }
+    }
+  }
+  const identity = identityOf(cursor);
+  const feed = parts.feeds.of<LogRecord>(`log ${log}${identity}`, {
+    position: ({ offset }) => offset,
+    bytes: ({ data }) => data.length,
+    async *news(ending) {
+      const { count } = await client.read(log, { from: cursor, limit: 0 });
+      yield* tail(`${count}${identity}`, ending);
+    },
+  });
+  return feed.follow((after) => tail(after?.cursor ?? cursor, signal), signal);
+}
+
+async function* recordsOf(
+  call: Call,
+  start: Start,
+  follow: boolean,
+  signal: AbortSignal,
+): AsyncGenerator<LogRecord> {
+  const log = call.need(LOG);
+  const { first, cursor, more } = start;
+  const limit = (call.get(LIMIT) ?? Number.POSITIVE_INFINITY) - first.length;
+  let left = follow ? limit : Math.min(limit, more);
+  yield* first;
+  if (left === 0) return;
+  const records = follow
+    ? following(call, log, cursor, signal)
+    : call.client.tail(log, { from: cursor, signal, stale: call.get(STALE) });
+  for await (const record of records) {
+    yield record;
+    if (--left === 0) return;
+  }
+  throw new RefusedError(`Cannot read "${log}": it ended early`, CODES.unavailable, 'none');
+}
+
+async function send(call: Call, form: Form, start: Start, outlet: Outlet): Promise<void> {
+  const encode = ENCODERS.get(form) as (record: LogRecord) => Uint8Array;
+  for await (const record of recordsOf(call, start, call.get(FOLLOW) ?? true, outlet.signal)) {
+    await outlet.write(encode(record));
+  }
+}
+
+async function readEvents(call: Call): Promise<Stream> {
+  const { clock } = call.parts;
+  const known = await startOf(call).catch((error: unknown) => {
+    if (error instanceof UnavailableError) return null;
+    throw error;
+  });
+  return eventStream(clock, async (outlet) => {
+    const start = known ?? (await outlastOutage(clock, outlet.signal, () => startOf(call)));
+    // Without an id, a client that reconnects before its first record would count `last` from a later end.
+    const isRelative = call.get(LAST) !== undefined && resumedAt(call) === undefined;
+    if (isRelative && start.first.length === 0) await outlet.write(eventText({ id: idBefore(start.cursor) }));
+    await send(call, EVENTS, start, outlet);
+  });
+}
+
+async function read(call: Call): Promise<Outcome> {
+  const form = call.form();
+  const follow = call.get(FOLLOW) === true;
+  if (call.get(FROM) !== undefined && call.get(LAST) !== undefined)
+    throw badRequest('Give from or last, not both');
+  if (form === ARRAY && follow)
+    throw badRequest('A JSON array has an end; follow a log with as=jsonl or as=events');
+  if (form === EVENTS) return readEvents(call);
+  const start = await startOf(call);
+  const headers = { 'content-type': contentTypeOf(form) };
+  if (follow) return { headers, stream: (outlet) => send(call, form, start, outlet) };
+  const records = () => recordsOf(call, start, false, call.request.signal);
+  const encode = ENCODERS.get(form);
+  return {
+    headers,
+    pieces: () => (encode ? mapped(records(), encode) : jsonArray(mapped(records(), entryOf))),
+  };
+}
+
+export const LOG_READ_ROUTES: readonly Route[] = [
+  {
+    id: 'readLog',
+    method: 'GET',
+    path: '/v1/logs/{log}',
+    summary: 'Read a log, or follow it',
+    details:
+      'Begins with the first record that is kept. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
+    right: 'read',
+    parameters: [LOG, FROM, LAST, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
+    forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
+    responses: { 200: { help: 'The records in their order' } },
+    run: read,
+  },
+];

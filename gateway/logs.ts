@@ -1,0 +1,200 @@
+/** Logs over HTTP: lists, creates, trims and deletes them, and appends a body as one record. */
+
+import { CODES, type KeepOptions, RefusedError } from 'bramble';
+import * as z from 'zod';
+import { RECORD_BYTES_MAX } from '../core/cli/index.ts';
+import { checkRight, reaches } from './access.ts';
+import { sizeRefusal } from './batch.ts';
+import type { Call } from './call.ts';
+import type { Reply } from './messages.ts';
+import { inHeader, inPath, inQuery, ONCE, onceOf, STALE, WRITE, writeOptionsOf } from './parameters.ts';
+import { badRequest, refused } from './problem.ts';
+import { json, type Route } from './route.ts';
+import {
+  Appended,
+  Bytes,
+  CreatedLog,
+  DeletedLog,
+  decimal,
+  Keep,
+  Log,
+  longDuration,
+  Name,
+  Switch,
+  Whole,
+} from './schemas.ts';
+
+export const LOG = inPath('log', Name, 'The name of the log.', { names: 'one' });
+const GUARD = inQuery('guard', Name, 'A lock: only its holder can append.', { names: 'one' });
+const KEEP_BYTES = inQuery('keep-bytes', decimal(Keep), 'Retention: the log keeps at most this many bytes.');
+const KEEP_AGE = inQuery(
+  'keep-age',
+  longDuration(Keep),
+  'Retention: records are deleted after this time, such as `24h`, in which the cluster had a leader.',
+);
+const KEEP_ALL = inQuery('keep-all', Switch, 'Removes the retention limits of an existing log.');
+const IF_ABSENT = inHeader('If-None-Match', z.enum(['*'], '*'), '`*`: 412 if the log exists.');
+const BEFORE = inQuery('before', decimal(Whole), 'Delete only the records below this offset.');
+
+const Logs = z.array(Log);
+
+async function list(call: Call): Promise<Reply> {
+  const logs = await call.client.logs.list({ stale: call.get(STALE) });
+  const seen = logs.filter(({ name }) => reaches(call.holder, name));
+  return json(
+    Logs,
+    seen.map(({ name, guard, start, count, bytes, keep }) => ({
+      log: name,
+      guard,
+      start,
+      count,
+      bytes,
+      keep,
+    })),
+  );
+}
+
+/** Undefined: the request says nothing about retention. */
+function keepOf(call: Call): KeepOptions | undefined {
+  const keep = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
+  const isLimited = keep.bytes !== undefined || keep.ageMs !== undefined;
+  if (isLimited && call.get(KEEP_ALL)) throw badRequest('Give keep-all or retention limits, not both');
+  return isLimited || call.get(KEEP_ALL) ? keep : undefined;
+}
+
+const hasReason = (error: unknown, reason: string): error is RefusedError =>
+  error instanceof RefusedError && error.reason === reason;
+
+/** Whether the log exists with the requested guard, and then whether it needs another retention. */
+async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
+  const there = (await call.client.logs.list()).find(({ name }) => name === call.need(LOG));
+  if (there === undefined || there.guard !== (call.get(GUARD) ?? null)) return 'other';
+  const isSame = keep === undefined || (there.keep?.bytes === keep.bytes && there.keep?.ageMs === keep.ageMs);
+  return isSame ? 'same' : 'retention';
+}
+
+/**
+ * A log that exists as requested is no error. An idempotency key stands for one operation: the creation, or the change
+ * of retention. A retry may choose the other one, since the log has changed meanwhile. The servers then refuse it, and
+ * the gateway repeats the first.
+ */
+async function create(call: Call): Promise<Reply> {
+  const { logs } = call.client;
+  const log = call.need(LOG);
+  const guard = call.get(GUARD);
+  const keep = keepOf(call);
+  const once = onceOf(call);
+  const reply = (status: number): Reply => json(CreatedLog, { log, guard: guard ?? null }, { status });
+  const mayKeepOnce =
+    keep !== undefined && once.sender !== undefined && call.may('administer') && !call.get(IF_ABSENT);
+  let isRetry = false;
+  if (mayKeepOnce && (await compare(call, keep)) === 'retention') {
+    try {
+      await logs.keep(log, keep, once);
+      return reply(200);
+    } catch (error) {
+      if (!hasReason(error, 'key-of-another-request')) throw error;
+      isRetry = true;
+    }
+  }
+  try {
+    await logs.create(log, { guard, keep: call.get(KEEP_ALL) ? undefined : keep, ...once });
+    return reply(201);
+  } catch (error) {
+    if (mayKeepOnce && hasReason(error, 'key-of-another-request')) {
+      await logs.keep(log, keep, once);
+      return reply(200);
+    }
+    if (!hasReason(error, 'log-exists')) throw error;
+    if (call.get(IF_ABSENT)) throw refused(CODES.comparisonFailed, error.reason, error.message, 412);
+    const found = await compare(call, keep);
+    if (found === 'other') throw error;
+    if (found === 'retention' && !isRetry) {
+      // A lower limit deletes records, as a trim does.
+      checkRight(call.holder, 'administer', `: log "${log}" exists, and has another retention`);
+      await logs.keep(log, keep ?? {});
+    }
+    return reply(200);
+  }
+}
+
+async function remove(call: Call): Promise<Reply> {
+  const log = call.need(LOG);
+  const before = call.get(BEFORE);
+  if (before === undefined) await call.client.logs.delete(log, onceOf(call));
+  else await call.client.logs.trim(log, before, onceOf(call));
+  return json(DeletedLog, { log, before });
+}
+
+async function append(call: Call): Promise<Reply> {
+  const log = call.need(LOG);
+  if (call.body.length === 0) throw sizeRefusal('A record has at least 1 byte, and the body is empty');
+  const { offset } = await call.client.append(log, call.body, writeOptionsOf(call));
+  // Relative, so that it is right below a proxy's path too.
+  const location = `${log}?from=${offset}&limit=1&as=bytes`;
+  return json(Appended, { log, offset }, { status: 201, headers: { location } });
+}
+
+export const LOG_ROUTES: readonly Route[] = [
+  {
+    id: 'listLogs',
+    method: 'GET',
+    path: '/v1/logs',
+    summary: 'List the logs',
+    details: 'The list has the logs that the API token reaches.',
+    right: 'read',
+    parameters: [STALE],
+    responses: { 200: { help: 'The logs in the order of their names', schema: Logs } },
+    run: list,
+  },
+  {
+    id: 'createLog',
+    method: 'PUT',
+    path: '/v1/logs/{log}',
+    summary: 'Create a log, or set its retention',
+    details:
+      '409 if the log exists with another guard. Changing the retention of an existing log needs the right `administer`.',
+    right: 'write',
+    parameters: [LOG, GUARD, KEEP_BYTES, KEEP_AGE, KEEP_ALL, IF_ABSENT, ...ONCE],
+    bodyHint: 'use POST to append a record',
+    responses: {
+      200: { help: 'The log existed', schema: CreatedLog },
+      201: { help: 'The log is new', schema: CreatedLog },
+    },
+    run: create,
+  },
+  {
+    id: 'append',
+    method: 'POST',
+    path: '/v1/logs/{log}',
+    summary: 'Append a record',
+    details:
+      'The body becomes one record of 1 byte to 1 MiB. The response comes when a majority has it on disk.',
+    right: 'write',
+    parameters: [LOG, ...WRITE],
+    body: {
+      help: 'The record',
+      bytesMax: RECORD_BYTES_MAX,
+      content: { 'application/octet-stream': Bytes.min(1) },
+    },
+    responses: {
+      201: {
+        help: 'The offset of the record',
+        schema: Appended,
+        headers: { Location: 'The URL of the record.' },
+      },
+    },
+    run: append,
+  },
+  {
+    id: 'deleteLog',
+    method: 'DELETE',
+    path: '/v1/logs/{log}',
+    summary: 'Delete a log, or trim it',
+    details: 'With `before`, the records below that offset are deleted, and the others keep their offsets.',
+    right: 'administer',
+    parameters: [LOG, BEFORE, ...ONCE],
+    responses: { 200: { help: 'What was deleted', schema: DeletedLog } },
+    run: remove,
+  },
+];

@@ -1,0 +1,188 @@
+/** Parameters and forms that several routes share, and the library's options that they stand for. */
+
+import { createHash } from 'node:crypto';
+import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
+import type * as z from 'zod';
+import { CLIENT_NAME_CHARACTERS_MAX } from '../core/cli/index.ts';
+import type { Call } from './call.ts';
+import { badRequest, refused } from './problem.ts';
+import type { Form, Parameter } from './route.ts';
+import {
+  ClientId,
+  decimal,
+  duration,
+  Fence,
+  IdempotencyKey,
+  LockTtlMs,
+  Positive,
+  Slots,
+  Switch,
+  Text,
+} from './schemas.ts';
+
+const parameterIn =
+  (place: Parameter['in']) =>
+  <T>(
+    name: string,
+    schema: z.ZodType<T>,
+    help: string,
+    more: Pick<Parameter, 'names' | 'isRequired'> = {},
+  ): Parameter<T> => ({ name, in: place, schema, help, ...more });
+
+export const inPath = parameterIn('path');
+export const inQuery = parameterIn('query');
+export const inHeader = parameterIn('header');
+
+export const STALE = inQuery('stale', Switch, 'Any server may respond with what it has, which may be old.');
+
+// --- writes ----------------------------------------------------------------------------------------------------------
+
+const TOKEN = inHeader(
+  'Bramble-Token',
+  Fence,
+  'A lock and its fencing token, as `files:17`. The write is refused unless that is the lock’s current token.',
+);
+
+const IDEMPOTENCY_KEY = inHeader(
+  'Idempotency-Key',
+  IdempotencyKey,
+  'A new string for each write, such as a UUID. A retry with it within ten minutes, through any gateway, gets the first response and has no further effect.',
+);
+
+const CLIENT_ID_HELP =
+  'An id from `POST /v1/clients`. With a sequence number it takes the place of `Idempotency-Key`.';
+const SEQUENCE_HELP =
+  'The number of this write, counted from 1 for each client id. A retry has the same number.';
+/** An older gateway ignores the headers, and would execute a retry twice. It refuses the query parameters. */
+const CLIENT_IDS = [
+  inHeader('Bramble-Client-Id', ClientId, CLIENT_ID_HELP),
+  inQuery('client-id', ClientId, 'The same as `Bramble-Client-Id`.'),
+];
+const SEQUENCES = [
+  inHeader('Bramble-Sequence', decimal(Positive), SEQUENCE_HELP),
+  inQuery('sequence', decimal(Positive), 'The same as `Bramble-Sequence`.'),
+];
+
+/** The parameters that `onceOf` reads. */
+export const ONCE: readonly Parameter[] = [IDEMPOTENCY_KEY, ...CLIENT_IDS, ...SEQUENCES];
+/** The parameters that `writeOptionsOf` reads. */
+export const WRITE: readonly Parameter[] = [TOKEN, ...ONCE];
+
+function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefined {
+  const values = new Set(parameters.flatMap((parameter) => call.get(parameter) ?? []));
+  if (values.size > 1) throw badRequest(`${parameters.map(({ name }) => name).join(' and ')} differ`);
+  return [...values][0] as T | undefined;
+}
+
+/** The owner of a client id. It cannot be the address, which changes when a retry goes through another proxy. */
+export const ownerOf = ({ holder }: Call): string => (holder.isNamed ? `token ${holder.name}` : 'anybody');
+
+/** What makes a retry of the write harmless; empty if the request has nothing for that. */
+export function onceOf(call: Call): OnceOptions {
+  const key = call.get(IDEMPOTENCY_KEY);
+  const clientId = oneOf(call, CLIENT_IDS);
+  const sequence = oneOf(call, SEQUENCES);
+  if (clientId === undefined && sequence === undefined) {
+    if (key === undefined) return {};
+    const sender = call.holder.isNamed ? ownerOf(call) : call.request.peer;
+    return { idempotencyKey: storedKey(call, key), sender };
+  }
+  if (clientId === undefined || sequence === undefined) {
+    throw badRequest('Give Bramble-Client-Id and Bramble-Sequence (or client-id and sequence) together');
+  }
+  if (key !== undefined) throw badRequest('Give Idempotency-Key or Bramble-Client-Id, not both');
+  return { clientId, sequence, sender: ownerOf(call) };
+}
+
+/** The name of the API token comes first, since two clients may choose the same key. */
+function storedKey({ holder }: Call, header: string): string {
+  // The header may be a string in quotes, as structured fields have it (RFC 9651).
+  const key = header.replace(/^"(.*)"$/, '$1');
+  if (!holder.isNamed) return key;
+  if (key === '') throw badRequest(`${IDEMPOTENCY_KEY.name} is empty`);
+  const named = `${encodeURIComponent(holder.name)} ${key}`;
+  return IdempotencyKey.safeParse(named).success ? named : createHash('sha256').update(named).digest('hex');
+}
+
+function fenceOf(call: Call): FenceOptions {
+  const [lock, token] = call.get(TOKEN)?.split(':') ?? [];
+  if (lock === undefined) return {};
+  call.reach(lock);
+  return { token: { lock, token: Number(token) } };
+}
+
+/** How a write is fenced and retried. */
+export const writeOptionsOf = (call: Call): WriteOptions => ({ ...fenceOf(call), ...onceOf(call) });
+
+// --- locks -----------------------------------------------------------------------------------------------------------
+
+export const CLIENT = inHeader(
+  'Bramble-Client',
+  Text,
+  'The name that the list of locks shows for this client, with the name of its API token. By default it shows the API token alone, or the program in `User-Agent`.',
+);
+
+/** The holder that the list of locks shows. The API token's name always fits, since no other client can take it. */
+export function holderOf(call: Call): HolderOptions {
+  const { name, isNamed } = call.holder;
+  const said = utf8Header(call.get(CLIENT) ?? '');
+  if (!isNamed) return { holder: said || programOf(call) || undefined };
+  const room = Math.max(0, CLIENT_NAME_CHARACTERS_MAX - [...` (${name})`].length);
+  const start = [...said].slice(0, room).join('');
+  return { holder: start === '' ? name : `${start} (${name})` };
+}
+
+/** Node decodes the bytes of a header as Latin-1, and most programs send UTF-8. */
+function utf8Header(text: string): string {
+  const decoded = Buffer.from(text, 'latin1').toString('utf8');
+  return (decoded.includes('\ufffd') ? text : decoded).trim();
+}
+
+function programOf({ request }: Call): string {
+  const [product = ''] = (request.headers['user-agent'] ?? '').trim().split(/\s+/);
+  // All browsers claim to be Mozilla.
+  return product.startsWith('Mozilla/') ? 'a browser' : product;
+}
+
+const SHARED = inQuery('shared', Switch, 'Several clients may hold the lock shared.');
+const SLOTS = inQuery('slots', decimal(Slots), 'A semaphore: at most this many clients hold the lock.');
+const LOCK_TTL = inQuery(
+  'ttl',
+  duration(LockTtlMs),
+  'How long the lock outlasts its gateway, or the last renewal of its lease: `2s` by default, and `1h` at most. The servers raise a value below 1.6 s.',
+);
+
+/** The parameters that `lockOptionsOf` reads. */
+export const LOCK_OPTIONS: readonly Parameter[] = [CLIENT, SHARED, SLOTS, LOCK_TTL];
+
+export interface LockOptions extends HolderOptions {
+  readonly shared?: true;
+  readonly slots: number | undefined;
+  readonly ttlMs: number | undefined;
+}
+
+export function lockOptionsOf(call: Call): LockOptions {
+  const slots = call.get(SLOTS);
+  const isShared = call.get(SHARED) === true;
+  if (isShared && slots !== undefined) {
+    throw refused(CODES.badRequest, 'bad-slots', 'Give shared or slots, not both');
+  }
+  return { ...(isShared && { shared: true }), slots, ttlMs: call.get(LOCK_TTL), ...holderOf(call) };
+}
+
+// --- reads -----------------------------------------------------------------------------------------------------------
+
+export const lastEventId = (schema: z.ZodType<string>): Parameter<string> =>
+  inHeader(
+    'Last-Event-ID',
+    schema,
+    'The id of the last event that the client has. The stream resumes after it. Browsers send it by themselves.',
+  );
+
+export const EVENTS: Form = {
+  word: 'events',
+  type: 'text/event-stream',
+  help: 'server-sent events, until the client leaves',
+};
+
+export const LINES: Form = { word: 'jsonl', type: 'application/x-ndjson', help: 'one JSON object a line' };

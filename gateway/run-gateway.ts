@@ -1,0 +1,155 @@
+/**
+ * Builds one gateway from its parts: a client of the servers, the table of routes and the HTTP server. Ends it again when
+ * it is told to stop.
+ *
+ * Invariant: a gateway keeps nothing that a client needs after it. Any other gateway of the cluster does as well.
+ */
+
+import process from 'node:process';
+import { type Client, connect, type Logger } from 'bramble';
+import { ownNames } from '../agent/http/own-names.ts';
+import {
+  type Context,
+  cannotListen,
+  createLogger,
+  EXIT,
+  nodeClock,
+  serviceManager,
+  watchParentPipe,
+} from '../core/cli/index.ts';
+import { aboutRoutes } from './about.ts';
+import { Access } from './access.ts';
+import { BATCH_ROUTES } from './batch.ts';
+import { type CertificateFiles, type GatewayConfig, readCertificate, readGatewayConfig } from './config.ts';
+import { Dispatcher } from './dispatch.ts';
+import { Feeds } from './feed.ts';
+import { KEY_LIST_ROUTES } from './key-lists.ts';
+import { KEY_ROUTES } from './keys.ts';
+import { LeaseAcquires } from './lease-acquires.ts';
+import { LeaseStreams } from './lease-streams.ts';
+import { LEASE_ROUTES } from './leases.ts';
+import { Listings } from './listings.ts';
+import { LOCK_ROUTES } from './locks.ts';
+import { LOG_READ_ROUTES } from './log-reads.ts';
+import { LOG_ROUTES } from './logs.ts';
+import { Numbers } from './numbers.ts';
+import type { Route } from './route.ts';
+import { GatewayServer } from './server.ts';
+import { Tokens } from './tokens.ts';
+
+/** A certificate that its owner has renewed counts after this time. */
+const CERTIFICATE_LOOK_MS = 60_000;
+/** A new or revoked API token counts after this time. */
+const TOKENS_LOOK_MS = 500;
+/** How long the client may take to give back what its locks hold. */
+const CLOSE_MS_MAX = 2_000;
+
+/** Runs until it is told to stop; resolves to the exit code. */
+export async function runGateway(context: Context): Promise<number> {
+  const config = readGatewayConfig(context);
+  const logger = createLogger({ node: 'gateway' });
+  const stopAsked = whenStopAsked();
+  const tokens = config.tokensFile === null ? null : new Tokens(config.tokensFile, logger);
+  const certificate = config.certificate === null ? null : readCertificate(config.certificate);
+  const client = await openClient(config, logger);
+  const numbers = new Numbers();
+  const stopping = new AbortController();
+  const access = new Access({ tokens, isOwnName: ownNamesOf(config), allowedOrigins: config.allowedOrigins });
+  const routes = allRoutes({ version: context.version, isOpen: tokens === null, numbers });
+  const leaseStreams = new LeaseStreams(nodeClock);
+  context.onEnd(() => leaseStreams.close());
+  const dispatcher = new Dispatcher(routes, access, {
+    client,
+    clock: nodeClock,
+    feeds: new Feeds(),
+    listings: new Listings(),
+    leaseAcquires: new LeaseAcquires(),
+    leaseStreams,
+    stopping: stopping.signal,
+  });
+  const server = new GatewayServer({ dispatcher, clock: nodeClock, logger, numbers, certificate });
+  const address = await listen(server, config);
+  const reloading =
+    tokens === null
+      ? undefined
+      : setInterval(() => tokens.reload() && dispatcher.checkAgain(), TOKENS_LOOK_MS);
+  const stopLooking =
+    config.certificate === null ? () => {} : followCertificate(config.certificate, server, logger);
+  if (tokens === null && !isLoopback(config.host)) {
+    logger.log('warn', `Every machine that reaches ${address} can read and write: no token is needed`);
+  }
+  context.outliveStdout();
+  await context.output.json({ event: 'listening', address, pid: process.pid });
+  const manager = serviceManager(logger);
+  manager.ready(async () => null);
+  logger.log('info', 'stopping', { because: await stopAsked });
+  manager.stopping();
+  stopping.abort();
+  stopLooking();
+  clearInterval(reloading);
+  await server.close();
+  await Promise.race([client.close(), new Promise<void>((end) => nodeClock.after(CLOSE_MS_MAX, end))]);
+  return EXIT.fine;
+}
+
+/** The whole table: what the gateway serves, and what it says of itself. */
+export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Route[] {
+  const service = [
+    ...KEY_ROUTES,
+    ...KEY_LIST_ROUTES,
+    ...LOG_ROUTES,
+    ...LOG_READ_ROUTES,
+    ...BATCH_ROUTES,
+    ...LOCK_ROUTES,
+    ...LEASE_ROUTES,
+  ];
+  return [...service, ...aboutRoutes(service, about)];
+}
+
+function openClient({ servers, keyFile, timeoutMs }: GatewayConfig, logger: Logger): Promise<Client> {
+  const security = keyFile === null ? { insecure: true } : { keyFile, gateway: true };
+  return connect({ servers, timeoutMs, name: 'gateway', logger, ...security });
+}
+
+function ownNamesOf({ host, hostNames }: GatewayConfig): (host: string) => boolean {
+  return ownNames({ node: 'localhost', addresses: [host], more: hostNames });
+}
+
+const isLoopback = (host: string): boolean =>
+  host === '::1' || host === 'localhost' || host.startsWith('127.');
+
+async function listen(server: GatewayServer, { host, port, certificate }: GatewayConfig): Promise<string> {
+  const shown = host.includes(':') ? `[${host}]` : host;
+  try {
+    const { port: actual } = await server.listen(host, port);
+    return `${certificate === null ? 'http' : 'https'}://${shown}:${actual}`;
+  } catch (error) {
+    throw cannotListen(`${shown}:${port}`, error);
+  }
+}
+
+/** Looks for a renewed certificate, until the caller calls the returned function. */
+function followCertificate(files: CertificateFiles, server: GatewayServer, logger: Logger): () => void {
+  let before = JSON.stringify(readCertificate(files));
+  const timer = setInterval(() => {
+    try {
+      const certificate = readCertificate(files);
+      const now = JSON.stringify(certificate);
+      if (now === before) return;
+      server.renew(certificate);
+      before = now;
+      logger.log('info', `Took the new certificate in ${files.certFile}`);
+    } catch (error) {
+      logger.log('error', `The certificate before it stays: ${(error as Error).message}`);
+    }
+  }, CERTIFICATE_LOOK_MS);
+  return () => clearInterval(timer);
+}
+
+/** Resolves to the reason for the end: a signal's name, or that the parent is gone. */
+function whenStopAsked(): Promise<string> {
+  return new Promise((resolve) => {
+    for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));
+    watchParentPipe(() => resolve('parent gone'));
+  });
+}

@@ -1,0 +1,270 @@
+/**
+ * The schemas of the gateway's requests and responses. Validation, the handlers' types and the OpenAPI description all
+ * derive from them. A schema with an `id` becomes a named type in generated clients.
+ *
+ * The message of a check is either a key of RULES, which is then the problem's reason, or says what the input must be.
+ */
+
+import { CODES } from 'bramble';
+import * as z from 'zod';
+import {
+  BATCH_WRITES_MAX,
+  DURATION_FORM,
+  KEY_CHARACTERS_MAX,
+  KEY_PATTERN,
+  KEY_TTL_MAX_MS,
+  NAME_PATTERN,
+  parseDuration,
+  parseLongDuration,
+  SLOTS_MAX,
+  TTL_MAX_MS,
+  VALUE_BYTES_MAX,
+} from '../core/cli/index.ts';
+import { badRequest, type Problem, refused } from './problem.ts';
+
+/** Rules that the servers have too. The gateway refuses with the servers' reason. */
+const RULES: Readonly<Record<string, string>> = {
+  'bad-name': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - that do not begin with "."',
+  'bad-key': `a key: 1 to ${KEY_CHARACTERS_MAX} characters without [, ], control characters and line breaks`,
+  'bad-ttl': 'whole milliseconds, at least 1ms, and at most an hour for a lock or a year for a key',
+  'bad-slots': `a whole number from 1 to ${SLOTS_MAX}`,
+  'bad-keep': 'whole bytes or milliseconds, at least 1',
+  'bad-idempotency-key': '1 to 255 printable ASCII characters',
+  malformed: '32 hexadecimal digits in lower case',
+};
+
+/** Validates input. Throws a Problem that names `what` and the field at fault. */
+export function validate<T>(schema: z.ZodType<T>, input: unknown, what: string): T {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  const { issues } = result.error;
+  // A misspelt field also shows as a missing one. The misspelling is the cause.
+  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? (issues[0] as z.core.$ZodIssue);
+  throw problemOfIssue(issue, input, what);
+}
+
+function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, what: string): Problem {
+  if (issue.code === 'unrecognized_keys') {
+    return badRequest(`${what} has the unknown field ${shown(issue.keys[0])}`);
+  }
+  const [field] = issue.path;
+  const value = field === undefined ? input : Reflect.get(input as object, field);
+  const subject = field === undefined ? what : `${what}: ${String(field)}`;
+  const rule = RULES[issue.message];
+  const detail = `${subject} is ${shown(value)}; it must be ${rule ?? issue.message}`;
+  return rule === undefined ? badRequest(detail) : refused(CODES.badRequest, issue.message, detail);
+}
+
+/** A client's input in a message: quoted, and cut short. */
+export function shown(value: unknown): string {
+  if (value === undefined) return 'missing';
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object';
+  return JSON.stringify(typeof value === 'string' && value.length > 200 ? `${value.slice(0, 200)}…` : value);
+}
+
+// --- values ----------------------------------------------------------------------------------------------------------
+
+const matching = (pattern: RegExp, message: string) => z.string(message).regex(pattern, message);
+
+/** KEY_PATTERN without Unicode classes and escapes, which the regular expressions of Python or Go lack. */
+const KEY_CHARACTERS = '^[^\\x00-\\x1f\\x7f-\\x9f\u2028\u2029\\[\\]]*$';
+
+const keyOf = (minLength: number) =>
+  z
+    .string('bad-key')
+    .refine((text) => KEY_PATTERN.test(text) || (text === '' && minLength === 0), 'bad-key')
+    .meta({ pattern: KEY_CHARACTERS, minLength, maxLength: KEY_CHARACTERS_MAX });
+
+export const Key = keyOf(1);
+export const Prefix = keyOf(0);
+export const Name = matching(NAME_PATTERN, 'bad-name');
+export const LeaseName = matching(/^[0-9a-f]{32}$/, 'malformed');
+export const IdempotencyKey = matching(/^[\x20-\x7e]{1,255}$/, 'bad-idempotency-key');
+export const ClientId = matching(/^[1-9][0-9]{0,21}$/, 'the digits that POST /v1/clients returned');
+export const Fence = matching(/^[A-Za-z0-9._-]{1,64}:[0-9]{1,16}$/, 'LOCK:TOKEN, such as files:17').meta({
+  examples: ['files:17'],
+});
+export const EntityTags = matching(
+  /^(\*|[ \t,]*((W\/)?"[!#-~\x80-\xff]*"[ \t,]*)+)$/,
+  '* or entity tags in double quotes',
+);
+/** The ids of events. An empty one is the same as none. */
+export const KeyEventId = matching(/^[0-9]{0,16}$/, 'a revision');
+export const RecordEventId = matching(/^((-1|[0-9]{1,15})(@[A-Za-z0-9_.]*)?)?$/, 'the id of a record');
+export const Text = z.string('a string');
+export const Bytes = Text.meta({ format: 'binary' });
+/** The library checks the size in bytes. */
+export const Value = Text.meta({ maxLength: VALUE_BYTES_MAX });
+
+/** Without the format, generated Go clients would have 32 bits on a 32-bit Raspberry Pi OS. */
+const integer = (message: string) => z.int(message).meta({ format: 'int64' });
+
+export const Signed = integer('a whole number');
+export const Whole = integer('a whole number from 0').min(0, 'a whole number from 0');
+export const Positive = integer('a whole number from 1').min(1, 'a whole number from 1');
+export const Slots = integer('a whole number').min(1, 'bad-slots').max(SLOTS_MAX, 'bad-slots');
+export const Keep = integer('bad-keep').min(1, 'bad-keep');
+export const LockTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(TTL_MAX_MS, 'bad-ttl');
+export const KeyTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(KEY_TTL_MAX_MS, 'bad-ttl');
+const Flag = z.boolean('true or false');
+
+/** A number as a parameter has it: decimal digits, and nothing that `Number` would also take. */
+export const decimal = (schema: z.ZodType<number>) =>
+  z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), schema);
+
+/** A parameter without a value is true. */
+export const Switch = z.preprocess((text) => {
+  if (/^(|1|true|yes)$/i.test(String(text))) return true;
+  return /^(0|false|no)$/i.test(String(text)) ? false : text;
+}, Flag);
+
+const timeSpan = (units: string, form: string, parse: (text: string) => number | null) =>
+  matching(new RegExp(`^[0-9]{1,10}(\\.[0-9]{1,6})?(${units})$`), form)
+    .meta({ examples: ['10s'] })
+    .refine((text) => parse(text) !== null, form)
+    .transform((text) => parse(text) as number);
+
+/** A duration such as `10s`, in milliseconds. */
+export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
+  timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
+
+/** The same for a time that no timer waits for. It may be in days. */
+export const longDuration = (milliseconds: z.ZodType<number, number>) =>
+  timeSpan('ms|s|m|h|d', 'a number with its unit, such as 30s, 24h or 30d', parseLongDuration).pipe(
+    milliseconds,
+  );
+
+// --- transactions ----------------------------------------------------------------------------------------------------
+
+const ifRevision = Whole.optional().describe('Only if the key has this revision; 0: only if it is absent.');
+const keyOptions = {
+  ifRevision,
+  bound: Flag.optional().describe('The key is deleted when the grant in `Bramble-Token` ends.'),
+  ttlMs: KeyTtlMs.optional().describe('The key is deleted after this many milliseconds.'),
+};
+
+/** The operations of a transaction, by the field that has the name of the key or log. */
+export const WRITES = {
+  put: z.strictObject({ put: Key, value: Value, ...keyOptions }).meta({ id: 'PutWrite' }),
+  delete: z.strictObject({ delete: Key, ifRevision }).meta({ id: 'DeleteWrite' }),
+  cas: z
+    .strictObject({
+      cas: Key,
+      expect: z
+        .string('a string or null')
+        .meta({ maxLength: VALUE_BYTES_MAX })
+        .nullable()
+        .describe('The current value; null: the key must be absent.'),
+      value: Value,
+      ...keyOptions,
+    })
+    .meta({ id: 'CasWrite' }),
+  add: z.strictObject({ add: Key, by: Signed.optional(), ...keyOptions }).meta({ id: 'AddWrite' }),
+  append: z
+    .strictObject({
+      append: Name,
+      data: Text.meta({ minLength: 1 }),
+      encoding: z.enum(['base64'], '"base64"').optional(),
+    })
+    .meta({ id: 'AppendWrite' }),
+};
+
+export const Write = z.union(Object.values(WRITES)).meta({ id: 'Write' });
+export const Writes = z.array(Write).min(1).max(BATCH_WRITES_MAX);
+
+// --- responses -------------------------------------------------------------------------------------------------------
+
+const int64 = Signed;
+const text = z.string();
+const mode = z.enum(['exclusive', 'shared']).meta({ id: 'LockMode' });
+const named = <Shape extends z.ZodRawShape>(id: string, shape: Shape) => z.object(shape).meta({ id });
+const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly();
+
+export const ProblemDetails = named('Problem', {
+  type: text,
+  title: text,
+  status: z.int().min(400).max(599),
+  detail: text.describe('What was attempted, and what prevented it.'),
+  code: z.int().min(0).max(255).nullable().describe('The code of the servers; null: the gateway’s own.'),
+  reason: text.describe('One word for programs. `GET /v1/problems` lists them.'),
+  mayHaveHappened: z.boolean().describe('False: the request certainly had no effect.'),
+});
+
+export const Entry = named('Entry', { key: text, value: text, revision: int64 });
+export const KeyRevision = named('KeyRevision', { key: text, revision: int64 });
+export const Sum = named('Sum', {
+  key: text,
+  value: int64.nullable().describe('Null if the API token may not read.'),
+  revision: int64,
+});
+export const Results = named('Results', {
+  results: listOf(int64.nullable()).describe(
+    'For each operation its revision, its offset or its sum. A sum is null if the API token may not read.',
+  ),
+});
+
+const guard = text.nullable();
+export const CreatedLog = named('CreatedLog', { log: text, guard });
+export const DeletedLog = named('DeletedLog', { log: text, before: int64.optional() });
+export const Appended = named('Appended', { log: text, offset: int64 });
+export const Log = named('Log', {
+  log: text,
+  guard,
+  start: int64.describe('The first offset that is kept.'),
+  count: int64.describe('The offset of the next record.'),
+  bytes: int64,
+  keep: named('Retention', { bytes: int64.optional(), ageMs: int64.optional() }).optional(),
+});
+export const LogEntry = named('LogRecord', {
+  log: text,
+  offset: int64,
+  data: text,
+  encoding: text.optional().describe('`base64` if the record is not UTF-8.'),
+});
+
+const client = text.optional().describe('The name of the client, if the leader knows it.');
+export const Lock = named('Lock', {
+  lock: text,
+  holders: listOf(
+    named('LockHolder', {
+      token: int64,
+      mode,
+      slots: int64.optional(),
+      ttlMs: int64,
+      remainingMs: z.number(),
+      client,
+    }),
+  ),
+  waiters: int64,
+  queue: listOf(named('LockWaiter', { mode, client })),
+});
+export const ReleasedLock = named('ReleasedLock', { lock: text });
+export const LockLine = named('LockLine', {
+  lock: text,
+  state: z.enum(['waiting', 'held', 'leased', 'lost', 'refused']),
+  token: int64.optional(),
+  mode: mode.optional(),
+  ttlMs: int64.optional(),
+  problem: ProblemDetails.optional(),
+});
+export const Lease = named('Lease', {
+  lease: text,
+  lock: text,
+  token: int64.nullable().describe('The fencing token; null while the lease waits.'),
+  ttlMs: int64,
+  remainingMs: z.number(),
+});
+export const ReleasedLease = named('ReleasedLease', { lease: text });
+export const IssuedClientId = named('IssuedClientId', { clientId: text });
+
+export const Status = named('Status', { version: text, numbers: z.record(text, z.number()) });
+export const Readiness = named('Readiness', { ready: z.boolean() });
+export const Index = named('Index', { name: text, version: text, links: z.record(text, text) });
+export const Description = z.record(text, z.unknown());
+export const ProblemTable = named('ProblemTable', {
+  ofTheGateway: listOf(named('GatewayReason', { reason: text, status: int64, title: text })),
+  codesOfTheServers: listOf(
+    named('ServerCode', { code: int64, name: text, definite: z.boolean(), meaning: text, status: int64 }),
+  ),
+  reasonsOfTheServers: listOf(text),
+});

@@ -1,0 +1,182 @@
+/**
+ * The gateway's HTTP server: limits what a connection may cost, and turns errors into problems.
+ *
+ * Invariants:
+ * - At most CONNECTIONS_MAX connections are open, TLS handshakes included (connections.ts says which one closes).
+ * - A client that sends or reads slowly delays only itself.
+ */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import type { Clock, Logger } from 'bramble';
+import { endWithProblem, Listener, type ListenerOptions } from '../agent/http/listener.ts';
+import type { Dispatcher } from './dispatch.ts';
+import { Exchange, type Shared } from './exchange.ts';
+import { jsonText, type Reply, type Stream } from './messages.ts';
+import type { Numbers } from './numbers.ts';
+import { SlowReaders } from './outlet.ts';
+import { badRequest, type Problem, problem, problemOf } from './problem.ts';
+
+export const CONNECTIONS_MAX = 2_048;
+const PIPELINED_MAX = 32;
+const HEADER_BYTES_MAX = 16_384;
+const HEADERS_MS_MAX = 10_000;
+/** A record of 1 MiB on the slow Wi-Fi of a small board. */
+const REQUEST_MS_MAX = 60_000;
+const KEEP_ALIVE_MS = 30_000;
+/** The kernel then probes whether an idle reader is still there. */
+const TCP_KEEP_ALIVE_MS = 10_000;
+/** How long a client has to read the refusal of an unreadable request. */
+const LINGER_MS = 2_000;
+
+const COUNTED = ['requests.ok', 'requests.refused', 'requests.unknown', 'streams', 'connections_refused'];
+
+export interface Certificate {
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface ServerOptions {
+  readonly dispatcher: Pick<Dispatcher, 'run' | 'headersFor'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly numbers: Numbers;
+  /** Null: plain HTTP. */
+  readonly certificate: Certificate | null;
+}
+
+export class GatewayServer {
+  readonly #options: ServerOptions;
+  readonly #server: Server | SecureServer;
+  readonly #listener: Listener;
+  readonly #shared: Shared;
+  /** The exchange that each connection is in. */
+  readonly #exchanges = new WeakMap<Socket, Exchange>();
+
+  constructor(options: ServerOptions) {
+    const { certificate, numbers, clock } = options;
+    this.#options = options;
+    this.#shared = { clock, slow: new SlowReaders(), bodiesBytes: 0 };
+    const server = createHttpServer(certificate);
+    this.#server = server;
+    this.#listener = new Listener(server, {
+      connectionsMax: CONNECTIONS_MAX,
+      pipelinedMax: PIPELINED_MAX,
+      serve: (...exchange) => this.#serve(...exchange),
+      onRefused: () => numbers.count('connections_refused'),
+    });
+    server.on('clientError', (error, socket) => this.#refuseUnreadable(error, socket as Socket));
+    // exchange.ts handles Expect. Node would invite every body, and refuse other expectations without a problem.
+    for (const event of ['checkContinue', 'checkExpectation']) {
+      server.on(event, (request, response) => server.emit('request', request, response));
+    }
+    // A counter that is there from the start shows its first step.
+    for (const name of COUNTED) numbers.add(name, 0);
+    numbers.watch('connections', () => this.#listener.size);
+    numbers.watch('readers_cut', () => this.#shared.slow.cut);
+  }
+
+  /** Resolves to the address on which the server listens. */
+  listen(host: string, port: number): Promise<AddressInfo> {
+    return this.#listener.listen(host, port);
+  }
+
+  close(): Promise<void> {
+    return this.#listener.close();
+  }
+
+  /** New connections get this certificate; open ones continue. */
+  renew(certificate: Certificate): void {
+    (this.#server as SecureServer).setSecureContext(certificate);
+  }
+
+  async #serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    turn: Parameters<ListenerOptions['serve']>[2],
+  ): Promise<void> {
+    const { dispatcher, numbers, logger } = this.#options;
+    const { socket } = request;
+    const exchange = new Exchange(request, response, this.#shared, dispatcher.headersFor(request.headers));
+    this.#exchanges.set(socket, exchange);
+    response.on('close', () => this.#exchanges.delete(socket));
+    const outcome = await this.#outcomeOf(exchange);
+    if (!('stream' in outcome)) {
+      turn('answering');
+      return exchange.reply(outcome);
+    }
+    numbers.add('streams', 1);
+    try {
+      await exchange.stream(outcome, () => turn('holding'));
+    } catch (error) {
+      logger.log('warn', `A stream ended early: ${(error as Error).message}`);
+    } finally {
+      numbers.add('streams', -1);
+    }
+  }
+
+  async #outcomeOf(exchange: Exchange): Promise<Reply | Stream> {
+    const { dispatcher, numbers, logger } = this.#options;
+    try {
+      const outcome = await dispatcher.run(exchange.request());
+      const prepared = 'pieces' in outcome ? await exchange.prepare(outcome) : outcome;
+      numbers.count('requests.ok');
+      return prepared;
+    } catch (error) {
+      const { body, headers } = problemOf(error);
+      if (!exchange.isGone) {
+        numbers.count(body.mayHaveHappened ? 'requests.unknown' : 'requests.refused');
+        if (body.reason === 'internal') logger.log('error', `A request failed: ${(error as Error).stack}`);
+      }
+      const type = { 'content-type': 'application/problem+json' };
+      return { status: body.status, headers: { ...type, ...headers }, body: `${jsonText(body)}\n` };
+    }
+  }
+
+  #refuseUnreadable(error: NodeJS.ErrnoException, socket: Socket): void {
+    // The parser reports each further piece of what it has refused.
+    if (socket.writableEnded) return;
+    const isLate = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
+    const isHttp = isLate || error.code?.startsWith('HPE_') === true;
+    // A client that opened its connection in advance would take a response for that to its first request.
+    if (!isHttp || !socket.writable || (isLate && socket.bytesRead === 0)) return void socket.destroy();
+    const refusal = problemOfUnreadable(error);
+    if (this.#exchanges.get(socket)?.withdraw(refusal) === false) return;
+    const { body } = refusal;
+    endWithProblem(socket, body.status, `${jsonText(body)}\n`);
+    const linger = this.#options.clock.after(LINGER_MS, () => socket.destroy());
+    socket.on('close', () => linger.cancel());
+  }
+}
+
+function createHttpServer(certificate: Certificate | null): Server | SecureServer {
+  const options = {
+    maxHeaderSize: HEADER_BYTES_MAX,
+    headersTimeout: HEADERS_MS_MAX,
+    requestTimeout: REQUEST_MS_MAX,
+    keepAliveTimeout: KEEP_ALIVE_MS,
+    connectionsCheckingInterval: 1_000,
+    keepAlive: true,
+    keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
+    noDelay: true,
+    requireHostHeader: false,
+  };
+  const server =
+    certificate === null
+      ? createServer(options)
+      : createSecureServer({ ...options, ...certificate, handshakeTimeout: HEADERS_MS_MAX });
+  // A client that closes its sending half after the request still gets its response (RFC 9112, section 9.6). Not before
+  // the TLS handshake is done: until then nothing would close the other half.
+  server.on('secureConnection', (socket: Socket) => Object.assign(socket, { allowHalfOpen: true }));
+  return Object.assign(server, { httpAllowHalfOpen: true });
+}
+
+function problemOfUnreadable({ code, message }: NodeJS.ErrnoException): Problem {
+  if (code === 'ERR_HTTP_REQUEST_TIMEOUT') return problem('too-slow', 'The request did not arrive in time');
+  if (code === 'HPE_HEADER_OVERFLOW') {
+    return problem('head-too-large', `The head of the request has more than ${HEADER_BYTES_MAX} bytes`);
+  }
+  const advice = 'Content-Length must count the bytes of the body, and the URL must be percent-encoded';
+  return badRequest(`This is not a valid HTTP request (${message}). ${advice}`);
+}

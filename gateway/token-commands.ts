@@ -1,0 +1,117 @@
+/** `bramble gateway token`, `token list` and `token revoke`: they edit and show the file of API tokens. */
+
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  badConfiguration,
+  CommandError,
+  type Context,
+  columns,
+  EXIT,
+  escapeControls,
+  fromFolder,
+  wrongUsage,
+} from '../core/cli/index.ts';
+import { parseEntries, parseTokens, RIGHTS, type Right, readTokensFile, type TokenEntry } from './tokens.ts';
+
+/** How long a command waits for another one that edits the file. */
+const LOCK_ATTEMPTS = 100;
+const LOCK_PAUSE_MS = 50;
+
+const pathOf = ({ settings, folder }: Context): string =>
+  fromFolder(folder, settings.text('tokens') as string);
+
+export async function makeToken(context: Context): Promise<number> {
+  const { settings, positionals, output } = context;
+  const name = positionals[0] as string;
+  if (name === '' || escapeControls(name) !== name) {
+    throw wrongUsage('bramble gateway token: NAME must not be empty or have control characters');
+  }
+  const may = settings.list('may') as readonly Right[];
+  const wrong = may.find((right) => !RIGHTS.includes(right));
+  if (wrong !== undefined) {
+    throw wrongUsage(`bramble gateway token: --may has "${wrong}"; it takes ${RIGHTS.join(', ')}`);
+  }
+  const prefixes = settings.list('prefixes');
+  const token = randomBytes(24).toString('base64url');
+  const entry: TokenEntry = { token, may, ...(prefixes === null ? {} : { prefixes }) };
+  await edit(pathOf(context), (entries) => entries.set(name, entry));
+  if (settings.switch('json')) await output.json({ name, ...entry });
+  else await output.line(token);
+  return EXIT.fine;
+}
+
+export async function listTokens(context: Context): Promise<number> {
+  const { settings, output } = context;
+  const path = pathOf(context);
+  const holders = [...parseTokens(readTokensFile(path), path).values()];
+  if (settings.switch('json')) {
+    for (const { name, may, prefixes } of holders) await output.json({ name, may, prefixes });
+    return EXIT.fine;
+  }
+  const rows = holders.map(({ name, may, prefixes }) =>
+    [name, may.join(','), prefixes?.join(',') ?? '(all)'].map(escapeControls),
+  );
+  for (const line of columns([['NAME', 'MAY', 'PREFIXES'], ...rows])) await output.line(line);
+  return EXIT.fine;
+}
+
+export async function revokeToken(context: Context): Promise<number> {
+  const { settings, positionals, output } = context;
+  const name = positionals[0] as string;
+  const path = pathOf(context);
+  await edit(path, (entries) => {
+    if (!entries.delete(name))
+      throw new CommandError(`Cannot revoke "${name}": ${path} has no such token`, EXIT.no);
+  });
+  if (settings.switch('json')) await output.json({ name, revoked: true });
+  else await output.line(`revoked ${escapeControls(name)}`);
+  return EXIT.fine;
+}
+
+/**
+ * Replaces the file, so that a gateway reads the old one or the new one. The new file is also the lock among commands:
+ * a concurrent edit must not undo a revocation. It gets the old one's owner and mode, or a gateway that runs as another
+ * user could not read it.
+ */
+async function edit(given: string, change: (entries: Map<string, TokenEntry>) => void): Promise<void> {
+  const path = fs.existsSync(given) ? fs.realpathSync(given) : given;
+  const fresh = `${path}.new`;
+  const file = await openExclusively(fresh);
+  try {
+    const old = fs.statSync(path, { throwIfNoEntry: false });
+    const entries =
+      old === undefined ? new Map<string, TokenEntry>() : parseEntries(readTokensFile(path), path);
+    change(entries);
+    const text = `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`;
+    parseTokens(text, path);
+    fs.writeFileSync(file, text);
+    if (old !== undefined) {
+      if (process.getuid?.() === 0) fs.fchownSync(file, old.uid, old.gid);
+      fs.fchmodSync(file, old.mode & 0o660);
+    }
+    fs.fsyncSync(file);
+  } catch (error) {
+    fs.rmSync(fresh);
+    throw error;
+  } finally {
+    fs.closeSync(file);
+  }
+  fs.renameSync(fresh, path);
+}
+
+async function openExclusively(path: string): Promise<number> {
+  for (let attempt = 0; attempt < LOCK_ATTEMPTS; attempt++) {
+    try {
+      return fs.openSync(path, 'wx', 0o600);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== 'EEXIST') throw badConfiguration(`Cannot write the tokens: ${message}`);
+    }
+    await sleep(LOCK_PAUSE_MS);
+  }
+  throw badConfiguration(
+    `Cannot write the tokens: ${path} exists. Delete it if no other command is editing them`,
+  );
+}

@@ -1,0 +1,156 @@
+/**
+ * The file of named tokens: who may do what, and under which prefixes.
+ *
+ *   { "thermostat": { "token": "…", "may": ["read", "write"], "prefixes": ["home/", "home-"] } }
+ *
+ * A prefix counts for the names of keys, logs and locks. Without `prefixes` a token reaches all names. Without `may` it
+ * may read and write.
+ *
+ * Invariant: if a changed file cannot be used, the previous tokens stay.
+ */
+
+import { createHash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import type { Logger } from 'bramble';
+import { badConfiguration, openToOthers } from '../core/cli/index.ts';
+
+export const RIGHTS = ['read', 'write', 'administer'] as const;
+export type Right = (typeof RIGHTS)[number];
+
+export interface Holder {
+  readonly name: string;
+  /** False for clients that need no token. */
+  readonly isNamed: boolean;
+  readonly may: readonly Right[];
+  /** Null: all names. */
+  readonly prefixes: readonly string[] | null;
+}
+
+/** A client without a token where none is needed. */
+export const ANYBODY: Holder = { name: 'anybody', isNamed: false, may: RIGHTS, prefixes: null };
+
+/** A client could guess a shorter token. */
+const TOKEN_CHARACTERS_MIN = 16;
+
+export interface TokenEntry {
+  readonly token: string;
+  readonly may?: readonly Right[];
+  readonly prefixes?: readonly string[];
+}
+
+/** Tokens are found by their digests, so that the time of a comparison tells nothing about them. */
+const digest = (token: string): string => createHash('sha256').update(token).digest('hex');
+
+function problemWith(entry: Partial<TokenEntry> | null): string | null {
+  if (typeof entry !== 'object' || entry === null) return 'must be an object with "token"';
+  const { token, may, prefixes, ...others } = entry;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) return `has an unknown field "${unknown}"; known are token, may and prefixes`;
+  if (typeof token !== 'string' || token.length < TOKEN_CHARACTERS_MIN || /[^\x21-\x7e]/.test(token)) {
+    return `needs a "token" of at least ${TOKEN_CHARACTERS_MIN} visible ASCII characters`;
+  }
+  if (may !== undefined && !(Array.isArray(may) && may.every((right) => RIGHTS.includes(right)))) {
+    return `has "may", which must be a list of ${RIGHTS.join(', ')}`;
+  }
+  const isPrefixes =
+    Array.isArray(prefixes) && prefixes.length > 0 && prefixes.every((one) => typeof one === 'string');
+  if (prefixes !== undefined && !isPrefixes) return 'has "prefixes", which must be a list of strings';
+  return null;
+}
+
+export function readTokensFile(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw badConfiguration(`Cannot read the tokens in ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** The entries by name. Throws with what is wrong if the text is no file of tokens. */
+export function parseEntries(text: string, path: string): Map<string, TokenEntry> {
+  let json: unknown;
+  try {
+    json = JSON.parse(text.replace(/^\ufeff/, ''));
+  } catch (error) {
+    // The message may quote the file, and with it a secret.
+    const where = /line \d+ column \d+/.exec((error as Error).message)?.[0];
+    throw badConfiguration(`Cannot read the tokens in ${path}: invalid JSON${where ? ` at ${where}` : ''}`);
+  }
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) {
+    throw badConfiguration(`The tokens in ${path} must be one JSON object, by name`);
+  }
+  for (const [name, value] of Object.entries(json)) {
+    const wrong = problemWith(value);
+    if (wrong !== null) throw badConfiguration(`The token "${name}" in ${path} ${wrong}`);
+  }
+  return new Map(Object.entries(json));
+}
+
+/** The holders by their tokens' digests. The file may have none: its last token may be revoked. */
+export function parseTokens(text: string, path: string): ReadonlyMap<string, Holder> {
+  const holders = new Map<string, Holder>();
+  for (const [name, entry] of parseEntries(text, path)) {
+    const { token, may = ['read', 'write'], prefixes = null } = entry;
+    const id = digest(token);
+    const twin = holders.get(id);
+    if (twin !== undefined) {
+      throw badConfiguration(`The tokens "${twin.name}" and "${name}" in ${path} are the same`);
+    }
+    holders.set(id, { name, isNamed: true, may, prefixes });
+  }
+  return holders;
+}
+
+export class Tokens {
+  readonly #path: string;
+  readonly #logger: Logger;
+  #holders: ReadonlyMap<string, Holder>;
+  /** What the file was at the last look, so that an error is logged once. */
+  #version: string;
+
+  /** Throws a CommandError if the file cannot be used. */
+  constructor(path: string, logger: Logger) {
+    this.#path = path;
+    this.#logger = logger;
+    this.#version = this.#readVersion();
+    this.#holders = this.#read();
+    const warning = openToOthers('file of tokens', path, statSync(path).mode);
+    if (warning !== null) logger.log('warn', warning);
+  }
+
+  /** The holder of a token; null: no holder has it. */
+  find(token: string): Holder | null {
+    return this.#holders.get(digest(token)) ?? null;
+  }
+
+  /** Reads the file again if it has changed. Returns true if other tokens count now. */
+  reload(): boolean {
+    const version = this.#readVersion();
+    if (version === this.#version) return false;
+    this.#version = version;
+    try {
+      this.#holders = this.#read();
+      this.#logger.log('info', `Reloaded the tokens in ${this.#path}`);
+      return true;
+    } catch (error) {
+      this.#logger.log('error', `${(error as Error).message}; the previous tokens stay`);
+      return false;
+    }
+  }
+
+  #readVersion(): string {
+    try {
+      const { ctimeMs, size, ino } = statSync(this.#path);
+      return `${ctimeMs} ${size} ${ino}`;
+    } catch {
+      return 'unreadable';
+    }
+  }
+
+  #read(): ReadonlyMap<string, Holder> {
+    const holders = parseTokens(readTokensFile(this.#path), this.#path);
+    if (holders.size === 0)
+      this.#logger.log('warn', `${this.#path} has no tokens, so every client is refused`);
+    return holders;
+  }
+}

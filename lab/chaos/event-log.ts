@@ -1,0 +1,51 @@
+/**
+ * What happened during a run, for the report's time line: messages, faults with their times, and which node led
+ * when.
+ */
+
+import type { FaultHand, StandstillView } from '../../agent/api.ts';
+
+export interface Entry {
+  readonly atMs: number;
+  readonly event: string;
+  readonly text: string;
+}
+
+export interface FaultSpan {
+  readonly what: string;
+  /** Null: the fault struck a client of the run. */
+  readonly node: string | null;
+  readonly hand: FaultHand | 'client';
+  readonly fromMs: number;
+  toMs: number | null;
+  /** The longest time without an acknowledged write around the fault; null until the cluster has recovered. */
+  stillMs: number | null;
+}
+
+/** A time during which a node led or was silent. */
+export interface NodeSpan {
+  readonly node: string;
+  readonly state: 'leads' | 'silent';
+  readonly fromMs: number;
+  toMs: number | null;
+}
+
+export class Chronicle {
+  readonly entries: Entry[] = [];
+  readonly faults: FaultSpan[] = [];
+  readonly nodes: NodeSpan[] = [];
+  /** Around the faults that the cluster has survived last; null: none yet. */
+  standstill: StandstillView | null = null;
+
+  told(atMs: number, event: string, text: string, node: string | null): void {
+    this.entries.push({ atMs, event, text });
+    if (event === 'leader' || event === 'no-leader') this.#end(atMs, (span) => span.state === 'leads');
+    if (event === 'node-back') this.#end(atMs, (span) => span.state === 'silent' && span.node === node);
+    const state = event === 'leader' ? 'leads' : event === 'node-lost' ? 'silent' : null;
+    if (state !== null && node !== null) this.nodes.push({ node, state, fromMs: atMs, toMs: null });
+  }
+
+  #end(atMs: number, isMeant: (span: NodeSpan) => boolean): void {
+    for (const span of this.nodes) if (span.toMs === null && isMeant(span)) span.toMs = atMs;
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * One run of a scenario: clients work, faults strike, and the checker judges the answers that the clients got.
+ *
+ * Invariant: the run's locks, logs and keys have new names, because the checker assumes that they begin empty.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { BrambleError, type Client } from 'bramble';
+import type { ScenarioView } from '../../agent/api.ts';
+import { CommandError } from '../../core/cli/index.ts';
+import { type Names, Prng, type Verdict } from '../../sim/index.ts';
+import { type Access, connectTo } from '../clients/access.ts';
+import { History } from '../clients/history.ts';
+import { judgeHistory } from '../clients/judge.ts';
+import { Tally } from '../clients/tally.ts';
+import { type Say, Watcher, watch } from '../clients/watch.ts';
+import { makeLogs, readAll, Workload } from '../clients/workload.ts';
+import type { Agents } from './agents.ts';
+import { Chronicle } from './event-log.ts';
+import type { Scenario } from './scenarios.ts';
+import { Stage, Stalled } from './stage.ts';
+import { HARMLESS } from './summary.ts';
+
+const CLIENTS = 8;
+const PAUSE_MS = [20, 80] as const;
+const ANSWER_MS_MAX = 20_000;
+const CHECK_MS_MAX = 30_000;
+const REPORT_EVERY_MS = 1_000;
+/** The run gives up deleting its logs and keys after this time. */
+const TIDY_MS_MAX = 5_000;
+/** Time before the first fault, which shows how the cluster behaves without one. */
+const QUIET_MS = 1_000;
+
+export interface ExperimentOptions {
+  readonly access: Access;
+  readonly agents: Agents;
+  /** The program's own file; null in a single binary. */
+  readonly entry: string | null;
+  readonly scenario: Scenario;
+  readonly seed: number;
+  readonly durationMs: number;
+  readonly historyFile: string;
+  /** Stops the run: it clears its faults and gives no verdict. */
+  readonly signal: AbortSignal;
+  readonly say: Say;
+  /** Checks the servers' files at the end, if they are within reach. Returns a sentence for each problem. */
+  readonly inspect?: (logs: readonly string[]) => Promise<readonly string[]>;
+}
+
+export interface Result {
+  readonly scenario: Scenario;
+  readonly seed: number;
+  readonly passed: boolean;
+  readonly verdict: Verdict;
+  /** Broken promises that the history does not show. */
+  readonly problems: readonly string[];
+  readonly tally: Tally;
+  readonly chronicle: Chronicle;
+  readonly nodes: readonly string[];
+  readonly clients: number;
+  readonly tookMs: number;
+}
+
+/** Resolves to null if the run was stopped. */
+export async function experiment(options: ExperimentOptions): Promise<Result | null> {
+  const client = await connectTo(options.access, ANSWER_MS_MAX);
+  try {
+    const { members } = await client.status();
+    return await new Experiment(
+      options,
+      client,
+      members.map(({ id }) => id),
+    ).run();
+  } catch (error) {
+    if (options.signal.aborted) return null;
+    throw error;
+  } finally {
+    await client.close();
+  }
+}
+
+class Experiment {
+  readonly #options: ExperimentOptions;
+  readonly #client: Client;
+  readonly #nodes: readonly string[];
+  readonly #tally = new Tally();
+  readonly #chronicle = new Chronicle();
+  readonly #prefix = `chaos-${randomBytes(4).toString('hex')}-`;
+  #state: ScenarioView['state'] = 'running';
+  #text = 'begins';
+
+  constructor(options: ExperimentOptions, client: Client, nodes: readonly string[]) {
+    this.#options = options;
+    this.#client = client;
+    this.#nodes = nodes;
+  }
+
+  async run(): Promise<Result> {
+    const { access, historyFile, signal } = this.#options;
+    const names = this.#names();
+    const history = new History(historyFile, (line) => this.#tally.add(line));
+    const over = new AbortController();
+    const stop = (): void => over.abort();
+    signal.addEventListener('abort', stop, { once: true });
+    const watcher = new Watcher((event, text, fields) => this.#say(event, text, fields));
+    void watch({ access, watcher, signal: over.signal });
+    const reporting = this.#reportOften(over.signal);
+    const finish = new AbortController();
+    const workload = new Workload({
+      access,
+      history,
+      names,
+      clients: CLIENTS,
+      title: 'chaos client',
+      pauseMs: PAUSE_MS,
+      signal: AbortSignal.any([finish.signal, signal]),
+    });
+    try {
+      await makeLogs(access, names);
+      workload.start();
+      const problems = await this.#play(history, watcher);
+      this.#state = 'checking';
+      this.#say('checking', 'the clients stop, and everything is read once more');
+      finish.abort();
+      await workload.ended();
+      await readAll(this.#client, history, names);
+      await history.close();
+      signal.throwIfAborted();
+      const result = await this.#judge(historyFile, names, problems);
+      over.abort();
+      await reporting;
+      await this.#conclude(result);
+      return result;
+    } finally {
+      finish.abort();
+      over.abort();
+      signal.removeEventListener('abort', stop);
+      await history.close();
+      await Promise.race([this.#tidy(), sleep(TIDY_MS_MAX, undefined, { ref: false })]);
+    }
+  }
+
+  #names(): Names {
+    const name = (what: string): string => `${this.#prefix}${what}`;
+    return {
+      locks: { [name('a')]: [name('a1'), name('a2')], [name('b')]: [name('b1')] },
+      keys: ['colour', 'count', 'owner', 'place', 'size', 'state'].map(name),
+    };
+  }
+
+  /** Plays the scenario round after round. Resolves to the problems that it saw. */
+  async #play(history: History, watcher: Watcher): Promise<readonly string[]> {
+    const { scenario, seed } = this.#options;
+    const stage = new Stage({
+      ...this.#options,
+      nodes: this.#nodes,
+      client: this.#client,
+      history,
+      watcher,
+      prefix: this.#prefix,
+      tally: this.#tally,
+      chronicle: this.#chronicle,
+      random: new Prng(seed),
+      say: (event, text, fields) => this.#say(event, text, fields),
+    });
+    try {
+      await stage.begin();
+      await stage.calm(QUIET_MS);
+      do await scenario.round(stage);
+      while (stage.goesOn);
+      return stage.problems;
+    } catch (error) {
+      // If the cluster broke a promise, the scenario ends and the verdict follows. Any other error leaves no
+      // verdict.
+      if (this.#options.signal.aborted || error instanceof CommandError) throw error;
+      if (!(error instanceof BrambleError) && !(error instanceof Stalled)) throw error;
+      return [...stage.problems, error.message];
+    } finally {
+      await stage.clear();
+    }
+  }
+
+  async #judge(historyFile: string, names: Names, problems: readonly string[]): Promise<Result> {
+    const { scenario, seed, inspect } = this.#options;
+    const verdict = await judgeHistory(historyFile, CHECK_MS_MAX);
+    const seen = (await inspect?.(Object.values(names.locks).flat())) ?? [];
+    const all = [...problems, ...seen];
+    return {
+      scenario,
+      seed,
+      verdict,
+      nodes: this.#nodes,
+      clients: CLIENTS,
+      tally: this.#tally,
+      chronicle: this.#chronicle,
+      tookMs: this.#tally.now(),
+      problems: all,
+      passed: all.length === 0 && verdict.verdict === 'linearizable',
+    };
+  }
+
+  /** Deletes the run's logs and keys, since others may use the cluster. */
+  async #tidy(): Promise<void> {
+    try {
+      for (const { name } of await this.#client.logs.list()) {
+        if (name.startsWith(this.#prefix)) await this.#client.logs.delete(name);
+      }
+      for await (const { key } of this.#client.kv.list(this.#prefix)) await this.#client.kv.delete(key);
+    } catch (error) {
+      if (!(error instanceof BrambleError)) throw error;
+      this.#options.say('left', `what begins with ${this.#prefix} could not be deleted: ${error.message}`);
+    }
+  }
+
+  #say(event: string, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
+    this.#text = text;
+    const node = typeof fields.node === 'string' ? fields.node : null;
+    this.#chronicle.told(this.#tally.now(), event, text, node);
+    this.#options.say(event, text, fields);
+  }
+
+  async #report(violations: number): Promise<void> {
+    const { standstill } = this.#chronicle;
+    const waits = this.#chronicle.faults.flatMap(({ stillMs }) => stillMs ?? []);
+    await this.#options.agents.report({
+      name: this.#options.scenario.name,
+      state: this.#state,
+      text: this.#text,
+      operations: { ...this.#tally.counts },
+      violations,
+      recoveredAfterMs: waits.at(-1) ?? null,
+      ...(standstill === null ? {} : { standstill }),
+    });
+  }
+
+  async #reportOften(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#report(0);
+      await sleep(REPORT_EVERY_MS, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  async #conclude({ passed, verdict, problems }: Result): Promise<void> {
+    const unknown = verdict.verdict === 'unknown' && problems.length === 0;
+    this.#state = passed ? 'passed' : unknown ? 'unknown' : 'failed';
+    this.#text = passed ? HARMLESS : [verdict.verdict, ...verdict.why, ...problems].join('; ').slice(0, 500);
+    await this.#report((verdict.verdict === 'not-linearizable' ? 1 : 0) + problems.length);
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Pauses a lock's holder for longer than its lease, while another client waits for the lock. The other client gets
+ * the lock. When the first holder wakes, its late append must be refused and leave nothing in the log.
+ */
+
+import { type Client, RefusedError } from 'bramble';
+import { RecordedClient } from '../../sim/index.ts';
+import type { Access } from '../clients/access.ts';
+import type { History } from '../clients/history.ts';
+import { StoppedHolder } from '../clients/stopped-holder.ts';
+import type { Say } from '../clients/watch.ts';
+
+const WAIT_MS_MAX = 30_000;
+/** The exit code of `bramble lock` when it has lost its lock. */
+const LOCK_LOST = 75;
+
+export interface LateHolderOptions {
+  readonly entry: string | null;
+  readonly access: Access;
+  readonly client: Client;
+  readonly history: History;
+  /** A lock that no other client uses, and a log that it guards. */
+  readonly lock: string;
+  readonly log: string;
+  readonly say: Say;
+  /** Called when the holder is stopped, and when it is awake again. */
+  readonly onPaused: () => void;
+  readonly onAwake: () => void;
+}
+
+/** Resolves to the broken promise in words, or to null if all was right. */
+export async function pauseHolder(options: LateHolderOptions): Promise<string | null> {
+  const { client, history, lock, log, say } = options;
+  const holder = new StoppedHolder({ ...options, name: 'the paused holder' });
+  try {
+    const late = await holder.token;
+    say('fault', `the holder of a lock (token ${late}) is paused for longer than its lease`);
+    const { awake } = holder.stop();
+    options.onPaused();
+    const successor = new RecordedClient(client, history);
+    const next = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
+    say('granted', `its lease is over: the next one has the lock (token ${next.token})`);
+    await successor.append(log, `next, token ${next.token}\n`, { token: { lock, token: next.token } });
+    await awake;
+    options.onAwake();
+    const lateAppend = successor
+      .renumbered()
+      .append(log, `late, token ${late}\n`, { token: { lock, token: late } });
+    const refused = await lateAppend.then(
+      () => null,
+      (error: unknown) => {
+        if (error instanceof RefusedError) return error;
+        throw error;
+      },
+    );
+    if (refused !== null)
+      say('refused', `the first one wakes; its late append is refused with code ${refused.code}`);
+    await successor.record({ op: 'release', key: lock, arg: { token: next.token } }, () => next.release());
+    const exit = await holder.exited;
+    if (refused === null) {
+      return `log ${log} took an append under token ${late} although token ${next.token} held the lock`;
+    }
+    return exit === LOCK_LOST ? null : `the paused holder ended with ${exit} instead of ${LOCK_LOST}`;
+  } finally {
+    holder.end();
+  }
+}

@@ -1,0 +1,114 @@
+/** The report's time line as SVG: a row for each server, and below them how long the clients waited. */
+
+import { humanDuration } from '../../core/cli/index.ts';
+import { escaped } from '../../sim/index.ts';
+import type { Sample } from '../clients/tally.ts';
+import type { Result } from './experiment.ts';
+
+const WIDTH = 1_040;
+const LEFT = 64;
+const RIGHT = 12;
+const HEAD = 26;
+const ROW = 46;
+const PLOT = 130;
+const BUCKETS = 160;
+/** The plot's lowest value, in milliseconds. Its scale is logarithmic. */
+const FLOOR_MS = 0.3;
+
+export function reportTimeline(result: Result): string {
+  const { tookMs, verdict, tally } = result;
+  const clients = result.chronicle.faults.some(({ node }) => node === null);
+  const nodes = [...result.nodes, ...(clients ? [null] : [])];
+  const x = (ms: number): number => LEFT + (Math.min(ms, tookMs) / tookMs) * (WIDTH - LEFT - RIGHT);
+  const plotTop = HEAD + nodes.length * ROW + 8;
+  const height = plotTop + PLOT + 8;
+  return `<svg class="run" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img" aria-label="Leaders, faults and waiting times over the run">
+${axis(x, tookMs, height)}
+${nodes.map((node, index) => row(result, node, { x, top: HEAD + index * ROW })).join('\n')}
+${plot(tally.samples, { x, top: plotTop, tookMs })}
+${verdict.finding === null ? '' : impossible(x(tally.at(String(verdict.finding.impossible.source.invokeNs))), height)}
+</svg>`;
+}
+
+/** Marks the operation that cannot be right. */
+function impossible(at: number, height: number): string {
+  return `<g class="broken"><line x1="${round(at)}" x2="${round(at)}" y1="18" y2="${height}"/><text x="${round(at + 4)}" y="${HEAD + 4}">✗</text></g>`;
+}
+
+type X = (ms: number) => number;
+
+function axis(x: X, tookMs: number, height: number): string {
+  const step =
+    [1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 300_000].find((each) => tookMs / each <= 12) ?? 600_000;
+  const marks: string[] = [];
+  for (let ms = 0; ms <= tookMs; ms += step) {
+    marks.push(
+      `<line class="mark" x1="${round(x(ms))}" x2="${round(x(ms))}" y1="18" y2="${height}"/>` +
+        `<text class="soft" text-anchor="middle" x="${round(x(ms))}" y="12">${ms / 1_000} s</text>`,
+    );
+  }
+  return marks.join('');
+}
+
+function row({ chronicle, tookMs }: Result, node: string | null, { x, top }: { x: X; top: number }): string {
+  const bar = (name: string, fromMs: number, toMs: number | null, place: string): string =>
+    `<rect class="${name}" x="${round(x(fromMs))}" width="${round(Math.max(2, x(toMs ?? tookMs) - x(fromMs)))}" ${place}/>`;
+  const states = chronicle.nodes
+    .filter((span) => span.node === node)
+    .map(({ state, fromMs, toMs }) => bar(state, fromMs, toMs, `y="${top + 8}" height="9" rx="2"`));
+  const faults = chronicle.faults.flatMap((fault, index) => {
+    if (fault.node !== node) return [];
+    const { fromMs, toMs, what } = fault;
+    return `<g class="fault"><title>${escaped(what)}</title>${bar('', fromMs, toMs, `y="${top + 21}" height="5" rx="2"`)}<text x="${round(x(fromMs))}" y="${top + 38}">${index + 1}</text></g>`;
+  });
+  return (
+    `<text class="id" x="4" y="${top + 17}">${escaped(node ?? 'clients')}</text>` +
+    `<line class="rail" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${top + 12.5}" y2="${top + 12.5}"/>` +
+    `${states.join('')}${faults.join('')}`
+  );
+}
+
+function plot(
+  samples: readonly Sample[],
+  { x, top, tookMs }: { readonly x: X; readonly top: number; readonly tookMs: number },
+): string {
+  let slowest = 10;
+  for (const { tookMs: ms, outcome } of samples) if (outcome !== 'unknown') slowest = Math.max(slowest, ms);
+  const decades = Math.log10(slowest / FLOOR_MS);
+  const y = (ms: number): number =>
+    top + PLOT * (1 - Math.log10(Math.max(ms, FLOOR_MS) / FLOOR_MS) / decades);
+  const lines: string[] = [];
+  for (let ms = 1; ms <= slowest; ms *= 10) {
+    lines.push(
+      `<line class="rail" x1="${LEFT}" x2="${WIDTH - RIGHT}" y1="${round(y(ms))}" y2="${round(y(ms))}"/>` +
+        `<text class="soft" text-anchor="end" x="${LEFT - 6}" y="${round(y(ms) + 4)}">${humanDuration(ms).replace('.0 ', ' ')}</text>`,
+    );
+  }
+  const buckets: number[][] = Array.from({ length: BUCKETS }, () => []);
+  const doubts: string[] = [];
+  for (const { atMs, tookMs: ms, outcome } of samples) {
+    if (outcome === 'unknown') {
+      doubts.push(
+        `<line class="doubt" x1="${round(x(atMs))}" x2="${round(x(atMs))}" y1="${top}" y2="${top + 10}"/>`,
+      );
+    } else buckets[Math.min(BUCKETS - 1, Math.max(0, Math.floor((atMs / tookMs) * BUCKETS)))]?.push(ms);
+  }
+  const at = (index: number): number => round(x(((index + 0.5) / BUCKETS) * tookMs));
+  const medians = buckets.map((bucket, index) => {
+    const median = bucket.sort((a, b) => a - b)[bucket.length >> 1];
+    // The line has a gap where clients asked for nothing.
+    const connected = (buckets[index - 1]?.length ?? 0) > 0;
+    return median === undefined ? '' : `${connected ? 'L' : 'M'}${at(index)} ${round(y(median))}`;
+  });
+  const dots = buckets.flatMap((bucket, index) => {
+    const worst = bucket.at(-1);
+    return worst === undefined
+      ? []
+      : `<circle class="slowest" cx="${at(index)}" cy="${round(y(worst))}" r="2.2"/>`;
+  });
+  return `${lines.join('')}<path class="median" d="${medians.join('')}"/>${dots.join('')}${doubts.join('')}`;
+}
+
+function round(value: number): number {
+  return Math.round(value * 10) / 10;
+}

@@ -1,0 +1,89 @@
+/**
+ * A run as one HTML page that needs no other file and runs no script. It shows the verdict, a time line (leaders,
+ * faults, how long clients waited), a table of the faults, and the operations that contradict each other, if any.
+ * It follows the reader's light or dark setting.
+ */
+
+import { HANDS } from '../../agent/faults/describe.ts';
+import { humanDuration } from '../../core/cli/index.ts';
+import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
+import type { Result } from './experiment.ts';
+import { reportTimeline } from './report-timeline.ts';
+import { longestStill, meaning, operations, word } from './summary.ts';
+
+const CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;
+
+export function report(result: Result): string {
+  const { scenario, seed, verdict, problems, chronicle } = result;
+  const last = word(result);
+  const why = [...problems, ...verdict.why];
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>${scenario.name}: ${last.toLowerCase()}</title>
+<style>${DRAWING_STYLE}${STYLE}</style>
+</head>
+<body>
+<main>
+<header>
+<p class="verdict ${CLASSES[last]}">${last}</p>
+<h1>${scenario.name}</h1>
+<p class="lead">${escaped(scenario.summary)}.</p>
+</header>
+<p>${escaped(meaning(result))}</p>
+${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
+${verdict.finding === null ? '' : `<h2>What cannot be right together</h2>\n${figure(verdict.finding)}`}
+<h2>The run</h2>
+<p>${escaped(operations(result))} ${escaped(longestStill(result) ?? '')}</p>
+<figure><div class="scroll">${reportTimeline(result)}</div>
+<figcaption>Each row is a server: <span class="key leads"></span> it leads, <span class="key silent"></span> it is silent,
+<span class="key fault"></span> a fault, by its number below${verdict.finding === null ? '' : ', ✗ where the promise was seen broken'}. Under them, how long the clients waited for their answers
+(waits for a lock excepted): the line is the median, dots are the slowest, <span class="key doubt"></span> an answer that never
+came. An operation stands where it was asked for.</figcaption></figure>
+${faultTable(result)}
+<details><summary>Everything that was told (${chronicle.entries.length} lines)</summary>
+<div class="scroll"><table class="told"><tbody>
+${chronicle.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(atMs)}</td><td>${escaped(text)}</td></tr>`).join('\n')}
+</tbody></table></div></details>
+<p class="about">The same choices again: <code>bramble chaos ${scenario.name} --seed ${seed}</code></p>
+</main>
+</body>
+</html>
+`;
+}
+
+function faultTable({ chronicle }: Result): string {
+  if (chronicle.faults.length === 0) return '';
+  const rows = chronicle.faults.map(({ what, hand, fromMs, toMs, stillMs }, index) => {
+    const lasted = toMs === null ? '' : humanDuration(toMs - fromMs);
+    const still = stillMs === null ? '' : humanDuration(stillMs);
+    const by = hand === 'client' ? 'the client itself' : HANDS[hand];
+    return (
+      `<tr><td class="number">${index + 1}</td><td class="number">${seconds(fromMs)}</td><td>${escaped(what)}</td>` +
+      `<td class="number">${lasted}</td><td>${by}</td><td class="number">${still}</td></tr>`
+    );
+  });
+  return `<div class="scroll"><table class="faults"><thead><tr><th></th><th class="number">at</th><th>fault</th><th class="number">lasted</th><th>done by</th><th class="number">writes still for</th></tr></thead>
+<tbody>${rows.join('\n')}</tbody></table></div>`;
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}
+
+const STYLE = `
+h2{font-size:16px;margin:30px 0 4px}.lead{color:var(--soft);margin:4px 0 14px}
+.run text{font:12px system-ui,sans-serif}.run .id{font-weight:600;font-size:13px}.run .soft{fill:var(--soft);font-size:11px}
+.run .rail{stroke:var(--line)}.run .leads{fill:var(--good)}.run .silent{fill:var(--soft);opacity:.45}
+.run .fault rect{fill:var(--bad);opacity:.85}.run .fault text{fill:var(--bad);font-size:11px;font-weight:600}
+.run .median{fill:none;stroke:var(--bar);stroke-width:1.5}.run .slowest{fill:var(--bar);opacity:.45}.run .doubt{stroke:var(--bad);stroke-width:1.5}
+.key{display:inline-block;width:14px;height:8px;border-radius:2px;margin:0 2px}
+.key.leads{background:var(--good)}.key.silent{background:var(--soft);opacity:.45}.key.fault{background:var(--bad)}
+.key.doubt{width:3px;height:12px;background:var(--bad);vertical-align:-2px}
+.run .broken line{stroke:var(--bad);stroke-width:1.5}.run .broken text{fill:var(--bad);font-size:15px;font-weight:700}
+table.told{min-width:0}table.faults th{white-space:nowrap}table.faults td,table.told td{font-family:inherit;width:auto;white-space:normal}
+table.faults td.number,table.told td.number,table.faults td:nth-child(5){width:1px;white-space:nowrap}
+details{margin-top:24px}summary{cursor:pointer;color:var(--soft)}code{font:13px ui-monospace,Menlo,Consolas,monospace}
+`;

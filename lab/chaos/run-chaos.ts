@@ -1,0 +1,111 @@
+/** Runs `bramble chaos`: finds the cluster that the flags name, or starts a lab, and runs a scenario on it. */
+
+import { randomInt } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { appendFile, unlink } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { openAgents } from '../../agent/commands/agents-flags.ts';
+import { badConfiguration, CommandError, type Context, EXIT, row } from '../../core/cli/index.ts';
+import { connectTo } from '../clients/access.ts';
+import type { LabDescription } from '../local/cluster.ts';
+import { EventPrinter } from '../local/event-printer.ts';
+import { Stop } from '../local/stop.ts';
+import { withLab } from '../local/with-lab.ts';
+import { Agents } from './agents.ts';
+import { agentsOf, cannotWrite, runScenario, type Target, targetOf } from './run-scenario.ts';
+import { SCENARIOS, scenarioNamed } from './scenarios.ts';
+
+const SEED_MAX = 1_000_000;
+const STATUS_MS_MAX = 10_000;
+
+export async function runChaos(context: Context): Promise<number> {
+  const { settings, output, positionals } = context;
+  if (settings.switch('list')) {
+    const column = Math.max(...SCENARIOS.map(({ name }) => name.length)) + 2;
+    for (const { name, summary } of SCENARIOS) {
+      if (settings.switch('json')) await output.json({ name, summary });
+      else await output.line(row(name, summary, column).join('\n'));
+    }
+    return EXIT.fine;
+  }
+  const scenario = scenarioNamed(positionals[0] ?? 'random');
+  const historyFile = settings.text('history');
+  const reportFile = settings.text('report');
+  // Reports a path that cannot be written before any fault strikes.
+  for (const name of [historyFile, reportFile]) {
+    if (name === null) continue;
+    const path = resolve(context.folder, name);
+    const isNew = !existsSync(path);
+    await appendFile(path, '').catch(cannotWrite(path));
+    // The run may never begin, and would leave an empty file.
+    if (isNew) await unlink(path);
+  }
+  const stop = new Stop();
+  // The run must clear its faults and delete its names before the program ends.
+  context.outliveStdout(stop.unread);
+  const options = {
+    scenario,
+    stop,
+    durationMs: settings.number('duration') as number,
+    seed: settings.number('seed') ?? randomInt(SEED_MAX),
+    historyFile,
+    reportFile,
+  };
+  try {
+    const target = await findTarget(context);
+    if (target !== null) {
+      return await runScenario(context, { ...options, target, say: new EventPrinter(context).say });
+    }
+    const lab = { dir: null, nodes: 3, port: null, stop, introduce: () => ['Starting a lab for this run.'] };
+    const exit = await withLab(context, lab, (own) =>
+      runScenario(context, { ...options, target: targetOf(own), say: own.printer.say }),
+    );
+    if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
+    return exit ?? stop.exit;
+  } finally {
+    stop.release();
+  }
+}
+
+/** The cluster that the flags or the environment name; null: they name none. */
+async function findTarget(context: Context): Promise<Target | null> {
+  const { settings, folder } = context;
+  const dir = settings.text('dir');
+  if (dir !== null) return labIn(resolve(folder, dir));
+  const servers = settings.list('servers');
+  if (servers === null) return null;
+  const keyFile = settings.text('key-file');
+  if (keyFile === null && !settings.switch('insecure')) {
+    throw badConfiguration('There is no key: give --key-file FILE, or --insecure');
+  }
+  const given = { servers, keyFile: keyFile === null ? null : resolve(folder, keyFile) };
+  return { access: await wholeCluster(given), agents: new Agents(openAgents(context)), servers: [] };
+}
+
+/** Asks the given servers for the addresses of all members. */
+async function wholeCluster(access: Target['access']): Promise<Target['access']> {
+  const client = await connectTo(access, STATUS_MS_MAX);
+  try {
+    const { members } = await client.status();
+    return { ...access, servers: members.map(({ address }) => address) };
+  } finally {
+    await client.close();
+  }
+}
+
+function labIn(directory: string): Target {
+  const lab = JSON.parse(readText(join(directory, 'lab.json'))) as LabDescription;
+  return {
+    access: { servers: lab.servers.map(({ address }) => address), keyFile: lab.keyFile },
+    agents: agentsOf(lab, readText(lab.tokenFile).trim()),
+    servers: lab.servers,
+  };
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw badConfiguration(`Cannot read ${path}: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,125 @@
+/** Runs one scenario and reports how it ended: the summary, the HTML report and the exit code. */
+
+import { rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { AgentsClient } from '../../agent/faults/agents-client.ts';
+import { type Context, EXIT, wrongUsage } from '../../core/cli/index.ts';
+import { verdictJson } from '../../sim/index.ts';
+import type { Access } from '../clients/access.ts';
+import { compareFiles } from '../clients/judge.ts';
+import type { Say } from '../clients/watch.ts';
+import type { LabDescription } from '../local/cluster.ts';
+import { makeTemporary } from '../local/folder.ts';
+import type { Stop } from '../local/stop.ts';
+import type { Lab } from '../local/with-lab.ts';
+import { Agents } from './agents.ts';
+import { experiment, type Result } from './experiment.ts';
+import { report } from './report.ts';
+import type { Scenario } from './scenarios.ts';
+import { summary, word } from './summary.ts';
+
+export interface Target {
+  readonly access: Access;
+  readonly agents: Agents;
+  /** The servers' data folders, if they are on this machine. */
+  readonly servers: readonly { readonly id: string; readonly dataDir: string }[];
+}
+
+export interface RunOptions {
+  readonly target: Target;
+  readonly say: Say;
+  readonly stop: Stop;
+  readonly scenario: Scenario;
+  readonly durationMs: number;
+  readonly seed: number;
+  /** Null: a temporary file, kept only if the run did not pass. */
+  readonly historyFile: string | null;
+  /** Null: no report. */
+  readonly reportFile: string | null;
+}
+
+export function targetOf({ cluster, access }: Lab): Target {
+  return { access, servers: cluster.describe().servers, agents: agentsOf(cluster.describe(), cluster.token) };
+}
+
+export function agentsOf({ agents }: LabDescription, token: string): Agents {
+  return new Agents(
+    new AgentsClient(
+      agents.map(({ url }) => new URL(url).host),
+      { token, mayBeSent: false },
+    ),
+  );
+}
+
+/** Handles the error of writing to a path that the user gave. */
+export function cannotWrite(path: string) {
+  return (error: Error): never => {
+    throw wrongUsage(`Cannot write ${path}: ${error.message}`);
+  };
+}
+
+export async function runScenario(context: Context, options: RunOptions): Promise<number> {
+  const { target, stop, seed, scenario, say } = options;
+  const reportFile = options.reportFile === null ? null : resolve(context.folder, options.reportFile);
+  const temporary = options.historyFile === null ? makeTemporary('bramble-chaos-') : null;
+  const historyFile = resolve(
+    context.folder,
+    options.historyFile ?? join(temporary as string, 'history.jsonl'),
+  );
+  let keep = false;
+  const tidy = (): void => {
+    if (temporary !== null && !keep) rmSync(temporary, { recursive: true, force: true });
+  };
+  const tidied = context.onEnd(tidy);
+  try {
+    const chosen = scenario.name === 'random' ? ` (--seed ${seed})` : '';
+    say('scenario', `${scenario.name}: ${scenario.summary}${chosen}`, { scenario: scenario.name, seed });
+    const result = await experiment({
+      ...options,
+      access: target.access,
+      agents: target.agents,
+      entry: context.entry,
+      historyFile,
+      signal: stop.signal,
+      inspect: (logs) => compareFiles(target.servers, logs),
+    });
+    if (result === null) return stop.exit;
+    keep = !result.passed;
+    await print(context, result, { historyFile: keep || temporary === null ? historyFile : null });
+    if (reportFile !== null) await writeFile(reportFile, report(result)).catch(cannotWrite(reportFile));
+    return { PASSED: EXIT.fine, FAILED: EXIT.no, UNKNOWN: EXIT.unknown }[word(result)];
+  } finally {
+    tidied();
+    tidy();
+  }
+}
+
+async function print(
+  { output, settings }: Context,
+  result: Result,
+  { historyFile }: { readonly historyFile: string | null },
+): Promise<void> {
+  if (settings.switch('json')) {
+    const { scenario, seed, passed, problems, tally, verdict, chronicle } = result;
+    await output.json({
+      event: 'verdict',
+      scenario: scenario.name,
+      seed,
+      passed,
+      problems,
+      counts: tally.counts,
+      historyFile,
+      faults: chronicle.faults,
+      ...verdictJson(verdict),
+    });
+    return;
+  }
+  const colours = { PASSED: 'green', FAILED: 'red', UNKNOWN: 'yellow' } as const;
+  const last = word(result);
+  for (const line of summary(result)) {
+    await output.line(line === last ? output.colour(colours[last], line) : line);
+  }
+  if (historyFile !== null)
+    output.message(`What the clients were told is in ${historyFile}; bramble check draws it.`);
+}

@@ -1,0 +1,149 @@
+/** The scenarios of `bramble chaos` by name. Each describes one round, which the run repeats until its time is over. */
+
+import { FAULT_KINDS, kindsWhere } from '../../core/base/fault-kinds.ts';
+import { wrongUsage } from '../../core/cli/index.ts';
+import type { Stage } from './stage.ts';
+
+export interface Scenario {
+  readonly name: string;
+  /** What happens and what must hold, for `--list`. */
+  readonly summary: string;
+  round(stage: Stage): Promise<void>;
+}
+
+const scenario = (name: string, summary: string, round: (stage: Stage) => Promise<void>): Scenario => ({
+  name,
+  summary,
+  round,
+});
+
+export const SCENARIOS: readonly Scenario[] = [
+  scenario(
+    'paused-holder',
+    'A lock’s holder sleeps past its lease; its late append must be refused',
+    (stage) => stage.pauseHolder(),
+  ),
+  scenario('lost-reply', 'Answers get lost, so a client asks again; nothing may be done twice', (stage) =>
+    stage.loseReplies(),
+  ),
+  scenario(
+    'leader-killed',
+    'kill -9 of the leader; another takes over, the first comes back',
+    async (stage) => stage.suffer({ kind: 'kill', node: await stage.leader(), ttlSeconds: 3 }),
+  ),
+  scenario(
+    'one-way-partition',
+    'The leader speaks but does not hear, then hears but cannot speak; it must step down',
+    async (stage) => {
+      for (const direction of ['in', 'out'] as const) {
+        const node = await stage.leader();
+        await stage.suffer({ kind: 'partition', node, direction, ttlSeconds: 3 });
+        await stage.calm(500);
+      }
+    },
+  ),
+  scenario(
+    'majority-lost',
+    'So many servers are cut off that no majority is left; nothing may be acknowledged until it is back',
+    async (stage) => {
+      const leader = await stage.leader();
+      // With two of three servers cut off, the third is alone as well.
+      const cut = [leader, ...stage.others(leader)].slice(0, Math.ceil(stage.nodes.length / 2));
+      await Promise.all(cut.map((node) => stage.inject({ kind: 'partition', node, ttlSeconds: 4 })));
+      await stage.over();
+      await stage.recovered();
+    },
+  ),
+  scenario('flaky-link', 'The leader’s links lose, delay and reorder datagrams', async (stage) => {
+    const node = await stage.leader();
+    await stage.suffer({ kind: 'loss', node, percent: 25, ttlSeconds: 3 });
+    await stage.suffer({ kind: 'delay', node, delayMs: 40, jitterMs: 30, ttlSeconds: 3 });
+    await stage.suffer({ kind: 'reorder', node, percent: 30, ttlSeconds: 3 });
+  }),
+  scenario(
+    'slow-disk',
+    'A follower’s disk is slow, which clients should not notice; then the leader’s stalls, and it hands over',
+    async (stage) => {
+      const leader = await stage.leader();
+      const [follower = leader] = stage.others(leader);
+      await stage.suffer({ kind: 'slow-disk', node: follower, delayMs: 300, ttlSeconds: 3 });
+      await stage.suffer({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
+    },
+  ),
+  scenario('full-disk', 'The leader’s disk is full, then a follower’s; the others go on', async (stage) => {
+    const leader = await stage.leader();
+    await stage.suffer({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
+    const next = await stage.leader();
+    const [follower = next] = stage.others(next);
+    await stage.suffer({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
+  }),
+  scenario(
+    'rolling-restart',
+    'Each server in turn hands its leadership over, is stopped and started again',
+    async (stage) => {
+      for (const node of stage.nodes) {
+        if (stage.nodes.length > 1 && (await stage.leader()) === node) await stage.handOver();
+        await stage.suffer({ kind: 'kill', node, ttlSeconds: 1 });
+      }
+    },
+  ),
+  scenario('random', 'Faults of all kinds by chance, up to three at a time', randomRound),
+  scenario(
+    'smoke',
+    'One fault of each kind, one after the other, and a lock’s holder that sleeps past its lease',
+    smokeRound,
+  ),
+];
+
+const NETWORK = kindsWhere(({ place }) => place === 'network');
+const OTHERS = kindsWhere(({ place }) => place !== 'network');
+
+async function randomRound(stage: Stage): Promise<void> {
+  const { random, nodes } = stage;
+  const leader = await stage.leader();
+  const others = stage.others(leader);
+  const struck = random.chance(0.6) ? [leader, ...others] : [...others, leader];
+  for (const node of struck.slice(0, random.between(1, Math.min(3, nodes.length) + 1))) {
+    const kind = random.pick([...NETWORK, ...OTHERS]);
+    const peer = random.chance(0.5) ? null : random.pick([...stage.others(node), null]);
+    const direction = random.pick(['in', 'out', 'both'] as const);
+    const place = NETWORK.includes(kind) ? { peer, direction } : {};
+    const ttlSeconds = random.between(1, 5);
+    await stage.inject({
+      kind,
+      node,
+      ...place,
+      ...FAULT_KINDS[kind].measures(random.fraction()),
+      ttlSeconds,
+    });
+    await stage.calm(random.between(0, 1_000));
+  }
+  await stage.over();
+  await stage.recovered();
+  await stage.calm(random.between(0, 1_000));
+}
+
+/** Every fault strikes the leader, where it does most harm. */
+async function smokeRound(stage: Stage): Promise<void> {
+  for (const kind of NETWORK) {
+    const node = await stage.leader();
+    const [peer = null] = stage.others(node);
+    // A leader would hardly notice a partition from one follower alone.
+    const place =
+      kind === 'partition' ? { direction: 'in' as const, ttlSeconds: 2 } : { peer, ttlSeconds: 1 };
+    await stage.suffer({ kind, node, ...place, ...FAULT_KINDS[kind].measures(0.5) });
+  }
+  for (const kind of OTHERS) {
+    const node = await stage.leader();
+    await stage.suffer({ kind, node, ...FAULT_KINDS[kind].measures(0.1), ttlSeconds: 2 });
+  }
+  await stage.pauseHolder();
+}
+
+/** @throws CommandError (wrong usage) if there is no scenario of that name */
+export function scenarioNamed(name: string): Scenario {
+  const found = SCENARIOS.find((each) => each.name === name);
+  if (found !== undefined) return found;
+  const names = SCENARIOS.map((each) => each.name).join(', ');
+  throw wrongUsage(`bramble chaos: there is no scenario "${name}"; there are ${names}`);
+}

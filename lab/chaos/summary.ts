@@ -1,0 +1,51 @@
+/** Describes a finished run in plain words, for the terminal and for the report. */
+
+import { humanDuration } from '../../core/cli/index.ts';
+import type { Result } from './experiment.ts';
+
+/** What a linearizable history proves about the faults. */
+export const HARMLESS =
+  'nothing that was acknowledged got lost, was done twice or changed its place, and no lock had two holders';
+
+export function meaning({ passed, verdict, problems }: Result): string {
+  if (passed) return `Linearizable: ${HARMLESS}.`;
+  if (verdict.verdict === 'unknown' && problems.length === 0) {
+    return 'The checker could not tell whether the answers fit together.';
+  }
+  return 'A promise was broken.';
+}
+
+export function word({ passed, verdict, problems }: Result): 'PASSED' | 'FAILED' | 'UNKNOWN' {
+  if (passed) return 'PASSED';
+  return verdict.verdict === 'unknown' && problems.length === 0 ? 'UNKNOWN' : 'FAILED';
+}
+
+export function operations({ tally, clients, tookMs }: Result): string {
+  const { ok, refused, unknown } = tally.counts;
+  const all = ok + refused + unknown;
+  return (
+    `${all} operations by ${clients} clients in ${humanDuration(tookMs)}: ` +
+    `${ok} done, ${refused} refused, ${unknown} with unknown outcome.`
+  );
+}
+
+/** The fault during which writes stood still for longest, in words; null: there was no fault. */
+export function longestStill({ chronicle }: Result): string | null {
+  const [longest] = [...chronicle.faults].sort((a, b) => (b.stillMs ?? 0) - (a.stillMs ?? 0));
+  if (longest === undefined || longest.stillMs === null) return null;
+  return `Writes stood still for ${humanDuration(longest.stillMs)} at most (${longest.what}).`;
+}
+
+export function summary(result: Result): string[] {
+  const { verdict, problems, chronicle } = result;
+  const still = longestStill(result);
+  const count = chronicle.faults.length;
+  return [
+    '',
+    operations(result),
+    ...(still === null ? [] : [`${count === 1 ? 'One fault' : `${count} faults`}. ${still}`]),
+    meaning(result),
+    ...[...verdict.why, ...problems].map((why) => `  ${why}`),
+    word(result),
+  ];
+}

@@ -1,0 +1,57 @@
+/** The verdict on a run: checks its history, and compares the plain files of the servers. */
+
+import { createReadStream, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HistoryReader, judge, type Verdict } from '../../sim/index.ts';
+
+/** The checker works for this long between two turns of the event loop, so that Ctrl-C has its turn. */
+const TURN_MS = 50;
+/** A server must have written the plain files of what it has applied within this time. */
+const FILES_MS_MAX = 10_000;
+
+export async function judgeHistory(path: string, timeoutMs: number): Promise<Verdict> {
+  const reader = new HistoryReader();
+  for await (const line of createInterface({ input: createReadStream(path) })) {
+    if (!reader.add(line)) break;
+  }
+  const steps = judge(reader.finish(), { clock: performance, timeoutMs });
+  let turnAt = performance.now();
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    if (performance.now() - turnAt < TURN_MS) continue;
+    await new Promise((resolve) => setImmediate(resolve));
+    turnAt = performance.now();
+  }
+}
+
+/**
+ * Waits until the plain files of `logs` are the same on all servers. Returns a sentence about each that stays
+ * different.
+ */
+export async function compareFiles(
+  servers: readonly { readonly id: string; readonly dataDir: string }[],
+  logs: readonly string[],
+): Promise<string[]> {
+  const until = performance.now() + FILES_MS_MAX;
+  for (;;) {
+    const problems = logs.flatMap((log) => {
+      const [first, ...others] = servers.map(({ id, dataDir }) => ({ id, bytes: contents(dataDir, log) }));
+      const different = others.filter((other) => first !== undefined && !other.bytes.equals(first.bytes));
+      return different.map(({ id }) => `the plain file ${log} is not the same on ${first?.id} and ${id}`);
+    });
+    if (problems.length === 0 || performance.now() > until) return problems;
+    await sleep(100);
+  }
+}
+
+/** Empty if the file does not exist yet: a server writes the files after the log. */
+function contents(dataDir: string, log: string): Buffer {
+  try {
+    return readFileSync(join(dataDir, 'files', log));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Buffer.alloc(0);
+    throw error;
+  }
+}

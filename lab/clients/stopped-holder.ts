@@ -1,0 +1,71 @@
+/**
+ * A process of its own that gets a lock and is then stopped for longer than its lease, as when its machine is overloaded.
+ * It wakes by itself, also if this program is killed meanwhile.
+ */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import process from 'node:process';
+import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../core/cli/index.ts';
+import { readLines, withoutOwnSettings } from '../local/child.ts';
+import type { Access } from './access.ts';
+
+/** Longer than the default lease of 2 s. */
+const PAUSE_MS = 2_600;
+
+export interface StoppedHolderOptions {
+  /** The program's own file; null in a single binary. */
+  readonly entry: string | null;
+  readonly access: Access;
+  readonly lock: string;
+  /** What people see as the lock's holder. */
+  readonly name: string;
+}
+
+export class StoppedHolder {
+  /** Resolves to its token when it has the lock; rejects if it does not get it. */
+  readonly token: Promise<number>;
+  /** Resolves to its exit code. */
+  readonly exited: Promise<number | null>;
+  readonly #process: ChildProcess;
+  #alarm: ChildProcess | null = null;
+
+  constructor(options: StoppedHolderOptions) {
+    const holder = startHolder(options);
+    this.#process = holder;
+    this.exited = new Promise((resolve) => holder.on('exit', (code) => resolve(code)));
+    this.token = new Promise((resolve, reject) => {
+      readLines(holder.stdout, (line) => resolve((JSON.parse(line) as { token: number }).token));
+      holder.on('error', reject);
+      holder.on('exit', (code) => reject(new Error(`bramble lock ended with ${code}`)));
+    });
+    // The caller may end it before it asks for the token.
+    this.token.catch(() => {});
+  }
+
+  /** Stops it now. `awake` resolves when it runs again. */
+  stop(): { readonly awake: Promise<unknown> } {
+    const pid = this.#process.pid as number;
+    const script = `sleep ${PAUSE_MS / 1_000}; kill -CONT ${pid}`;
+    const alarm = spawn('sh', ['-c', script], { stdio: 'ignore', detached: true });
+    this.#alarm = alarm;
+    const awake = new Promise((resolve) => alarm.on('exit', resolve));
+    process.kill(pid, 'SIGSTOP');
+    return { awake };
+  }
+
+  end(): void {
+    this.#process.kill('SIGKILL');
+    this.#alarm?.kill('SIGKILL');
+  }
+}
+
+function startHolder({ entry, access, lock, name }: StoppedHolderOptions): ChildProcess {
+  const key = access.keyFile === null ? ['--insecure'] : ['--key-file', access.keyFile];
+  const args = ['lock', lock, '--json', '--client-name', name, '--servers', access.servers.join(','), ...key];
+  return spawnSelf(entry, args, {
+    stdio: ['pipe', 'pipe', 'ignore'],
+    env: withoutOwnSettings({ [PARENT_PIPE_VARIABLE]: '1' }),
+    // The terminal's Ctrl-C must reach only this program, which then ends the holder.
+    detached: true,
+  });
+}

@@ -1,0 +1,105 @@
+/**
+ * Pauses a client of the lab while it holds a lock, when a person asks for that in the console. The clients that wait get
+ * the lock when its lease is over. Then the paused one wakes and writes under its old token, which must be refused.
+ */
+
+import { BrambleError } from 'bramble';
+import type { PausedHolderView } from '../../agent/api.ts';
+import { type Access, connectTo } from '../clients/access.ts';
+import type { History } from '../clients/history.ts';
+import { StoppedHolder } from '../clients/stopped-holder.ts';
+
+const ANSWER_MS_MAX = 10_000;
+
+export interface HolderPauseOptions {
+  readonly entry: string | null;
+  readonly access: Access;
+  readonly name: string;
+  readonly signal: AbortSignal;
+  /** Called when the holder stands still, and when it is awake again. */
+  readonly onChange: () => void;
+  readonly onFailure: (error: Error) => void;
+}
+
+export interface PauseRequest {
+  readonly lock: string;
+  /** A log that the lock guards. */
+  readonly log: string;
+  readonly history: History;
+}
+
+export class HolderPause {
+  readonly #options: HolderPauseOptions;
+  #underWay: Promise<void> | null = null;
+  /** The holder that stands still now, or null. */
+  paused: PausedHolderView | null = null;
+
+  constructor(options: HolderPauseOptions) {
+    this.#options = options;
+  }
+
+  get isUnderWay(): boolean {
+    return this.#underWay !== null;
+  }
+
+  /** Resolves when no holder is paused or about to be. */
+  async over(): Promise<void> {
+    await this.#underWay;
+  }
+
+  /** Begins a pause, unless one is under way. */
+  begin(request: PauseRequest): void {
+    this.#underWay ??= this.#pause(request)
+      .catch((error: Error) => {
+        if (!this.#options.signal.aborted) this.#options.onFailure(error);
+      })
+      .finally(() => {
+        this.#underWay = null;
+      });
+  }
+
+  async #pause({ lock, log, history }: PauseRequest): Promise<void> {
+    const { access, name, signal, onChange } = this.#options;
+    const holder = new StoppedHolder({ ...this.#options, lock });
+    const end = (): void => holder.end();
+    signal.addEventListener('abort', end, { once: true });
+    const client = history.newClient();
+    try {
+      // The holder does not release its lock. The checker knows that a lease may end silently.
+      const token = await history.record(
+        { client, op: 'acquire', key: lock, arg: { shared: false, owner: `${client}.1`, depth: 1 } },
+        () => holder.token,
+        (given) => ({ token: given }),
+      );
+      const { awake } = holder.stop();
+      this.paused = { lock, token, client: name };
+      onChange();
+      await awake;
+      this.paused = null;
+      onChange();
+      if (!signal.aborted) await writeLate(access, history, { client, lock, log, token });
+    } finally {
+      this.paused = null;
+      signal.removeEventListener('abort', end);
+      holder.end();
+    }
+  }
+}
+
+/** Writes as a program does that does not look at its clock. The servers refuse it, and so the log has no trace of it. */
+async function writeLate(
+  access: Access,
+  history: History,
+  { client, lock, log, token }: { client: number; lock: string; log: string; token: number },
+): Promise<void> {
+  await using writer = await connectTo(access, ANSWER_MS_MAX);
+  const data = `client ${client}, late\n`;
+  const written = history.record(
+    { client, op: 'append', key: log, arg: { data, lock, token } },
+    () => writer.append(log, data, { token: { lock, token } }),
+    ({ offset }) => ({ offset }),
+  );
+  await written.catch((error: unknown) => {
+    if (!(error instanceof BrambleError)) throw error;
+  });
+}

@@ -1,0 +1,90 @@
+/**
+ * `bramble lab`: runs a cluster on this machine, with clients at work, until it is told to stop. With --smoke it
+ * runs a test of the cluster instead.
+ */
+
+import { dirname } from 'node:path';
+import process from 'node:process';
+import { CommandError, type Context, EXIT, shellWord, wrongUsage } from '../../core/cli/index.ts';
+import { runScenario, targetOf } from '../chaos/run-scenario.ts';
+import { scenarioNamed } from '../chaos/scenarios.ts';
+import type { LabCluster } from '../local/cluster.ts';
+import { Stop } from '../local/stop.ts';
+import { withLab } from '../local/with-lab.ts';
+import { tend } from './supervisor.ts';
+
+const NODES_MAX = 9;
+
+export async function runLab(context: Context): Promise<number> {
+  const { settings } = context;
+  const smoke = settings.switch('smoke');
+  const workload = !settings.switch('no-workload');
+  if (smoke && !workload) {
+    throw wrongUsage('bramble lab: --smoke checks the workload; give it without --no-workload');
+  }
+  const dir = settings.text('dir');
+  const stop = new Stop();
+  if (smoke) context.outliveStdout(stop.unread);
+  const options = {
+    dir,
+    nodes: ranged(context, 'nodes', 1, NODES_MAX) as number,
+    port: ranged(context, 'port', 1, 65_535),
+    stop,
+    introduce: (cluster: LabCluster) =>
+      smoke ? [] : introduction(cluster, { dir, entry: context.entry, workload }),
+  };
+  try {
+    const exit = await withLab(context, options, (lab) =>
+      smoke
+        ? runScenario(context, {
+            target: targetOf(lab),
+            say: lab.printer.say,
+            stop,
+            scenario: scenarioNamed('smoke'),
+            durationMs: 0,
+            seed: 1,
+            historyFile: dir === null ? null : lab.historyFile,
+            reportFile: null,
+          })
+        : tend(lab, { stop, workload, monitoring: settings.switch('monitoring') }),
+    );
+    if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
+    const code = exit ?? (smoke ? stop.exit : EXIT.fine);
+    // If the checker could not tell, the test has not passed.
+    return code === EXIT.unknown ? EXIT.no : code;
+  } finally {
+    stop.release();
+  }
+}
+
+function ranged({ settings }: Context, flag: string, low: number, high: number): number | null {
+  const value = settings.number(flag);
+  if (value === null || (value >= low && value <= high)) return value;
+  throw wrongUsage(`bramble lab: --${flag} must be ${low} to ${high}, not ${value}`);
+}
+
+function introduction(
+  cluster: LabCluster,
+  { dir, entry, workload }: { dir: string | null; entry: string | null; workload: boolean },
+): string[] {
+  const agents = cluster.describe().agents.map(({ url }) => new URL(url).host);
+  const folder = dirname(cluster.keyFile);
+  return [
+    '',
+    `  Console  ${cluster.console}`,
+    `  Gateway  ${cluster.gateway}/v1 (HTTP for any language, without a token)`,
+    `  Folder   ${folder}${dir === null ? ' (removed at the end)' : ''}`,
+    '',
+    '  Ctrl-C stops everything. To talk to the cluster, or to break it, from another terminal:',
+    '',
+    // A terminal begins in the home folder, and may have no program of that name.
+    `    bramble() { ${[process.execPath, ...(entry === null ? [] : [entry])].map(shellWord).join(' ')} "$@"; }`,
+    `    export BRAMBLE_SERVERS=${cluster.addresses.join(',')} BRAMBLE_KEY_FILE=${shellWord(cluster.keyFile)}`,
+    `    export BRAMBLE_AGENTS=${agents.join(',')} BRAMBLE_AGENT_TOKEN_FILE=${shellWord(cluster.tokenFile)}`,
+    '    bramble status; bramble chaos leader-killed',
+    '',
+    ...(workload
+      ? ['  All names are yours but those that begin with lab-: the lab checks its own clients by them.', '']
+      : []),
+  ];
+}

@@ -1,0 +1,132 @@
+/**
+ * A lab that runs until it is told to stop: its clients work, and it prints a line for everything that happens in
+ * the cluster.
+ */
+
+import { join } from 'node:path';
+import type { ClusterView, ScenarioView } from '../../agent/api.ts';
+import { EXIT } from '../../core/cli/index.ts';
+import type { Agents } from '../chaos/agents.ts';
+import { agentsOf } from '../chaos/run-scenario.ts';
+import { Monitoring } from '../local/monitoring.ts';
+import { type Stop, untilAborted } from '../local/stop.ts';
+import type { Lab } from '../local/with-lab.ts';
+import type { Audit } from './audit.ts';
+import { follow } from './follow.ts';
+import { Standstill } from './stall.ts';
+import { type Board, work } from './work.ts';
+
+/** The console shows the verdict of a scenario for this long before it shows the lab's own work again. */
+const VERDICT_MS = 60_000;
+const NAME = 'lab';
+
+export interface TendOptions {
+  readonly stop: Stop;
+  readonly workload: boolean;
+  readonly monitoring: boolean;
+}
+
+export async function tend(lab: Lab, { stop, workload, monitoring }: TendOptions): Promise<number> {
+  const { signal } = stop;
+  const stage = new Stage(lab);
+  void stage.follow(signal);
+  const stopMonitoring = monitoring ? await startMonitoring(lab) : null;
+  try {
+    if (workload) await work({ lab, board: stage, stop: signal, hurry: stop.hurry });
+    await untilAborted(signal);
+    lab.printer.say('stopping', 'stopping');
+    return EXIT.fine;
+  } finally {
+    await stopMonitoring?.();
+  }
+}
+
+async function startMonitoring({ cluster, directory, printer }: Lab): Promise<() => Promise<void>> {
+  const monitoring = new Monitoring({
+    directory: join(directory, 'monitoring'),
+    cluster: 'bramble',
+    agents: cluster.describe().agents,
+  });
+  for (const { program, url, text } of await monitoring.start()) {
+    printer.say('monitoring', text, { program, url });
+  }
+  return () => monitoring.stop();
+}
+
+/** Prints what the agents see, and reports the lab's work to them while no other scenario runs. */
+class Stage implements Board {
+  readonly #lab: Lab;
+  readonly #agents: Agents;
+  #shown: ScenarioView | null = null;
+  #shownSince = 0;
+  readonly #standstill = new Standstill();
+  /** The last message about which server leads. */
+  #leadership: string | null = null;
+  /** Checks what the lab's own clients were told; null: no clients are at work. */
+  audit: Audit | null = null;
+
+  constructor(lab: Lab) {
+    const { cluster } = lab;
+    this.#lab = lab;
+    this.#agents = agentsOf(cluster.describe(), cluster.token);
+  }
+
+  async follow(signal: AbortSignal): Promise<void> {
+    const { printer, cluster } = this.#lab;
+    await follow({
+      url: cluster.console,
+      signal,
+      onView: (view) => this.#see(view),
+      onHappening: ({ kind, node, text }) => {
+        if (signal.aborted || text.startsWith(`${NAME}:`)) return;
+        if (kind === 'leader') this.#sayLeadership(text, node);
+        else printer.say(kind, text, { node });
+      },
+    });
+  }
+
+  #see(view: ClusterView): void {
+    const { scenario, leader, term } = view;
+    const isElsewhere = scenario !== null && scenario.name !== NAME && !isOver(scenario);
+    this.audit?.see(view, isElsewhere, performance.now());
+    this.#standstill.see(view.faults);
+    // An agent does not report a leader that it found at its first look. For a person, that leader is news.
+    if (leader !== null && this.#leadership === null)
+      this.#sayLeadership(`${leader} leads, term ${term}`, leader);
+    if (scenario?.name !== this.#shown?.name || scenario?.state !== this.#shown?.state) {
+      this.#shownSince = performance.now();
+    }
+    // A verdict says nothing about a fault that begins later, so the lab's own work may replace it at once.
+    if (view.faults.length > 0) this.#shownSince = Number.NEGATIVE_INFINITY;
+    this.#shown = scenario;
+  }
+
+  /**
+   * Prints each leader once. An agent that has just learned of a leader reports it, and then also shows it in its
+   * view.
+   */
+  #sayLeadership(text: string, node: string | null): void {
+    if (text === this.#leadership) return;
+    this.#leadership = text;
+    this.#lab.printer.say('leader', text, { node });
+  }
+
+  wrote(): void {
+    this.#standstill.wrote(performance.now());
+  }
+
+  async report(work: Omit<ScenarioView, 'name' | 'recoveredAfterMs' | 'standstill'>): Promise<string | null> {
+    const shown = this.#shown;
+    const mayShow =
+      shown === null ||
+      shown.name === NAME ||
+      (isOver(shown) && performance.now() - this.#shownSince > VERDICT_MS);
+    const { longestMs: recoveredAfterMs, last } = this.#standstill;
+    const standstill = last === null ? {} : { standstill: last };
+    return mayShow ? this.#agents.report({ name: NAME, recoveredAfterMs, ...standstill, ...work }) : null;
+  }
+}
+
+function isOver({ state }: ScenarioView): boolean {
+  return state !== 'running' && state !== 'checking';
+}

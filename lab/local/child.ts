@@ -1,0 +1,134 @@
+/**
+ * One process of the lab, a server or an agent, which runs this same program. Its stdin is a pipe that only the lab
+ * holds open, so it ends with the lab, however the lab ends.
+ */
+
+import type { ChildProcess } from 'node:child_process';
+import { createWriteStream, type WriteStream } from 'node:fs';
+import type { Socket } from 'node:net';
+import process from 'node:process';
+import { PARENT_PIPE_VARIABLE, spawnSelf } from '../../core/cli/index.ts';
+
+/** The process must be ready within this time; recovering a large log takes a while. */
+const READY_MS_MAX = 60_000;
+/** The process must stop cleanly within this time, or it is killed. */
+const STOP_MS_MAX = 5_000;
+
+export interface ChildOptions {
+  readonly entry: string | null;
+  /** A pipe that the process keeps open while it lives; null: none. */
+  readonly hold: Socket | null;
+  /** The name of the process in messages, such as `server n1`. */
+  readonly what: string;
+  readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** The file that gets the process's stderr. */
+  readonly logFile: string;
+  /** Called if the process was ready and then ended without being asked to. `how` is `with code 1` or `by SIGKILL`. */
+  readonly onEnd: (how: string) => void;
+}
+
+/** The process did not become ready; the message says why. */
+export class StartError extends Error {
+  override readonly name = 'StartError';
+  /** Whether another program has its port. */
+  readonly portTaken: boolean;
+  /** The signal that killed it; null: it ended by itself. */
+  readonly signal: NodeJS.Signals | null;
+  constructor(message: string, signal: NodeJS.Signals | null = null) {
+    super(message);
+    this.portTaken = message.includes('EADDRINUSE');
+    this.signal = signal;
+  }
+}
+
+export class Child {
+  readonly #options: ChildOptions;
+  #process: ChildProcess | null = null;
+  #log: WriteStream | null = null;
+  #expected = false;
+
+  constructor(options: ChildOptions) {
+    this.#options = options;
+  }
+
+  get pid(): number {
+    return this.#process?.pid ?? 0;
+  }
+
+  /** Starts the process and waits until it says that it listens. */
+  async start(): Promise<void> {
+    const { what, args, env = {}, entry, hold, logFile, onEnd } = this.#options;
+    this.#expected = false;
+    this.#log ??= createWriteStream(logFile, { flags: 'a' });
+    const log = this.#log;
+    const child = spawnSelf(entry, args, {
+      stdio: ['pipe', 'pipe', 'pipe', hold ?? 'ignore'],
+      env: withoutOwnSettings({ ...env, [PARENT_PIPE_VARIABLE]: '1' }),
+      // A terminal's Ctrl-C must reach only the lab, which stops its processes in order.
+      detached: true,
+    });
+    this.#process = child;
+    child.stdin?.on('error', () => {});
+    let lastLine = '';
+    readLines(child.stderr, (line) => {
+      lastLine = line;
+      if (!log.writableEnded) log.write(`${line}\n`);
+    });
+    await new Promise<void>((resolve, reject) => {
+      let ready = false;
+      const timer = setTimeout(
+        () => reject(new StartError(`The ${what} was not ready in time`)),
+        READY_MS_MAX,
+      );
+      readLines(child.stdout, (line) => {
+        if (!line.includes('"listening"')) return;
+        ready = true;
+        clearTimeout(timer);
+        resolve();
+      });
+      child.on('error', reject);
+      child.on('close', (code, signal) => {
+        clearTimeout(timer);
+        const how = signal === null ? `with code ${code}` : `by ${signal}`;
+        reject(new StartError(`The ${what} ended ${how}: ${lastLine}`, signal));
+        if (ready && this.#process === child && !this.#expected) onEnd(how);
+      });
+    });
+  }
+
+  /** Stops the process cleanly, even if it is paused, and kills it if that takes too long. */
+  async stop(): Promise<void> {
+    const child = this.#process;
+    this.#expected = true;
+    if (child !== null && child.exitCode === null && child.signalCode === null) {
+      const gone = new Promise<void>((resolve) => child.on('exit', () => resolve()));
+      child.kill('SIGTERM');
+      child.kill('SIGCONT');
+      const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+      await gone;
+      clearTimeout(timer);
+    }
+    await new Promise<void>((resolve) => (this.#log === null ? resolve() : this.#log.end(resolve)));
+    this.#log = null;
+  }
+}
+
+/** The environment of a child that gets all its settings by flags. */
+export function withoutOwnSettings(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
+  const environment: NodeJS.ProcessEnv = {};
+  for (const [name, value] of Object.entries(process.env)) {
+    if (!name.startsWith('BRAMBLE_')) environment[name] = value;
+  }
+  return { ...environment, ...extra };
+}
+
+export function readLines(stream: NodeJS.ReadableStream | null, take: (line: string) => void): void {
+  let rest = '';
+  stream?.setEncoding('utf8');
+  stream?.on('data', (text: string) => {
+    const lines = (rest + text).split('\n');
+    rest = lines.pop() as string;
+    for (const line of lines) take(line);
+  });
+}

@@ -1,0 +1,256 @@
+/**
+ * The lab's cluster on this machine: a server process and an agent process for each node, and one gateway, on free ports,
+ * with a key and a token of their own.
+ *
+ * Invariants: a process that ends without being asked to is started again, as a service manager would do. Whatever
+ * ends the lab ends all its processes.
+ */
+
+import { randomBytes, randomInt } from 'node:crypto';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { heldForMs } from '../../agent/faults/process.ts';
+import { type Context, EXIT, main } from '../../core/cli/index.ts';
+import { Child, StartError } from './child.ts';
+import { labVariable } from './lab-command.ts';
+import { freePorts, keepPorts, PORT_DEFAULT, portsIn } from './ports.ts';
+
+const HOST = '127.0.0.1';
+/** Time until a process that has ended is started again. */
+const RESTART_MS = 1_000;
+/** How often the lab tries other ports if another program takes one meanwhile. */
+const PORT_TRIES = 5;
+const PORTS_APART_MAX = 100;
+const HELD_LOOK_MS = 100;
+
+/** The lab's gateway is where people look for one, if that port is free. */
+const GATEWAY_PORT = 7_780;
+
+/** The content of lab.json. */
+export interface LabDescription {
+  readonly servers: readonly {
+    readonly id: string;
+    readonly address: string;
+    readonly pid: number;
+    readonly dataDir: string;
+  }[];
+  readonly agents: readonly { readonly id: string; readonly url: string; readonly pid: number }[];
+  readonly gateway: { readonly url: string; readonly pid: number };
+  readonly console: string;
+  readonly keyFile: string;
+  readonly tokenFile: string;
+  readonly historyFile: string;
+}
+
+export interface ClusterOptions {
+  readonly context: Context;
+  readonly directory: string;
+  /** A pipe that keeps the directory for as long as any process holds it open; null: the directory stays. */
+  readonly hold: Socket | null;
+  readonly nodes: number;
+  /** The first node's port; null: the first free one. */
+  readonly port: number | null;
+  /** Called when something has happened to a process, with the news in words. lab.json is then out of date. */
+  readonly onChange: (text: string) => void;
+  /** Called when a server cannot be kept running. */
+  readonly onFailure: (text: string) => void;
+}
+
+interface Node {
+  readonly id: string;
+  readonly address: string;
+  readonly dataDir: string;
+  /** The agent's own folder. */
+  readonly agentDir: string;
+  readonly server: Child;
+  readonly agent: Child;
+}
+
+interface Ended {
+  readonly what: string;
+  readonly child: Child;
+  readonly agentDir: string | null;
+  readonly how: string;
+}
+
+export class LabCluster {
+  readonly #options: ClusterOptions;
+  readonly keyFile: string;
+  readonly tokenFile: string;
+  /** A client that has the token may inject faults. */
+  readonly token = randomBytes(16).toString('hex');
+  #nodes: readonly Node[] = [];
+  #gateway: { readonly url: string; readonly child: Child } | null = null;
+  #stopping = false;
+
+  constructor(options: ClusterOptions) {
+    this.#options = options;
+    this.keyFile = join(options.directory, 'cluster.key');
+    this.tokenFile = join(options.directory, 'agent.token');
+  }
+
+  get addresses(): string[] {
+    return this.#nodes.map((node) => node.address);
+  }
+
+  /** The URL of the first agent's page. The token stands behind the #, which browsers send to no server. */
+  get console(): string {
+    return `http://${this.#nodes[0]?.address}/#token=${this.token}`;
+  }
+
+  /** The URL of the gateway, which asks for no token. */
+  get gateway(): string {
+    return this.#gateway?.url ?? '';
+  }
+
+  describe(): LabDescription {
+    const { directory } = this.#options;
+    return {
+      servers: this.#nodes.map(({ id, address, dataDir, server }) => ({
+        id,
+        address,
+        pid: server.pid,
+        dataDir,
+      })),
+      agents: this.#nodes.map(({ id, address, agent }) => ({ id, url: `http://${address}`, pid: agent.pid })),
+      gateway: { url: this.gateway, pid: this.#gateway?.child.pid ?? 0 },
+      console: this.console,
+      keyFile: this.keyFile,
+      tokenFile: this.tokenFile,
+      historyFile: join(directory, 'history.jsonl'),
+    };
+  }
+
+  /** Starts all of them; resolves when the servers are ready to take part and the agents answer. */
+  async start(): Promise<void> {
+    const { port, nodes, directory } = this.#options;
+    const known = portsIn(directory);
+    let first = port ?? PORT_DEFAULT;
+    for (let tries = 1; ; tries++) {
+      const ports = known ?? (await freePorts(first, nodes));
+      if (ports.length < nodes) throw new StartError('Too few ports are free; name others with --port');
+      // The ports are saved first, since they show that the keys in this folder are this lab's.
+      keepPorts(directory, ports);
+      await this.#makeKey();
+      writeFileSync(this.tokenFile, `${this.token}\n`, { mode: 0o600 });
+      this.#gateway = await this.#makeGateway(ports);
+      this.#nodes = ports.map((each, index) => this.#node(`n${index + 1}`, each, ports));
+      const started = await Promise.allSettled(this.#children.map((child) => child.start()));
+      const failed = started.flatMap((one) => (one.status === 'rejected' ? [one.reason as Error] : []));
+      if (failed.length === 0) return;
+      await Promise.all(this.#children.map((child) => child.stop()));
+      const taken = failed.every((error) => error instanceof StartError && error.portTaken);
+      if (known !== null && tries === 1) {
+        // A server of a lab that was killed may still be closing its files.
+        await sleep(RESTART_MS);
+        continue;
+      }
+      if (known !== null || !taken || tries === PORT_TRIES) throw failed[0];
+      // The servers may already have formed a cluster, which would look for them at the old ports.
+      for (const { dataDir } of this.#nodes) rmSync(dataDir, { recursive: true, force: true });
+      // A random distance, so that two labs that start at once do not meet again.
+      first = (ports.at(-1) as number) + 1 + randomInt(PORTS_APART_MAX);
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    // The agents stop first, because they end the faults that are still in force.
+    await Promise.all([...this.#nodes.map((node) => node.agent.stop()), this.#gateway?.child.stop()]);
+    await Promise.all(this.#nodes.map((node) => node.server.stop()));
+  }
+
+  get #children(): Child[] {
+    const gateway = this.#gateway === null ? [] : [this.#gateway.child];
+    return [...this.#nodes.flatMap(({ server, agent }) => [server, agent]), ...gateway];
+  }
+
+  /** `ports`: those of the nodes. */
+  async #makeGateway(ports: readonly number[]): Promise<{ url: string; child: Child }> {
+    const { context, directory, hold } = this.#options;
+    const free = await freePorts(GATEWAY_PORT, ports.length + 1);
+    const port = free.find((one) => !ports.includes(one));
+    if (port === undefined) throw new StartError('No port is free for the gateway');
+    const what = 'gateway';
+    const servers = ports.map((each) => `${HOST}:${each}`).join(',');
+    const child = new Child({
+      entry: context.entry,
+      hold,
+      what,
+      args: [
+        ...['gateway', '--listen', `${HOST}:${port}`, '--servers', servers],
+        ...['--key-file', this.keyFile, '--open'],
+      ],
+      logFile: join(directory, 'gateway.log'),
+      onEnd: (how) => void this.#again({ what, child, agentDir: null, how }),
+    });
+    return { url: `http://${HOST}:${port}`, child };
+  }
+
+  #node(id: string, port: number, ports: readonly number[]): Node {
+    const { context, directory, hold } = this.#options;
+    const { entry } = context;
+    const address = `${HOST}:${port}`;
+    const dataDir = join(directory, id);
+    const agentDir = join(directory, `${id}-agent`);
+    const peers = ports.map((each, index) => `n${index + 1}=${HOST}:${each}`).join(',');
+    const agents = ports.map((each) => `${HOST}:${each}`).join(',');
+    const logFile = (what: string): string => join(directory, `${what}.log`);
+    const server = new Child({
+      entry,
+      hold,
+      what: `server ${id}`,
+      args: [
+        ...['server', '--node', id, '--listen', address, '--data', dataDir],
+        ...['--key-file', this.keyFile, '--peers', peers, '--allow-fault-injection'],
+      ],
+      logFile: logFile(id),
+      onEnd: (how) => void this.#again({ what: `server ${id}`, child: server, agentDir, how }),
+    });
+    // The first node's agent tells how the gateway is.
+    const gateway = port === ports[0] ? ['--gateway', this.gateway] : [];
+    const agent = new Child({
+      entry,
+      hold,
+      what: `agent of ${id}`,
+      args: [
+        ...['agent', '--node', id, '--listen', address, '--server', address, '--agents', agents],
+        ...['--key-file', this.keyFile, '--token-file', this.tokenFile, '--data', agentDir],
+        ...gateway,
+      ],
+      env: labVariable(),
+      logFile: logFile(`${id}-agent`),
+      onEnd: (how) => void this.#again({ what: `agent of ${id}`, child: agent, agentDir: null, how }),
+    });
+    return { id, address, dataDir, agentDir, server, agent };
+  }
+
+  /** Starts a process again. `agentDir`: where the agent notes for how long a server that it killed must stay down. */
+  async #again(ended: Ended): Promise<void> {
+    const { what, child, agentDir, how } = ended;
+    if (this.#stopping) return;
+    this.#options.onChange(`${what} ended ${how}; it will be started again`);
+    await sleep(RESTART_MS);
+    while (agentDir !== null && !this.#stopping && (await heldForMs(agentDir)) > 0) await sleep(HELD_LOOK_MS);
+    if (this.#stopping) return;
+    try {
+      await child.start();
+      this.#options.onChange(`${what} is up again, pid ${child.pid}`);
+    } catch (error) {
+      // A kill can also strike while the process starts.
+      if (error instanceof StartError && error.signal !== null)
+        await this.#again({ ...ended, how: `by ${error.signal}` });
+      else if (!this.#stopping) this.#options.onFailure((error as Error).message);
+    }
+  }
+
+  async #makeKey(): Promise<void> {
+    if (existsSync(this.keyFile)) return;
+    const { context } = this.#options;
+    const quiet = { ...context.output, message: () => {}, onClosed: () => {} };
+    const exit = await main(['key', 'new', this.keyFile], { ...context, output: quiet });
+    if (exit !== EXIT.fine) throw new Error(`Cannot make the key ${this.keyFile}`);
+  }
+}

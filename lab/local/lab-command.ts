@@ -1,0 +1,30 @@
+/**
+ * The command that starts this lab again. The lab hands it to its agents, so that the console's page can tell it when
+ * the lab has stopped.
+ */
+
+import process from 'node:process';
+import { shellWord } from '../../core/cli/index.ts';
+
+export const LAB_VARIABLE = 'BRAMBLE_LAB_COMMAND';
+
+/** `argv`: what follows the program's name. `script`: the npm script that was run; absent without npm. */
+export function commandAgain(argv: readonly string[], script: string | undefined): string {
+  const [lab = 'lab', ...rest] = argv.map(shellWord);
+  if (script === 'lab') return ['npm run lab', ...(rest.length > 0 ? ['--', ...rest] : [])].join(' ');
+  const program = script === 'bramble' ? 'npm run -s bramble --' : 'bramble';
+  return [program, lab, ...rest].join(' ');
+}
+
+/** The variable for the lab's agents. */
+export function labVariable(): Readonly<Record<string, string>> {
+  return { [LAB_VARIABLE]: commandAgain(process.argv.slice(2), process.env.npm_lifecycle_event) };
+}
+
+/** The command that the lab gave this agent; null: it runs in none. */
+export function labCommand(): string | null {
+  const command = process.env[LAB_VARIABLE];
+  // Programs that this one starts belong to no lab.
+  delete process.env[LAB_VARIABLE];
+  return command ?? null;
+}

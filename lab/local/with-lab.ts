@@ -1,0 +1,155 @@
+/**
+ * Runs some work in a lab: makes its folder, starts the cluster, describes it, and removes everything at the end.
+ *
+ * Invariant: whatever ends the lab, its processes end too. On a clean stop, the lab stops them. On kill -9, their
+ * pipes close, and they end by themselves.
+ */
+
+import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { join, resolve } from 'node:path';
+import { badConfiguration, CommandError, type Context, EXIT, makeUsable } from '../../core/cli/index.ts';
+import type { Access } from '../clients/access.ts';
+import { setAside } from '../clients/history.ts';
+import { StartError } from './child.ts';
+import { LabCluster } from './cluster.ts';
+import { EventPrinter } from './event-printer.ts';
+import { makeFolder } from './folder.ts';
+import { isFree, portsIn, untilFree } from './ports.ts';
+import { type Stop, untilAborted } from './stop.ts';
+
+export interface LabOptions {
+  /** Null: a temporary folder, removed at the end. */
+  readonly dir: string | null;
+  readonly nodes: number;
+  /** Null: any free port. */
+  readonly port: number | null;
+  readonly stop: Stop;
+  /** The lines that a person reads first. */
+  readonly introduce: (cluster: LabCluster) => readonly string[];
+}
+
+export interface Lab {
+  readonly cluster: LabCluster;
+  readonly access: Access;
+  readonly directory: string;
+  readonly historyFile: string;
+  readonly printer: EventPrinter;
+  /** The program's own file; null in a single binary. */
+  readonly entry: string | null;
+}
+
+/** Resolves to null if the lab was stopped before it was up. */
+export async function withLab(
+  context: Context,
+  options: LabOptions,
+  work: (lab: Lab) => Promise<number>,
+): Promise<number | null> {
+  const { dir, port } = options;
+  const given = dir === null ? null : resolve(context.folder, dir);
+  const isKnown = given !== null && (await checkCluster(given, options));
+  if (!isKnown && port !== null && !(await isFree(port))) {
+    throw badConfiguration(`Cannot start the lab: port ${port} is in use; choose another with --port`);
+  }
+  const temporary = given === null ? makeFolder() : null;
+  const directory = given ?? (temporary?.directory as string);
+  await makeUsable(directory);
+  const tidy = (): void => {
+    if (temporary === null) return;
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
+    temporary.hold?.destroy();
+  };
+  const tidied = context.onEnd(tidy);
+  try {
+    return await runIn({ directory, hold: temporary?.hold ?? null }, context, options, work);
+  } finally {
+    tidied();
+    tidy();
+  }
+}
+
+/** Whether `directory` has a lab's cluster that can go on there. Throws if something is in its way. */
+async function checkCluster(directory: string, { nodes, port }: LabOptions): Promise<boolean> {
+  const action = `Cannot start a lab in ${directory}`;
+  const ports = portsIn(directory);
+  if (ports === null) {
+    const found = ['n1', 'cluster.key', 'agent.token'].find((name) => existsSync(join(directory, name)));
+    if (found === undefined) return false;
+    throw badConfiguration(`${action}: there is ${found}, which is no lab’s; name another --dir`);
+  }
+  const [first] = ports;
+  if (ports.length !== nodes || (port !== null && port !== first)) {
+    throw badConfiguration(
+      `${action}: its cluster has ${ports.length} server(s), from port ${first} on; give --nodes ${ports.length} and no other --port, or name another --dir`,
+    );
+  }
+  if (!(await untilFree(ports))) {
+    throw badConfiguration(
+      `${action}: the ports of its cluster are in use (${ports.join(', ')}); does a lab run there?`,
+    );
+  }
+  return true;
+}
+
+async function runIn(
+  { directory, hold }: { readonly directory: string; readonly hold: Socket | null },
+  context: Context,
+  options: LabOptions,
+  work: (lab: Lab) => Promise<number>,
+): Promise<number | null> {
+  const { stop, introduce } = options;
+  const labFile = join(directory, 'lab.json');
+  const printer = new EventPrinter(context, { later: true });
+  let isUp = false;
+  // The file is renamed, so that no reader finds half of it. Only its owner may read it, since the console's
+  // address contains the agents' token.
+  const write = (): void => {
+    writeFileSync(`${labFile}.new`, `${JSON.stringify(cluster.describe())}\n`, { mode: 0o600 });
+    renameSync(`${labFile}.new`, labFile);
+  };
+  // This file would be from a lab that was killed, and name processes that are gone.
+  rmSync(labFile, { force: true });
+  const cluster: LabCluster = new LabCluster({
+    ...options,
+    context,
+    directory,
+    hold,
+    onChange: (text) => {
+      // A server that comes back while the lab ends must not bring the file back.
+      if (isUp) write();
+      printer.say('process', text);
+    },
+    onFailure: (text) => stop.fail(text),
+  });
+  const end = (): Promise<void> => {
+    isUp = false;
+    rmSync(labFile, { force: true });
+    return cluster.stop();
+  };
+  const ended = context.onEnd(end);
+  try {
+    if (!(await started(cluster, stop.signal))) return null;
+    isUp = true;
+    const described = cluster.describe();
+    // lab.json names the history, so a program that reads lab.json must find that file, even if it is still empty.
+    if (existsSync(described.historyFile)) setAside(described.historyFile);
+    else writeFileSync(described.historyFile, '');
+    write();
+    await printer.begin(described, introduce(cluster));
+    const access = { servers: cluster.addresses, keyFile: cluster.keyFile };
+    const { historyFile } = described;
+    return await work({ cluster, access, directory, historyFile, printer, entry: context.entry });
+  } finally {
+    await end();
+    ended();
+  }
+}
+
+async function started(cluster: LabCluster, signal: AbortSignal): Promise<boolean> {
+  try {
+    return await Promise.race([cluster.start().then(() => true), untilAborted(signal).then(() => false)]);
+  } catch (error) {
+    if (error instanceof StartError) throw new CommandError(error.message, EXIT.no);
+    throw error;
+  }
+}

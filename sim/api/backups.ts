@@ -1,0 +1,160 @@
+/** Takes a backup during the workload, and restores it onto a simulated disk as `bramble restore` does on a real one. */
+
+import { hex, utf8Text } from '../../core/base/bytes.ts';
+import { crc32c } from '../../core/base/crc32c.ts';
+import { SILENT_LOGGER } from '../../core/base/ports.ts';
+import type { Client } from '../../core/client/client.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../core/raft/configuration.ts';
+import type { LogInfo } from '../../core/state-machine/commands.ts';
+import type { MachineImage } from '../../core/state-machine/image.ts';
+import { restoredImage } from '../../core/state-machine/restore.ts';
+import { openStorage } from '../../core/storage/disk-storage.ts';
+import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
+import { decodeMachine, encodeMachine } from '../../core/wire/snapshot-codec.ts';
+import { mount } from '../world/mounted.ts';
+import { DATA, type ServerProcess } from '../world/server-process.ts';
+import { differs, NEVER } from './history.ts';
+import { latestStart, Model } from './model.ts';
+import { entriesDiffer, entriesOf } from './operations/reads.ts';
+import { noteExpiry } from './operations/writes.ts';
+import type { User } from './user.ts';
+import type { Workload } from './workload.ts';
+
+/** The simulated time of day at the beginning of a run, in microseconds. */
+const EPOCH_US = 1_800_000_000_000_000;
+
+export interface Backup {
+  readonly index: number;
+  readonly term: number;
+  readonly version: number;
+  readonly image: MachineImage;
+  /** The records of each log of the image, from the log's start. */
+  readonly records: readonly (readonly Uint8Array[])[];
+}
+
+async function copy(client: Client): Promise<Backup> {
+  const payload = decodeSnapshotPayload(await client.state());
+  if (!payload.ok) throw new Error(`a backup cannot be read: ${payload.problem}`);
+  const { index, term, logs } = payload.value;
+  const [image, configuration] = [
+    decodeMachine(payload.value.machine),
+    decodeConfiguration(payload.value.configuration),
+  ];
+  if (!image.ok || !configuration.ok) throw new Error('the state in a backup cannot be read');
+  const records: Uint8Array[][] = [];
+  for (const { id, name, start, count } of logs) {
+    const copied: Uint8Array[] = [];
+    while (start + copied.length < count) {
+      const page = await client.recordsOf(index, { id, from: start + copied.length });
+      if (page.length === 0) throw new Error(`a backup lacks records of log ${name}`);
+      copied.push(...page);
+    }
+    records.push(copied);
+  }
+  return { index, term, version: configuration.value.version, image: image.value, records };
+}
+
+/** A backup must show all keys and logs as of one moment. Returns null if the call fails. */
+export async function takeBackup(user: User): Promise<Backup | null> {
+  const { isCalm } = user.workload;
+  let taken: Backup | null = null;
+  const run = async (): Promise<number> => {
+    taken = await copy(user.client);
+    return taken.index;
+  };
+  const call = await user.call(['backup'], run, { refusals: isCalm ? [] : ['history-trimmed'] });
+  if (taken === null) return null;
+  const { image, records } = taken as Backup;
+  user.observe(call, (model) => {
+    const bound = [...model.keys].flatMap(([key, { token }]) => (token === 0 ? [] : key)).sort();
+    const problem =
+      differs(model.revision, image.revision) ??
+      entriesDiffer(entriesOf(model, ''), image.entries) ??
+      differs(
+        bound,
+        image.boundKeys.map(({ key }) => key),
+      ) ??
+      differs(
+        [...model.logs.keys()].sort(),
+        image.logs.map(({ name }) => name),
+      );
+    if (problem !== null) return problem;
+    for (const [at, { name, start, count }] of image.logs.entries()) {
+      const log = model.logs.get(name)!;
+      if (count !== log.records.length || start < log.startMin || start > latestStart(log, call.toMs))
+        return `log ${name} cannot have the offsets ${start} to ${count}`;
+      if (records[at]!.some((data, from) => utf8Text(data) !== log.records[start + from]?.text))
+        return `log ${name} has other records`;
+    }
+    return null;
+  });
+  return taken;
+}
+
+/** Writes the backup to the disk of the workload's only server. Returns the model of what clients must find there. */
+export async function restore(workload: Workload, backup: Backup): Promise<Model> {
+  const { cluster, environment } = workload;
+  const { index, term, version, records } = backup;
+  const { node, address, disk } = cluster.servers[0] as ServerProcess;
+  const entropy = environment.prng.fork();
+  const fileSystem = mount(disk, cluster.newLife('restore'));
+  const storage = await openStorage({
+    directory: DATA,
+    clock: cluster.clock,
+    entropy,
+    logger: SILENT_LOGGER,
+    fileSystem,
+    reserveBytes: 16_384,
+  });
+  const image = restoredImage(backup.image, EPOCH_US + Math.floor(1_000 * environment.events.now));
+  const logs = image.logs.map((log, at): LogInfo => {
+    const { id, name, start } = log;
+    let [bytes, chain] = [start, 0];
+    storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
+    for (const data of records[at] ?? []) {
+      [bytes, chain] = [bytes + data.length, crc32c(data, chain)];
+      storage.stage([{ type: 'record', id, data }]);
+    }
+    return { ...log, bytes, chain };
+  });
+  const members = [{ node, address, storageId: storage.recovered.storageId, voter: true }];
+  const configuration = encodeConfiguration({
+    clusterId: hex(entropy.bytes(16)),
+    clusterName: 'bramble',
+    version,
+    members,
+  });
+  const durable = new Promise<void>((resolve) => storage.onDurable(() => resolve()));
+  storage.write({ hardState: { term, votedFor: null, commitIndex: index } });
+  await durable;
+  await storage.saveSnapshot({
+    index,
+    term,
+    configuration,
+    logs,
+    machine: encodeMachine({ ...image, logs }),
+  });
+  await storage.close();
+  for (const { key } of backup.image.keyExpiries) noteExpiry(workload, key, 0, NEVER);
+  return modelOf(backup, image);
+}
+
+/** The content comes from the backup. Only the revisions come from the restored state, which chooses them. */
+function modelOf({ image, records }: Backup, restored: MachineImage): Model {
+  const model = new Model();
+  model.revision = restored.revision;
+  for (const { key, value } of image.entries) {
+    const revision = restored.entries.find((entry) => entry.key === key)?.revision ?? 0;
+    const expiry = image.keyExpiries.some((one) => one.key === key) ? { expiresMs: 0 } : {};
+    if (!image.boundKeys.some((bound) => bound.key === key))
+      model.keys.set(key, { value, revision, token: 0, ...expiry });
+  }
+  for (const [at, { name, guard, start }] of image.logs.entries()) {
+    const texts = [...Array<string>(start).fill(''), ...records[at]!.map((data) => utf8Text(data) as string)];
+    const keep = image.keeps.find(({ log }) => log === name)?.keep ?? {};
+    const all = texts.map((text) => ({ text, atMs: Number.NEGATIVE_INFINITY }));
+    model.logs.set(name, { guard, keep: {}, records: all, startMin: start, startMax: start });
+    model.keepLog(name, keep, 0);
+  }
+  return model;
+}

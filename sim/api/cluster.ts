@@ -1,0 +1,171 @@
+/** The servers of one life of a simulated cluster, and connections to them. A restore begins another life. */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { CLIENT_BOOTS_MAX, RESERVE_BYTES_MAX, SEGMENT_BYTES } from '../../core/base/limits.ts';
+import { SILENT_LOGGER } from '../../core/base/ports.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import { createEndpoint } from '../../core/transport/endpoint.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
+import { type AskingRole, clientKeyRing, newClusterKey } from '../../core/wire/keys.ts';
+import { DriftingClock } from '../world/clock.ts';
+import { simulatedCrypto } from '../world/crypto.ts';
+import { type Events, Life } from '../world/events.ts';
+import { Network } from '../world/network.ts';
+import { ServerProcess, type World } from '../world/server-process.ts';
+import type { Plan } from './plan.ts';
+
+/** Lets a test see what a run reaches. An observer must not change the run. */
+export interface Observer {
+  /** Called with each client and each connection of the coursework's calls, before it is used. */
+  readonly onApi?: (name: 'client' | 'rpc', api: object) => void;
+  readonly onClientEndpoint?: (endpoint: Endpoint) => void;
+}
+
+export interface Environment {
+  readonly events: Events;
+  readonly prng: Prng;
+  readonly observer: Observer;
+  readonly log: ((line: string) => void) | null;
+  readonly fail: (problem: string) => void;
+}
+
+/** What a client needs from its machine. */
+export interface Ports {
+  readonly endpoint: Endpoint;
+  readonly clock: DriftingClock;
+  readonly entropy: Prng;
+  readonly servers: readonly string[];
+}
+
+export class Cluster {
+  readonly network: Network;
+  /** The founders, and then a server that asks to join if the plan changes members. */
+  readonly servers: readonly ServerProcess[];
+  /** The clock of the simulation itself, which no fault affects. */
+  readonly clock: DriftingClock;
+  /** The terms that had a leader. */
+  readonly terms = new Set<number>();
+  readonly #environment: Environment;
+  readonly #world: World;
+  readonly #founders: number;
+  readonly #lives: Life[] = [];
+  #version: number;
+  #sockets = 0;
+
+  constructor(environment: Environment, plan: Plan) {
+    const { events, prng, log, fail } = environment;
+    this.#environment = environment;
+    this.#version = plan.version;
+    this.#founders = plan.servers;
+    this.network = new Network(events, prng.fork());
+    this.clock = new DriftingClock(events, this.newLife('simulation'), { rate: 1, origin: 0 });
+    this.#world = {
+      events,
+      network: this.network,
+      key: newClusterKey(prng.fork()),
+      snapshotAfterEntries: plan.snapshotAfterEntries,
+      segmentBytes: SEGMENT_BYTES,
+      files: 1,
+      streams: true,
+      bootsMax: CLIENT_BOOTS_MAX,
+      allowsFaults: plan.features.includes('injected-faults'),
+      ...(plan.disks === 'ample' ? {} : { reserveBytes: RESERVE_BYTES_MAX }),
+      log: (who, message) => {
+        log?.(`${who} ${message}`);
+        // The client may never see the response, so the server's own report counts.
+        if (message.startsWith('internal error')) fail(`${who} reports an ${message}`);
+      },
+    };
+    const count = plan.servers + (plan.features.includes('members') ? 1 : 0);
+    const all = Array.from({ length: count }, (_, at) => ({
+      id: `n${at + 1}`,
+      address: `10.0.0.${at + 1}:7700`,
+    }));
+    const peers = all.slice(0, plan.servers);
+    const ignore = (): void => {};
+    this.servers = all.map(({ id, address }, at) => {
+      const server: ServerProcess = new ServerProcess({
+        world: this.#world,
+        node: id,
+        address,
+        peers: at < plan.servers ? peers : [],
+        join: at < plan.servers ? [] : peers.map((peer) => peer.address),
+        prng: prng.fork(),
+        rate: 1,
+        onDamage: (error) => fail(`${id} refuses its disk: ${error.message}`),
+        onFailure: (error) => fail(`${id} failed: ${(error as Error).stack ?? String(error)}`),
+        onRecovered: ignore,
+        afterEvent: () => {
+          const raft = server.server?.inside.raft;
+          if (raft?.role === 'leader') this.terms.add(raft.term);
+        },
+        onEndpoint: ignore,
+        onServer: ignore,
+      });
+      server.disk.syncMs = plan.syncMs;
+      server.foundingVersion = plan.version;
+      server.versionMax = plan.upgrade === 'done' ? CLUSTER_VERSION : plan.version;
+      return server;
+    });
+  }
+
+  /** The serving leader of the newest term, or null. */
+  get leader(): ServerProcess | null {
+    const termOf = ({ server }: ServerProcess): number => server?.inside.raft.term ?? 0;
+    const serving = this.servers.filter(({ server }) => server?.inside.raft.serving);
+    return serving.toSorted((a, b) => termOf(b) - termOf(a))[0] ?? null;
+  }
+
+  /** The highest cluster version that a server has seen committed. */
+  get version(): number {
+    for (const { server } of this.servers) {
+      if (server === null) continue;
+      const { log, commitIndex } = server.inside.raft;
+      this.#version = Math.max(this.#version, log.configurationAt(commitIndex).version);
+    }
+    return this.#version;
+  }
+
+  /** A process that ends with this life of the cluster. Its name is also that of its host. */
+  newLife(name: string): Life {
+    const life = new Life(name);
+    this.#lives.push(life);
+    return life;
+  }
+
+  /** Opens a socket in a client's process. */
+  ports(life: Life, role: AskingRole = 'client'): Ports {
+    const { events, prng, observer } = this.#environment;
+    const clock = new DriftingClock(events, life, { rate: 1, origin: 0 });
+    const entropy = prng.fork();
+    const endpoint = createEndpoint({
+      clock,
+      entropy,
+      logger: SILENT_LOGGER,
+      crypto: simulatedCrypto,
+      role: 'client' as const,
+      socket: this.network.bind(`10.1.0.1:${10_000 + this.#sockets++}`, life.name, life),
+      keys: clientKeyRing(simulatedCrypto, this.#world.key, role),
+    });
+    observer.onClientEndpoint?.(endpoint);
+    const founders = this.servers.slice(0, this.#founders).map(({ address }) => address);
+    const first = prng.between(0, founders.length);
+    return { endpoint, clock, entropy, servers: [...founders.slice(first), ...founders.slice(0, first)] };
+  }
+
+  /** Waits until `isDone` returns true, for at most `forMs`. Returns whether it did. */
+  async until(isDone: () => boolean, forMs: number): Promise<boolean> {
+    const untilMs = this.clock.now() + forMs;
+    while (!isDone()) {
+      if (this.clock.now() >= untilMs) return false;
+      await this.clock.pause(20);
+    }
+    return true;
+  }
+
+  /** Ends all servers and clients. */
+  end(): void {
+    for (const server of this.servers) server.kill();
+    for (const life of this.#lives) life.dead = true;
+  }
+}

@@ -1,0 +1,160 @@
+/** What must become possible once the faults are over: the model says only what must never happen. */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { agreed, difference, positions } from '../checks/agreement.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import { acquireLease, Leases } from './operations/leases.ts';
+import { forceRelease } from './operations/locks.ts';
+import { list, listLogs, read } from './operations/reads.ts';
+import { createLog, deleteLog, single, trimLog } from './operations/requests.ts';
+import { perform } from './operations/writes.ts';
+import type { Call, User } from './user.ts';
+import { LOCKS } from './workload.ts';
+
+const RECOVERY_MS = 60_000;
+
+/** Retries a call until `isDone` accepts it. Throws if that takes longer than RECOVERY_MS. */
+export async function eventually<T>(
+  user: User,
+  attempt: () => Promise<Call<T>>,
+  isDone = ({ type }: Call<T>): boolean => type === 'ok' || type === 'refused',
+): Promise<Call<T>> {
+  const untilMs = user.clock.now() + RECOVERY_MS;
+  for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 3_000)) {
+    const call = await attempt();
+    if (isDone(call)) return call;
+    if (user.clock.now() > untilMs) {
+      const outcome = call.type === 'ok' ? JSON.stringify(call.value) : `${call.type}: ${call.reason}`;
+      throw new Error(
+        `after a minute without faults, ${call.label} is still ${outcome}; ${positions(user.workload.cluster.servers)}`,
+      );
+    }
+    await user.clock.pause(pauseMs);
+  }
+}
+
+/** Reads all keys and logs, so that the model judges the final state. */
+export async function readAll(user: User): Promise<void> {
+  await eventually(user, () => list(user, '', {}));
+  const logs = await eventually(user, () => listLogs(user, {}));
+  if (logs.type !== 'ok') return;
+  for (const { name, start, count } of logs.value)
+    if (start < count) await eventually(user, () => read(user, name));
+}
+
+/** Whatever became of a lease, it can take a free lock again. */
+export async function reuseLease(user: User): Promise<void> {
+  const { workload } = user;
+  const leases = workload
+    .part(Leases)
+    .all.filter(({ name, tenure }) => name !== undefined && tenure !== null);
+  if (leases.length === 0 || workload.has('many-grants') || workload.cluster.version < CLUSTER_VERSION)
+    return;
+  const lease = user.prng.pick(leases);
+  const attempt = async () => {
+    for (const lock of LOCKS) await forceRelease(user, lock);
+    return acquireLease(user, lease, lease.lock, { waitMs: 0 });
+  };
+  await eventually(user, attempt, (call) => call.type === 'ok' && call.value.token !== null);
+}
+
+/** A new client can delete everything from full disks, and then the cluster accepts writes again. */
+export async function freeDisks(user: User): Promise<void> {
+  const logs = await eventually(user, () => listLogs(user, {}));
+  const isTrimming = user.prng.chance(0.3);
+  // Another program may take all the space that is left, until the deletions are done.
+  const disks = user.prng.chance(0.5)
+    ? user.workload.cluster.servers
+        .filter(({ isUp }) => isUp)
+        .map(({ disk }) => ({ disk, bytes: disk.capacityBytes }))
+    : [];
+  for (const { disk } of disks) disk.capacityBytes = disk.usedBytes;
+  if (disks.length > 0) await user.clock.pause(2 * SPACE_CHECK_MS);
+  for (const { name, count } of logs.type === 'ok' ? logs.value : [])
+    await eventually(user, () => perform(user, isTrimming ? trimLog(name, count) : deleteLog(name)));
+  const keys = await eventually(user, () => list(user, '', {}));
+  for (const { key } of keys.type === 'ok' ? keys.value : [])
+    await eventually(user, () => perform(user, single(user, { delete: key })));
+  for (const { disk, bytes } of disks) disk.capacityBytes = bytes;
+}
+
+/** A follower comes back to a log that does not fit its disk. It must catch up once that log is deleted. */
+export async function outgrowFollower(user: User): Promise<void> {
+  const { workload } = user;
+  const { cluster } = workload;
+  const follower = cluster.servers.find((server) => server !== cluster.leader) as ServerProcess;
+  follower.kill();
+  for (let bytes = 0; bytes < 5 * RESERVE_BYTES_MAX; bytes += RECORD_BYTES_MAX)
+    await perform(user, single(user, { append: 'bulk', data: workload.text(RECORD_BYTES_MAX) }));
+  follower.disk.capacityBytes = follower.disk.usedBytes + 3 * RESERVE_BYTES_MAX;
+  follower.start();
+  await user.clock.pause(1_000);
+}
+
+/** A log that keeps 70 % of the free space never fills the disk, however much is appended. */
+export async function streamRecords(user: User): Promise<void> {
+  const { workload, prng } = user;
+  const roomBytes = 8 * RESERVE_BYTES_MAX;
+  for (const { disk } of workload.cluster.servers)
+    disk.capacityBytes = disk.usedBytes + RESERVE_BYTES_MAX + roomBytes;
+  await eventually(user, () =>
+    perform(user, createLog('bulk', { keep: { bytes: Math.floor(0.7 * roomBytes) } })),
+  );
+  for (let bytes = 0; bytes < 1.5 * roomBytes; bytes += RECORD_BYTES_MAX) {
+    const request = single(user, { append: 'bulk', data: workload.text(RECORD_BYTES_MAX) });
+    await eventually(user, () => perform(user, request));
+    await user.clock.pause(prng.between(0, 100));
+  }
+}
+
+/** All members catch up, and then have the same state and the same files. */
+export async function converge(user: User): Promise<void> {
+  const { cluster } = user.workload;
+  const members = (): readonly ServerProcess[] | null => agreed(cluster.servers, cluster.leader);
+  for (let isSettled = false; !isSettled; ) {
+    if (!(await cluster.until(() => members() !== null, RECOVERY_MS)))
+      throw new Error(
+        `after a minute without faults the servers do not agree: ${positions(cluster.servers)}`,
+      );
+    const applied = positions(cluster.servers);
+    let writing = 0;
+    for (const { storage } of members() ?? []) {
+      writing += 1;
+      void storage?.filesWritten().then(() => writing--);
+    }
+    if (!(await cluster.until(() => writing === 0, RECOVERY_MS)))
+      throw new Error('after a minute without faults a server has not written its files');
+    // An expiry or a trim may have been applied meanwhile.
+    isSettled = positions(cluster.servers) === applied;
+  }
+  const problem = difference(members() ?? []);
+  if (problem !== null) throw new Error(problem);
+}
+
+/** A restart writes no more than the server wrote before, however often a log was trimmed. */
+export async function restartAfterTrims(user: User): Promise<void> {
+  const { workload } = user;
+  const { cluster } = workload;
+  const [rounds, recordBytes] = [24, 1_000];
+  await eventually(user, () => perform(user, createLog('jobs')));
+  for (let offset = 0; offset < rounds; offset++) {
+    await eventually(user, () =>
+      perform(user, single(user, { append: 'jobs', data: workload.text(recordBytes) })),
+    );
+    await eventually(user, () => perform(user, trimLog('jobs', offset)));
+  }
+  await converge(user);
+  const server = user.prng.pick(agreed(cluster.servers, cluster.leader) ?? []);
+  const before = server.storage?.counters.bytesWritten ?? 0;
+  workload.isCalm = false;
+  server.stop();
+  await cluster.until(() => !server.isUp, RECOVERY_MS);
+  server.start();
+  await converge(user);
+  const after = server.storage?.counters.bytesWritten ?? 0;
+  if (after > before + 2 * rounds * recordBytes)
+    throw new Error(
+      `${server.node} wrote ${after} bytes at its restart, and ${before} in its whole life before`,
+    );
+}

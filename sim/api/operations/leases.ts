@@ -1,0 +1,195 @@
+/** Leases by name. Any user may continue with a lease that another one began, but only one at a time. */
+
+import { hex } from '../../../core/base/bytes.ts';
+import { SESSIONS_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../core/base/limits.ts';
+import type { Lease, LeaseOptions } from '../../../core/client/lock/leases.ts';
+import { differs, NEVER } from '../history.ts';
+import type { Grant } from '../model.ts';
+import type { Call, User } from '../user.ts';
+import { LOCKS } from '../workload.ts';
+import { Grants, holdersMax, Tenure } from './grants.ts';
+import { acquire } from './locks.ts';
+
+export interface Named {
+  /** Undefined until the library has drawn one. */
+  name: string | undefined;
+  readonly lock: string;
+  readonly ttlMs: number;
+  readonly sinceMs: number;
+  /** Everything that was asked for under this name. */
+  readonly asked: Grant[];
+  tenure: Tenure | null;
+  /** When the first release with an unknown outcome began. It may end any later grant, too. */
+  doubtMs: number;
+  /** When the last renewal began that found the lease holding its lock. */
+  renewedMs: number;
+  isBusy: boolean;
+}
+
+export class Leases {
+  readonly all: Named[] = [];
+}
+
+function newLease(user: User, lock: string, ttlMs: number): Named {
+  const { prng, workload } = user;
+  const name = prng.chance(0.7) ? hex(prng.bytes(16)) : undefined;
+  return {
+    name,
+    lock,
+    ttlMs,
+    sinceMs: workload.now(),
+    asked: [],
+    tenure: null,
+    doubtMs: NEVER,
+    renewedMs: Number.NEGATIVE_INFINITY,
+    isBusy: false,
+  };
+}
+
+export async function useLease(user: User): Promise<void> {
+  const { prng, workload } = user;
+  const { all } = workload.part(Leases);
+  const idle = all.filter(({ isBusy, name }) => !isBusy && name !== undefined);
+  const isNew = idle.length === 0 || prng.chance(0.25);
+  const lease = isNew
+    ? newLease(user, prng.pick(LOCKS), prng.pick([1_600, 1_600, 5_000, TTL_MAX_MS]))
+    : prng.pick(idle);
+  if (isNew) all.push(lease);
+  lease.isBusy = true;
+  const action = isNew
+    ? 'acquire'
+    : prng.pick(['acquire', 'acquire', 'renew', 'release', 'abandon'] as const);
+  if (action === 'renew') await renew(user, lease);
+  else if (action !== 'acquire')
+    await releaseLease(user, lease, action === 'release' ? null : prng.pick([0, 50, 60_000]));
+  else {
+    const waitMs = prng.chance(workload.plan.servers === 1 ? 0.3 : 0.05) ? 2_500 : prng.pick([0, 30]);
+    await acquireLease(user, lease, prng.chance(0.9) ? lease.lock : prng.pick(LOCKS), {
+      ...prng.pick([{}, {}, { shared: true }, { shared: true }, { slots: 2 }]),
+      ...(prng.chance(0.85) ? { waitMs } : { signal: user.abortAfter(waitMs) }),
+      ...user.maybe(0.2, { holder: 'a script' }),
+      ...user.maybe(0.2, { once: true }),
+    });
+  }
+  lease.isBusy = false;
+}
+
+export async function acquireLease(
+  user: User,
+  lease: Named,
+  lock: string,
+  given: LeaseOptions,
+): Promise<Call<Lease>> {
+  const grant = { lock, holdersMax: holdersMax(given) };
+  const options = { ...given, ttlMs: lease.ttlMs, lease: lease.name };
+  const differsFromEarlier = lease.asked.some((earlier) => !isSame(earlier, grant));
+  lease.asked.push(grant);
+  user.workload.part(Grants).attempt(lock);
+  const call = await user.call(
+    ['leases.acquire', lock, options],
+    () => user.client.leases.acquire(lock, options),
+    {
+      needs: 4,
+      refusals: [
+        ...(['lease-ended', 'waiter-not-heard', 'too-many-waiters', 'too-many-grants'] as const),
+        ...(user.workload.has('many-grants') ? (['too-many-leases'] as const) : []),
+        ...(differsFromEarlier ? (['lease-of-another-lock', 'lease-of-another-mode'] as const) : []),
+      ],
+    },
+  );
+  if (call.type !== 'ok') return call;
+  lease.name = call.value.lease;
+  user.check(call, differs(lock, call.value.lock));
+  noteGrant(user, lease, call, grant);
+  return call;
+}
+
+const isSame = (a: Grant, b: Grant): boolean => a.lock === b.lock && a.holdersMax === b.holdersMax;
+
+/** `grant`: what the response promises; null if that is not known. */
+function noteGrant(user: User, lease: Named, call: Call<Lease> & { type: 'ok' }, grant: Grant | null): void {
+  const { token, remainingMs, ttlMs } = call.value;
+  if (token === null) return notHeld(user, lease, call);
+  if (lease.tenure?.token !== token) {
+    if (grant === null) return;
+    // An earlier call may have asked for the grant, and this one only learns of it.
+    lease.tenure = new Tenure(user, { ...call, fromMs: lease.sinceMs }, token, grant);
+    lease.tenure.releasing(lease.doubtMs);
+  }
+  const { tenure } = lease;
+  const isPromised = grant === null || isSame(grant, tenure.grant);
+  user.check(
+    call,
+    isPromised ? null : `token ${token} was granted for up to ${tenure.grant.holdersMax} holders`,
+  );
+  user.observe(call, (model) => (model.grants.has(token) ? null : `token ${token} has ended`));
+
+  tenure.renewed(user, remainingMs, ttlMs);
+}
+
+function notHeld(user: User, { tenure }: Named, call: Call<unknown>): void {
+  if (tenure !== null)
+    user.observe(call, (model) => (model.grants.has(tenure.token) ? `it holds token ${tenure.token}` : null));
+}
+
+async function renew(user: User, lease: Named): Promise<void> {
+  const name = lease.name as string;
+  const options = {
+    ...user.maybe(0.3, { holder: 'another script' }),
+    ...user.maybe(0.3, { token: lease.tenure?.token ?? 1 }),
+  };
+  const call = await user.call(
+    ['leases.renew', name, options],
+    () => user.client.leases.renew(name, options),
+    {
+      needs: 4,
+      refusals: ['lease-ended'],
+    },
+  );
+  if (call.type === 'refused') notHeld(user, lease, call);
+  if (call.type !== 'ok') return;
+  user.check(call, differs(options.token ?? call.value.token, call.value.token));
+  if (call.value.token !== null) lease.renewedMs = call.fromMs;
+  const [first] = lease.asked as [Grant];
+  noteGrant(user, lease, call, lease.asked.every((grant) => isSame(grant, first)) ? first : null);
+}
+
+/** `withinMs`: the lease stays if it was renewed within this time; null: it ends in any case. */
+async function releaseLease(user: User, lease: Named, withinMs: number | null): Promise<void> {
+  const name = lease.name as string;
+  const { leases } = user.client;
+  const run = () =>
+    withinMs === null ? leases.release(name).then(() => true) : leases.releaseUnlessRenewed(name, withinMs);
+  const call = await user.call(['leases.release', name, withinMs], run, {
+    needs: 4,
+    refusals: ['lease-ended'],
+  });
+  if (call.type === 'refused') notHeld(user, lease, call);
+  if (call.type === 'unknown') lease.doubtMs = Math.min(lease.doubtMs, call.fromMs);
+  if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
+  // A lease that was renewed in time must have ended in another way.
+  if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
+    return notHeld(user, lease, call);
+  lease.tenure?.releasing(call.fromMs);
+  if (call.type === 'ok') lease.tenure?.released(call.toMs);
+}
+
+/** Lets a lease expire while no client waits, and then asks for its lock. Only a single server makes waiting cheap. */
+export async function outwaitLease(user: User): Promise<void> {
+  if (user.workload.plan.servers > 1) return;
+  const lock = user.prng.pick(LOCKS);
+  const call = await acquireLease(user, newLease(user, lock, TTL_MIN_MS), lock, { waitMs: 0 });
+  if (call.type !== 'ok' || call.value.token === null) return;
+  await user.clock.pause(TTL_MIN_MS * user.prng.pick([0.99, 1, 1.01]));
+  await acquire(user, lock, { try: true });
+}
+
+/** Takes more leases than there can be sessions. Other clients must still be served. */
+export async function acquireManyLeases(user: User): Promise<void> {
+  const { workload } = user;
+  if (workload.part(Grants).tenures.size > SESSIONS_MAX) return;
+  for (let count = 0; count <= SESSIONS_MAX; count++) {
+    const lock = `job-${workload.number()}`;
+    await acquireLease(user, newLease(user, lock, TTL_MAX_MS), lock, { waitMs: 0 });
+  }
+}

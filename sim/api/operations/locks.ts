@@ -1,0 +1,182 @@
+/** Locks that a connection holds: every option of `lock`, the calls of a handle, and those of `locks`. */
+
+import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS } from '../../../core/base/limits.ts';
+import type { LockHandle } from '../../../core/client/lock/lock.ts';
+import type { LockOptions } from '../../../core/client/lock/locks.ts';
+import { NEVER } from '../history.ts';
+import type { Call, User } from '../user.ts';
+import { LOCKS } from '../workload.ts';
+import { Grants, holdersMax, type Sharing, Tenure } from './grants.ts';
+
+const SHARINGS: readonly Sharing[] = [
+  {},
+  {},
+  {},
+  { shared: true },
+  { mode: 'shared' },
+  { mode: 'exclusive' },
+  { slots: 1 },
+  { slots: 2 },
+  { slots: 3 },
+];
+
+const tenureOf = ({ workload }: User, { token }: LockHandle): Tenure =>
+  workload.part(Grants).tenures.get(token) as Tenure;
+
+function drawOptions(user: User): LockOptions {
+  const { prng, workload } = user;
+  const waitMs = prng.chance(workload.plan.servers === 1 ? 0.4 : 0.08) ? 2_500 : prng.pick([0, 20, 150]);
+  return {
+    ...prng.pick(SHARINGS),
+    ...(prng.chance(0.2)
+      ? { try: true }
+      : prng.chance(0.8)
+        ? { waitMs }
+        : { signal: user.abortAfter(waitMs) }),
+    ...user.maybe(0.4, { ttlMs: prng.pick([1, 1_600, 5_000, TTL_MAX_MS]) }),
+    ...user.maybe(0.2, { autoRenew: false }),
+    ...user.maybe(0.2, { holder: 'a job' }),
+    ...user.maybe(0.2, { onQueued: () => {} }),
+  };
+}
+
+export async function acquire(
+  user: User,
+  lock = user.prng.pick(LOCKS),
+  options = drawOptions(user),
+): Promise<Call<unknown>> {
+  const { workload } = user;
+  const grants = workload.part(Grants);
+  const attempt = grants.attempt(lock);
+  const grant = { lock, holdersMax: holdersMax(options) };
+  const limits = workload.has('many-grants') ? (['too-many-grants', 'too-many-waiters'] as const) : [];
+  const call = await user.call(['lock', lock, options], () => user.client.lock(lock, options), {
+    needs: (options.slots ?? 1) > 1 ? 4 : 1,
+    refusals: ['lock-is-held', 'wait-cancelled', ...limits],
+  });
+  if (call.type === 'ok') {
+    const handle = call.value;
+    const tenure = new Tenure(user, call, handle.token, grant);
+    const renewed = (): void => tenure.renewed(user, handle.remainingMs, handle.ttlMs);
+    renewed();
+    handle.onRenewed(renewed);
+    user.handles.push(handle);
+    user.check(
+      call,
+      handle.held && !handle.signal.aborted && handle.deadline > user.clock.now() ? null : 'it is not held',
+    );
+    attempt.toMs = call.toMs;
+  } else if (call.type === 'refused' && call.reason === 'lock-is-held') {
+    attempt.toMs = call.toMs;
+    user.observe(call, (model) => {
+      const isFree = model.copy().grant(Number.MAX_SAFE_INTEGER, grant) === null;
+      return isFree && !grants.isContended(lock, call, attempt) ? 'the lock is free' : null;
+    });
+  }
+  return call;
+}
+
+export async function reenter(user: User): Promise<void> {
+  if (user.handles.length === 0) return;
+  const handle = user.prng.pick(user.handles);
+  const options = user.prng.pick([{}, { shared: true }, { shared: false }, { mode: 'shared' }] as const);
+  // If the grant has ended meanwhile, the request takes the lock again, and the client gives it back.
+  const attempt = user.workload.part(Grants).attempt(handle.name);
+  const isUpgrade = handle.mode === 'shared' && 'shared' in options && !options.shared;
+  const call = await user.call(
+    ['reenter', handle.token, options],
+    async () => (await handle.reenter(options)).depth,
+    {
+      refusals: [
+        'lock-is-held',
+        'too-many-grants',
+        ...(isUpgrade ? (['shared-holder-asks-exclusive'] as const) : []),
+      ],
+    },
+  );
+  if (call.type !== 'ok') return;
+  attempt.toMs = call.toMs;
+  user.check(call, isUpgrade ? 'a shared holder became the exclusive one' : null);
+  user.observe(call, (model) => (model.grants.has(handle.token) ? null : 'the grant has ended'));
+}
+
+export async function release(user: User): Promise<void> {
+  const { prng, workload } = user;
+  if (user.handles.length === 0) return;
+  const handle = prng.pick(user.handles);
+  const tenure = tenureOf(user, handle);
+  const isLast = handle.depth <= 1;
+  const wasHeld = handle.held;
+  if (isLast) {
+    tenure.releasing(workload.now());
+    user.handles = user.handles.filter((other) => other !== handle);
+  }
+  const how = prng.pick(['plain', 'plain', 'dispose', 'durable', 'plain, then durable'] as const);
+  const call = await user.call(['release', handle.token, how], async () => {
+    if (how === 'dispose') return handle[Symbol.asyncDispose]();
+    if (how !== 'durable') await handle.release();
+    if (how === 'durable' || (how !== 'plain' && isLast)) await handle.release({ durable: true });
+  });
+  // Only the loss of a leader can undo a deferred release.
+  if (call.type === 'ok' && isLast && wasHeld && (how.endsWith('durable') || workload.isCalm))
+    tenure.released(call.toMs);
+}
+
+export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Promise<Call<unknown>> {
+  const grants = user.workload.part(Grants);
+  grants.force(lock);
+  const call = await user.call(['locks.forceRelease', lock], () => user.client.locks.forceRelease(lock), {
+    refusals: ['no-such-lock'],
+  });
+  if (call.type === 'refused')
+    user.observe(call, (model) => (model.holders(lock).length > 0 ? 'it is held' : null));
+  if (call.type === 'refused' || call.type === 'failed') return call;
+  user.change({
+    ...call,
+    toMs: call.type === 'ok' ? call.toMs : NEVER,
+    apply: (model) => {
+      const holders = model.holders(lock);
+      for (const token of holders) model.end(token);
+      return holders.length === 0 && call.type === 'unknown' ? 'it has no effect' : null;
+    },
+  });
+  return call;
+}
+
+export async function listLocks(user: User): Promise<void> {
+  const grants = user.workload.part(Grants);
+  const limit = user.prng.chance(0.2) ? 1 : undefined;
+  const call = await user.call(['locks.list', limit], () => user.client.locks.list(limit));
+  if (call.type !== 'ok') return;
+  const listed = new Map(call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])));
+  user.workload.checks.push(() => {
+    for (const { token, grant, knownMs, certainMs, endedMs } of grants.tenures.values()) {
+      const isCertain =
+        knownMs < call.fromMs && certainMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
+      if (isCertain && limit === undefined && listed.get(token) !== grant.lock)
+        return `${call.label} lacks token ${token}`;
+      if (endedMs < call.fromMs && listed.has(token))
+        return `${call.label} has token ${token}, which was released`;
+    }
+    return null;
+  });
+}
+
+/** Asks for more locks at once, or for one lock more often, than the limits allow. */
+export async function acquireMany(user: User): Promise<void> {
+  const isOne = user.prng.chance(0.5);
+  const one = (_: unknown, at: number) => acquire(user, isOne ? 'x' : `lock-${at}`, { waitMs: 50 });
+  await Promise.all(Array.from({ length: GRANTS_PER_SESSION_MAX + 2 }, one));
+}
+
+/** Closes the user's client, which releases its locks. */
+export async function close(user: User): Promise<void> {
+  const { client, workload, prng } = user;
+  for (const handle of user.handles.splice(0)) tenureOf(user, handle).releasing(workload.now());
+  await user.call(['close'], () => (prng.chance(0.5) ? client.close() : client[Symbol.asyncDispose]()));
+}
+
+export async function reconnect(user: User): Promise<void> {
+  await close(user);
+  user.client = user.connect();
+}

@@ -1,0 +1,287 @@
+/** Every read of keys and logs, linearizable and stale, and the iterations that follow changes. */
+
+import { KV_CHANGES_KEPT } from '../../../core/base/limits.ts';
+import type { ListedLog, ReadOptions } from '../../../core/client/data/append-log.ts';
+import type { SnapshotOptions } from '../../../core/client/data/listing.ts';
+import type { LogRecord } from '../../../core/client/data/log-record.ts';
+import type { KvChange } from '../../../core/state-machine/commands.ts';
+import type { KvEntry } from '../../../core/wire/client-messages.ts';
+import { differs, shown } from '../history.ts';
+import { latestStart, type Model } from '../model.ts';
+import { type Call, collect, type User } from '../user.ts';
+import { type Held, KEYS, LOGS } from '../workload.ts';
+
+const PREFIXES = ['', '', 'dir/', 'a', 'none'];
+
+export function entriesOf({ keys }: Model, prefix: string): KvEntry[] {
+  const names = [...keys.keys()].filter((key) => key.startsWith(prefix)).sort();
+  return names.map((key) => ({ key, value: keys.get(key)!.value, revision: keys.get(key)!.revision }));
+}
+
+/** Like `differs`, but it compares long values only once their revisions agree. */
+export function entriesDiffer(expected: readonly KvEntry[], actual: readonly KvEntry[]): string | null {
+  for (let at = 0; at < Math.max(expected.length, actual.length); at++) {
+    const [a, b] = [expected[at], actual[at]];
+    if (a?.revision !== b?.revision || a?.key !== b?.key || a?.value !== b?.value)
+      return `expected ${shown(a ?? null)} as entry ${at}, got ${shown(b ?? null)}`;
+  }
+  return null;
+}
+
+export async function get(user: User): Promise<void> {
+  const key = user.workload.key();
+  const options = user.maybe(0.25, { stale: true });
+  const call = await user.call(['kv.get', key, options], () => user.client.kv.get(key, options));
+  if (call.type !== 'ok') return;
+  const actual = call.value === null ? [] : [call.value];
+  if (call.value !== null) user.workload.seen.set(key, call.value);
+  const expected = (model: Model): KvEntry[] => entriesOf(model, key).filter((entry) => entry.key === key);
+  user.observe(call, (model) => entriesDiffer(expected(model), actual), options.stale);
+}
+
+function drawSnapshotOptions(user: User): SnapshotOptions {
+  return {
+    ...user.maybe(0.2, { stale: true }),
+    ...user.maybe(0.3, { signal: user.abortAfter(user.prng.pick([1, 1_000])), onProgress: () => {} }),
+  };
+}
+
+/** A listing is one snapshot, however many pages it has. */
+export async function list(
+  user: User,
+  prefix = user.prng.pick(PREFIXES),
+  options = drawSnapshotOptions(user),
+): Promise<Call<KvEntry[]>> {
+  const call = await user.call(['kv.list', prefix, options], () =>
+    collect(user.client.kv.list(prefix, options)),
+  );
+  if (call.type === 'ok')
+    user.observe(call, (model) => entriesDiffer(entriesOf(model, prefix), call.value), options.stale);
+  return call;
+}
+
+export async function snapshot(user: User): Promise<void> {
+  const prefix = user.prng.pick(PREFIXES);
+  const options = drawSnapshotOptions(user);
+  const call = await user.call(['kv.snapshot', prefix, options], () =>
+    user.client.kv.snapshot(prefix, options),
+  );
+  if (call.type !== 'ok') return;
+  const { revision, entries } = call.value;
+  user.observe(
+    call,
+    (model) => differs(model.revision, revision) ?? entriesDiffer(entriesOf(model, prefix), entries),
+    options.stale,
+  );
+}
+
+export async function watch(user: User): Promise<void> {
+  const { prng, workload } = user;
+  const prefix = prng.pick(PREFIXES);
+  let hasGap = false;
+  const since = prng.pick([0, workload.seen.get(workload.key())?.revision ?? 0, workload.held.revision]);
+  const begin = prng.chance(0.5)
+    ? { since, ...user.maybe(0.4, { keys: KEYS }) }
+    : user.maybe(0.6, { initial: true });
+  const options = {
+    ...begin,
+    ...user.maybe(0.5, { onOutage: () => {} }),
+    onGap: () => (hasGap = true),
+    signal: user.abortAfter(prng.pick([30, 30, 300, 1_500])),
+  };
+  const seen: KvChange[] = [];
+  const limit = prng.between(1, 12);
+  const call = await user.call(['kv.watch', prefix, begin], () =>
+    collect(user.client.kv.watch(prefix, options), seen, limit),
+  );
+  const first = 'since' in begin ? begin.since : begin.initial === true ? 0 : (seen[0]?.revision ?? 0);
+  const mayBeComplete = 'since' in begin && begin.keys === undefined && !hasGap;
+  if (seen.length > 0)
+    user.observe(call, (model) => watchProblem(model, seen, { prefix, since: first, mayBeComplete }));
+}
+
+function watchProblem(
+  model: Model,
+  seen: readonly KvChange[],
+  { prefix, since, mayBeComplete }: { prefix: string; since: number; mayBeComplete: boolean },
+): string | null {
+  const { changes, revision } = model;
+  // The model does not know the changes before a restore.
+  const base = revision - changes.length;
+  const last = seen.at(-1) as KvChange;
+  if (last.revision > revision) return `revision ${last.revision} is not reached`;
+  for (const [at, change] of seen.entries()) {
+    if (change.revision < (seen[at - 1]?.revision ?? 0)) return `revisions go back: ${shown(seen)}`;
+    // A deletion that the servers have compacted gets the revision at which the watch was.
+    if (change.revision <= base || (change.value === null && !mayBeComplete)) continue;
+    const real = changes[change.revision - base - 1];
+    if (real?.key !== change.key || real.value !== change.value) return differs(real, change);
+  }
+  const isComplete = since >= base && (mayBeComplete || (revision < KV_CHANGES_KEPT / 4 && since > 0));
+  const needed = isComplete ? changes.filter(({ key }) => key.startsWith(prefix)) : entriesOf(model, prefix);
+  const missed = needed.find(
+    (one) =>
+      one.revision > since &&
+      one.revision < last.revision &&
+      !seen.some((change) => change.revision === one.revision),
+  );
+  return missed === undefined ? null : `it missed ${shown(missed)}`;
+}
+
+export async function listLogs(
+  user: User,
+  options = user.maybe(0.2, { stale: true }),
+): Promise<Call<ListedLog[]>> {
+  const call = await user.call(['logs.list', options], () => user.client.logs.list(options));
+  if (call.type !== 'ok') return call;
+  const check = ({ logs }: Model): string | null => {
+    for (const { name, guard, count, keep = {}, start } of call.value) {
+      const log = logs.get(name);
+      if (log === undefined) return `there is no log ${name}`;
+      if (start < log.startMin || start > latestStart(log, call.toMs))
+        return `${name} cannot start at ${start}`;
+      const problem = differs(
+        [name, log.guard, log.records.length, log.keep.bytes, log.keep.ageMs],
+        [name, guard, count, keep.bytes, keep.ageMs],
+      );
+      if (problem !== null) return problem;
+    }
+    return differs(
+      [...logs.keys()].sort(),
+      call.value.map(({ name }) => name),
+    );
+  };
+  user.observe(call, check, options.stale);
+  return call;
+}
+
+type Cursor = Held['cursors'][number];
+
+/** Where a read begins: at the log's start, at an offset, after a cursor, or before its end. */
+function drawBegin({ prng, workload }: User): {
+  log: string;
+  begin: Pick<ReadOptions, 'from' | 'last'>;
+  cursor?: Cursor;
+} {
+  const log = prng.pick(LOGS);
+  const { cursors } = workload.held;
+  if (cursors.length > 0 && prng.chance(0.3)) {
+    const cursor = prng.pick(cursors);
+    return { log: cursor.log, begin: { from: cursor.cursor }, cursor };
+  }
+  const from = prng.between(0, (workload.offsets.get(log) ?? 0) + 3);
+  return { log, begin: prng.pick([{}, { from }, { last: prng.between(0, 4) }]) };
+}
+
+interface Reading {
+  readonly log: string;
+  readonly options: ReadOptions;
+  readonly cursor?: Cursor | undefined;
+  readonly records: readonly LogRecord[];
+  /** Whether the read must have returned everything up to the end of the log. */
+  readonly isToEnd: boolean;
+}
+
+const READ_REFUSALS = { refusals: ['no-such-log', 'trimmed-away'] } as const;
+
+export async function read(user: User, given?: string): Promise<Call<unknown>> {
+  const { log, begin, cursor } =
+    given === undefined ? drawBegin(user) : { log: given, begin: {}, cursor: undefined };
+  const more =
+    given === undefined
+      ? { ...user.maybe(0.3, { limit: user.prng.between(0, 5) }), ...user.maybe(0.2, { stale: true }) }
+      : {};
+  const options: ReadOptions = { ...begin, ...more };
+  const call = await user.call(['read', log, options], () => user.client.read(log, options), READ_REFUSALS);
+  const records = call.type === 'ok' ? call.value.records : [];
+  const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, options.last ?? Number.POSITIVE_INFINITY);
+  user.check(call, records.length > limit ? `${records.length} records` : null);
+  judgeRead(user, call, {
+    log,
+    options,
+    cursor,
+    records,
+    isToEnd: call.type === 'ok' && records.length < limit,
+  });
+  return call;
+}
+
+export async function tail(user: User): Promise<void> {
+  const { prng } = user;
+  const { log, begin: where, cursor } = drawBegin(user);
+  const begin = { ...where, ...user.maybe(0.2, { stale: true }) };
+  const follow = prng.chance(0.6);
+  const following = {
+    follow,
+    signal: user.abortAfter(prng.pick([30, 300, 1_500])),
+    ...user.maybe(0.5, { onOutage: () => {} }),
+  };
+  const records: LogRecord[] = [];
+  const limit = follow ? prng.between(1, 6) : Number.POSITIVE_INFINITY;
+  const run = () =>
+    collect(user.client.tail(log, follow ? { ...begin, ...following } : begin), records, limit);
+  const call = await user.call(['tail', log, { ...begin, follow }], run, READ_REFUSALS);
+  judgeRead(user, call, { log, options: begin, cursor, records, isToEnd: call.type === 'ok' && !follow });
+}
+
+function judgeRead(
+  user: User,
+  call: Call<unknown>,
+  { log: name, options, cursor, records, isToEnd }: Reading,
+): void {
+  const { workload } = user;
+  const observe = (check: (model: Model) => string | null): void => user.observe(call, check, options.stale);
+  const from = cursor === undefined ? (options.from as number | undefined) : cursor.offset + 1;
+  const [first, last] = [records[0], records.at(-1)];
+  const isOwn = cursor === undefined || cursor.workload === workload;
+  /** The log that the read is of, if it still has the name. */
+  const logOf = ({ logs }: Model) => {
+    const log = logs.get(name);
+    return isOwn && (cursor === undefined || log?.records[cursor.offset]?.text === cursor.text)
+      ? log
+      : undefined;
+  };
+  const next = last === undefined ? from : last.offset + 1;
+  if (call.type === 'refused') {
+    observe((model) => {
+      const log = logOf(model);
+      if (call.reason === 'no-such-log') return log === undefined ? null : 'the log exists';
+      return log !== undefined && latestStart(log, call.toMs) > (next ?? 0) ? null : 'nothing is trimmed';
+    });
+  }
+  if (call.type !== 'ok' && first === undefined) return;
+  const texts = records.map(({ text }) => text);
+  user.check(
+    call,
+    records.every(({ offset }, at) => offset === (from ?? first?.offset ?? 0) + at)
+      ? null
+      : `offsets ${records.map(({ offset }) => offset)}`,
+  );
+  // The first and the last page may be read at different moments.
+  observe((model) => {
+    const log = logOf(model);
+    if (log === undefined) return 'there is no such log';
+    if (first === undefined) return null;
+    const isFromStart = from === undefined && options.last === undefined;
+    const isPossible =
+      first.offset >= log.startMin && (!isFromStart || first.offset <= latestStart(log, call.toMs));
+    return isPossible ? null : `it cannot begin at ${first.offset}`;
+  });
+  observe((model) => {
+    const log = logOf(model);
+    if (log === undefined) return 'there is no such log';
+    const wrong = records.findIndex(({ offset }, at) => log.records[offset]?.text !== texts[at]);
+    if (wrong >= 0) return differs(log.records[records[wrong]!.offset]?.text, texts[wrong]);
+    const end = next ?? (options.last === undefined ? latestStart(log, call.toMs) : log.records.length);
+    return isToEnd && end < log.records.length ? `it ends at ${end} of ${log.records.length} records` : null;
+  });
+  // A record of one byte is not unique, so it does not identify its log.
+  if (last !== undefined && last.data.length > 1 && LOGS.includes(name))
+    workload.held.cursors.push({
+      log: name,
+      cursor: last.cursor,
+      offset: last.offset,
+      text: last.text as string,
+      workload,
+    });
+}

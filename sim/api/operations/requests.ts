@@ -1,0 +1,235 @@
+/** Every write of the library with its own options: how a client makes it, and what the model expects. */
+
+import { utf8, utf8Bytes } from '../../../core/base/bytes.ts';
+import {
+  BATCH_WRITES_MAX,
+  COUNTER_MAX,
+  KEY_TTL_MAX_MS,
+  KEYS_MAX,
+  OLD_KEY_PATTERN,
+  OLD_VALUE_BYTES_MAX,
+  RECORD_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from '../../../core/base/limits.ts';
+import type { Client } from '../../../core/client/client.ts';
+import type { CreateLogOptions, KeepOptions } from '../../../core/client/data/append-log.ts';
+import type { WriteOptions } from '../../../core/client/data/fence.ts';
+import type { Write } from '../../../core/client/data/transaction.ts';
+import type { Fence } from '../../../core/state-machine/commands.ts';
+import { keyOf, type Model, type Result } from '../model.ts';
+import type { User } from '../user.ts';
+import { LOCKS, LOGS } from '../workload.ts';
+
+/** A write without the options that all writes share. */
+export interface Request {
+  readonly what: readonly unknown[];
+  /** The cluster version that it needs. */
+  readonly needs: number;
+  readonly writes: readonly Write[];
+  /** `required`: the write binds a key. `none`: it takes neither a lock nor a fencing token. */
+  readonly fence: 'none' | 'optional' | 'required';
+  readonly run: (client: Client, options: WriteOptions) => Promise<readonly number[]>;
+  readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
+}
+
+function versionOf(write: Write): number {
+  if ('append' in write) return 1;
+  if ('ttlMs' in write) return 5;
+  if ('add' in write || 'ifRevision' in write || 'bound' in write || !OLD_KEY_PATTERN.test(keyOf(write)))
+    return 4;
+  const texts = ['value' in write ? write.value : '', ('expect' in write && write.expect) || ''];
+  return texts.some((text) => utf8Bytes(text) > OLD_VALUE_BYTES_MAX) ? 4 : 1;
+}
+
+const fenceFor = (writes: readonly Write[]): Request['fence'] =>
+  writes.some((one) => 'bound' in one) ? 'required' : 'optional';
+
+/** One write by the method of its own, such as `kv.put`. */
+export function single({ workload, prng }: User, one: Write): Request {
+  const isBinary = prng.chance(0.5);
+  const run = async (client: Client, options: WriteOptions): Promise<number> => {
+    if ('append' in one) {
+      const { offset } = await client.append(
+        one.append,
+        isBinary ? utf8(one.data as string) : one.data,
+        options,
+      );
+      workload.offsets.set(one.append, offset);
+      return offset;
+    }
+    if ('add' in one) {
+      const { add, by, ...own } = one;
+      return (await client.kv.add(add, by, { ...options, ...own })).value;
+    }
+    const { revision } = await changeKey(client, one, options);
+    if ('value' in one) workload.seen.set(keyOf(one), { value: one.value, revision });
+    workload.held.revision = Math.max(workload.held.revision, revision);
+    return revision;
+  };
+  return {
+    what: ['append' in one ? 'append' : 'kv', one],
+    needs: versionOf(one),
+    writes: [one],
+    fence: fenceFor([one]),
+    run: async (client, options) => [await run(client, options)],
+    effect: (model, fence, { fromMs }) =>
+      'append' in one && !model.logs.has(one.append) ? 'no-such-log' : model.transact([one], fence, fromMs),
+  };
+}
+
+function changeKey(
+  { kv }: Client,
+  one: Exclude<Write, { append: string } | { add: string }>,
+  options: WriteOptions,
+): Promise<{ readonly revision: number }> {
+  if ('cas' in one) {
+    const { cas, expect, value, ...own } = one;
+    return kv.cas(cas, expect, value, { ...options, ...own });
+  }
+  if ('delete' in one) return kv.delete(one.delete, { ...options, ifRevision: one.ifRevision });
+  const { put, value, ...own } = one;
+  return kv.put(put, value, { ...options, ...own });
+}
+
+export function transaction(writes: readonly Write[]): Request {
+  const [first] = writes as [Write];
+  // The servers cannot tell such a transaction from the call of its own, so it is the same request for a key.
+  const isSingle =
+    writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
+  return {
+    what: isSingle ? ['kv', first] : ['write', writes],
+    needs: Math.max(4, ...writes.map(versionOf)),
+    writes,
+    fence: fenceFor(writes),
+    run: async (client, options) => (await client.write(writes, options)).results,
+    effect: (model, fence, { fromMs }) => model.transact(writes, fence, fromMs),
+  };
+}
+
+export function drawChange(user: User, mayBind = true): Write {
+  const { workload, prng } = user;
+  const key = workload.key();
+  const seen = prng.chance(0.8) ? workload.seen.get(key) : undefined;
+  const condition = user.maybe(0.2, { ifRevision: seen?.revision ?? 0 });
+  const own = {
+    ...condition,
+    ...user.maybe(mayBind && workload.held.tokens.length > 0 ? 0.3 : 0, { bound: true }),
+    ...user.maybe(workload.has('key-ttls') ? 0.3 : 0, { ttlMs: prng.pick([1, 100, 1_000, KEY_TTL_MAX_MS]) }),
+  };
+  switch (prng.pick(['put', 'put', 'put', 'delete', 'cas', 'add'] as const)) {
+    case 'put':
+      return { put: key, value: workload.value(), ...own };
+    case 'delete':
+      return { delete: key, ...condition };
+    case 'cas':
+      return { cas: key, expect: seen?.value ?? null, value: workload.value(), ...own };
+    case 'add':
+      return {
+        add: prng.chance(0.7) ? 'count' : key,
+        ...user.maybe(0.6, { by: prng.pick([-3, 0, 7, COUNTER_MAX]) }),
+        ...own,
+      };
+  }
+}
+
+export const drawAppend = ({ workload, prng }: User): Write => ({
+  append: prng.pick(LOGS),
+  data: workload.record(),
+});
+
+export function drawTransaction(user: User): Request {
+  const { workload, prng } = user;
+  if (workload.plan.sizes.includes('limit') && prng.chance(0.1))
+    return transaction(Array.from({ length: BATCH_WRITES_MAX }, () => ({ add: 'count' })));
+  const draw = (): Write => (workload.has('logs') && prng.chance(0.4) ? drawAppend(user) : drawChange(user));
+  const writes = Array.from({ length: prng.between(1, 5) }, draw);
+  // Each of a write's three options counts its key again.
+  const keys = (): string => writes.map((write) => Object.values(write)[0]).join('');
+  while (writes.length > 1 && utf8Bytes(JSON.stringify(writes)) + 3 * utf8Bytes(keys()) > RECORD_BYTES_MAX)
+    writes.pop();
+  const fits = 'append' in (writes[0] as Write) || utf8Bytes(JSON.stringify(writes)) <= RECORD_BYTES_MAX;
+  return transaction(fits ? writes : [{ add: 'count' }]);
+}
+
+/** Writes keys from both ends of a listing of several pages, up to the limits on keys and values. */
+export function drawManyKeys({ workload, prng }: User): Request {
+  const isLarge = workload.plan.sizes.includes('limit') && prng.chance(0.5);
+  const put = (): Write => ({
+    put: `dir/${prng.between(0, 2 * KEYS_MAX)}`,
+    value: workload.text(isLarge ? VALUE_BYTES_MAX : 0),
+  });
+  return transaction(
+    isLarge ? [put()] : [{ add: 'a' }, ...Array.from({ length: prng.between(0, 8) }, put), { add: 'z' }],
+  );
+}
+
+function onLog(
+  what: readonly unknown[],
+  needs: number,
+  run: (client: Client, options: WriteOptions) => Promise<unknown>,
+  effect: Request['effect'],
+): Request {
+  return {
+    what,
+    needs,
+    writes: [],
+    fence: 'none',
+    effect,
+    run: (client, options) => run(client, options).then(() => []),
+  };
+}
+
+export function createLog(name: string, own: CreateLogOptions = {}): Request {
+  return onLog(
+    ['logs.create', name, own],
+    own.keep === undefined ? 1 : 4,
+    ({ logs }, options) => logs.create(name, { ...options, ...own }),
+    (model) => model.createLog(name, own.guard ?? null, own.keep ?? {}),
+  );
+}
+
+export function deleteLog(name: string): Request {
+  return onLog(
+    ['logs.delete', name],
+    1,
+    ({ logs }, options) => logs.delete(name, options),
+    (model) => model.deleteLog(name),
+  );
+}
+
+export function trimLog(name: string, before: number): Request {
+  return onLog(
+    ['logs.trim', name, before],
+    1,
+    ({ logs }, options) => logs.trim(name, before, options),
+    (model) => model.trimLog(name, before),
+  );
+}
+
+export function keepLog(name: string, keep: KeepOptions): Request {
+  return onLog(
+    ['logs.keep', name, keep],
+    4,
+    ({ logs }, options) => logs.keep(name, keep, options),
+    (model, _, { toMs }) => model.keepLog(name, keep, toMs),
+  );
+}
+
+export function drawKeep(user: User): KeepOptions {
+  const { prng } = user;
+  return {
+    ...user.maybe(0.6, { bytes: prng.pick([1, 60, 3_000, 2 * RECORD_BYTES_MAX]) }),
+    ...user.maybe(0.4, { ageMs: prng.pick([1, 400, 3_000]) }),
+  };
+}
+
+export function drawCreateLog(user: User, name = user.prng.pick(LOGS)): Request {
+  const { workload, prng } = user;
+  const guard = user.maybe(name === 'ledger' && workload.has('locks') ? 0.8 : 0.05, {
+    guard: prng.pick(LOCKS),
+  });
+  return createLog(name, {
+    ...guard,
+    ...user.maybe(workload.has('retention') ? 0.6 : 0, { keep: drawKeep(user) }),
+  });
+}

@@ -1,0 +1,188 @@
+/** Makes writes with and without a lock, a fencing token, an idempotency key and a sequence number, and retries them. */
+
+import type { Reason } from '../../../core/base/codes.ts';
+import { CLIENT_IDS_MAX, LOGS_MAX, RECORD_BYTES_MAX, SEQUENCE_WINDOW } from '../../../core/base/limits.ts';
+import type { FenceOptions, WriteOptions } from '../../../core/client/data/fence.ts';
+import type { OnceOptions } from '../../../core/client/data/idempotent-writes.ts';
+import { differs, NEVER } from '../history.ts';
+import { FENCE_REASONS, keyOf, type Model, type Result } from '../model.ts';
+import type { Call, User } from '../user.ts';
+import type { Workload } from '../workload.ts';
+import { createLog, drawChange, type Request, single } from './requests.ts';
+
+const REFUSALS: readonly Reason[] = [
+  ...(FENCE_REASONS as Reason[]),
+  ...(['no-such-key', 'key-exists', 'value-differs', 'revision-differs', 'not-a-number'] as const),
+  ...(['number-too-large', 'too-many-keys', 'values-full', 'key-of-another-request'] as const),
+  ...(['no-such-log', 'log-exists', 'too-many-logs', 'bad-range'] as const),
+  ...(['sequence-too-old', 'client-id-unknown'] as const),
+];
+
+/** A key must be gone this long after its TTL, unless a fault has struck. */
+const EXPIRY_LATE_MS = 500;
+
+/** The requests that were sent with an idempotency key or a sequence number. Any user may retry them. */
+class Retries {
+  readonly sent: { readonly request: Request; readonly fence: FenceOptions; readonly once: OnceOptions }[] =
+    [];
+  readonly #numbers = new Map<string, number>();
+
+  /** Equal requests have the same number. A request that binds a key is another one under another token. */
+  numberOf({ what, fence }: Request, token: unknown): number {
+    const content = JSON.stringify([what, fence === 'required' && token]);
+    if (!this.#numbers.has(content)) this.#numbers.set(content, this.#numbers.size);
+    return this.#numbers.get(content) as number;
+  }
+}
+
+/** Makes a write, and notes its step. */
+export async function perform(
+  user: User,
+  request: Request,
+  options: WriteOptions = {},
+): Promise<Call<unknown>> {
+  const { workload } = user;
+  const { lock, token, idempotencyKey, clientId, sender } = options;
+  const fence = lock === undefined ? (token ?? null) : { lock: lock.name, token: lock.token };
+  const isOnce = (idempotencyKey ?? clientId) !== undefined;
+  const isFencedKey = fence !== null && request.what[0] !== 'append';
+  const needs = Math.max(request.needs, isFencedKey ? 2 : 1, isOnce ? 4 : 1, clientId === undefined ? 1 : 5);
+  const what = [...request.what, { ...options, lock: lock?.token }];
+  const call = await user.call(what, () => request.run(user.client, options), {
+    needs,
+    refusals: REFUSALS,
+    isFencedRetry: isOnce && lock !== undefined,
+  });
+  if (call.type === 'failed') return call;
+  const toMs = call.type === 'unknown' ? NEVER : call.toMs;
+  const number = isOnce ? workload.part(Retries).numberOf(request, fence) : 0;
+  const isUnknownId =
+    clientId !== undefined &&
+    !workload.held.clientIds.some(
+      (id) => id.clientId === clientId && id.sender === sender && id.workload === workload,
+    );
+  const apply = (model: Model): string | null => {
+    const execute = (): Result => request.effect(model, fence, { fromMs: call.fromMs, toMs });
+    const answers = model.answers.size;
+    const result = isUnknownId
+      ? 'client-id-unknown'
+      : isOnce
+        ? model.once(options, number, execute)
+        : execute();
+    if (call.type === 'unknown')
+      return typeof result === 'string' && answers === model.answers.size ? 'it has no effect' : null;
+    if (call.type === 'ok') return differs(result, call.value);
+    // If several things are wrong with a fence, any of them may be reported.
+    const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
+    return isFenced ? null : differs(result, call.reason);
+  };
+  const group = call.type === 'unknown' && fence === null && !isOnce ? request : undefined;
+  if (call.type === 'refused' && !isOnce) user.observe(call, (model) => apply(model.copy()));
+  else user.change({ ...call, toMs, apply, group });
+  for (const one of call.type === 'refused' ? [] : request.writes) {
+    if (!('ttlMs' in one) || one.ttlMs === undefined) continue;
+    noteExpiry(
+      workload,
+      keyOf(one),
+      call.fromMs + one.ttlMs,
+      workload.isCalm ? toMs + one.ttlMs + EXPIRY_LATE_MS : NEVER,
+    );
+  }
+  return call;
+}
+
+/** Notes the step that deletes a key whose TTL ends at `expiresMs` at the earliest. */
+export function noteExpiry({ steps }: Workload, key: string, expiresMs: number, toMs: number): void {
+  const apply = (model: Model): string | null => {
+    if (model.keys.get(key)?.expiresMs !== expiresMs) return toMs === NEVER ? 'it has no effect' : null;
+    model.remove(key);
+    return null;
+  };
+  // The servers count whole milliseconds.
+  steps.push({ label: `the expiry of ${key}`, fromMs: expiresMs - 1, toMs, isRead: false, apply });
+}
+
+/** Makes a write with options that the seed chooses. */
+export async function write(user: User, request: Request): Promise<void> {
+  const fence = request.fence === 'none' ? {} : drawFence(user, request.fence === 'required');
+  const once = drawOnce(user);
+  if (once !== null) user.workload.part(Retries).sent.push({ request, fence, once });
+  const call = await perform(user, request, { ...fence, ...once });
+  if (once !== null && call.type === 'unknown' && user.prng.chance(0.7))
+    await perform(user, request, { ...fence, ...once });
+}
+
+function drawFence({ prng, handles, workload }: User, isRequired: boolean): FenceOptions {
+  const { tokens } = workload.held;
+  if (handles.length > 0 && prng.chance(0.7)) return { lock: prng.pick(handles) };
+  if (tokens.length > 0 && (isRequired || prng.chance(0.3)))
+    return { token: prng.pick(prng.chance(0.7) ? tokens.slice(-2) : tokens) };
+  return isRequired || prng.chance(0.02) ? { token: { lock: 'x', token: 0 } } : {};
+}
+
+function drawOnce(user: User): OnceOptions | null {
+  const { workload, prng } = user;
+  const { clientIds } = workload.held;
+  if (clientIds.length > 0 && prng.chance(0.5)) {
+    const id = prng.pick(clientIds.slice(-2));
+    id.sequence += prng.pick([1, 1, 1, SEQUENCE_WINDOW - 1, SEQUENCE_WINDOW]);
+    return {
+      clientId: id.clientId,
+      sequence: id.sequence,
+      sender: prng.chance(0.95) ? id.sender : 'a stranger',
+    };
+  }
+  if (!workload.has('idempotency') || prng.chance(0.5)) return null;
+  const idempotencyKey = workload.text(workload.plan.sizes.includes('limit') ? 255 : 0);
+  return { idempotencyKey, ...user.maybe(0.2, { sender: 'an importer' }) };
+}
+
+/** Uses an idempotency key or a sequence number again: mostly for the same request, sometimes for another one. */
+export async function retry(user: User): Promise<void> {
+  const { prng } = user;
+  const { sent } = user.workload.part(Retries);
+  if (sent.length === 0) return;
+  const { request, fence, once } = prng.pick(sent);
+  if (prng.chance(0.2)) return void (await perform(user, single(user, drawChange(user, false)), once));
+  const { lock, token = lock && { lock: lock.name, token: lock.token } } = fence;
+  // A later holder of the lock may retry the request under its own token.
+  const isOwn = request.fence !== 'none' && prng.chance(0.3);
+  await perform(user, request, {
+    ...(isOwn ? drawFence(user, request.fence === 'required') : { token }),
+    ...once,
+  });
+}
+
+export async function newClientId(user: User): Promise<void> {
+  const { workload } = user;
+  const { clientIds } = workload.held;
+  const options = user.maybe(0.4, { sender: 'an importer' });
+  const call = await user.call(['newClientId', options], () => user.client.newClientId(options), {
+    needs: 5,
+    refusals:
+      clientIds.length + workload.outcomes.unknown + workload.plan.users >= CLIENT_IDS_MAX
+        ? ['too-many-client-ids']
+        : [],
+  });
+  if (call.type !== 'ok') return;
+  user.check(
+    call,
+    clientIds.some(({ clientId }) => clientId === call.value) ? 'the id was issued before' : null,
+  );
+  clientIds.push({ clientId: call.value, sender: options.sender, sequence: 0, workload });
+}
+
+/** Creates logs with the longest names, up to the limit on their number. */
+export async function createManyLogs(user: User): Promise<void> {
+  for (let count = 0; count < LOGS_MAX / 2; count++) await write(user, createLog(user.workload.text(64)));
+}
+
+/** Sends many of the largest records at once. */
+export async function burst(user: User): Promise<void> {
+  const { workload, prng } = user;
+  // Only a slow disk lets the server's queue overflow, and a calm cluster must not refuse anything.
+  const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isCalm;
+  const most = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
+  const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });
+  await Promise.all(Array.from({ length: prng.between(2, most) }, () => perform(user, request)));
+}

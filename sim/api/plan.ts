@@ -1,0 +1,114 @@
+/**
+ * What one seed of the API simulation does. Each seed draws a small subset of the operations, sizes and faults (swarm
+ * testing: Groce et al., ISSTA 2012). A seed is then cheap, and a few features meet each other often.
+ */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import type { Prng } from '../../core/base/prng.ts';
+
+/** Groups of operations, each with the share of the seeds that have it. */
+const FEATURES = {
+  keys: 0.6,
+  transactions: 0.45,
+  'many-keys': 0.15,
+  watches: 0.25,
+  logs: 0.6,
+  retention: 0.25,
+  locks: 0.45,
+  leases: 0.3,
+  'many-grants': 0.06,
+  'many-clients': 0.02,
+  idempotency: 0.45,
+  'client-ids': 0.2,
+  'key-ttls': 0.2,
+  bursts: 0.06,
+  coursework: 0.05,
+  observers: 0.12,
+  'invalid-requests': 0.12,
+  members: 0.08,
+  'injected-faults': 0.04,
+} as const;
+
+const FAULTS = [
+  'kill',
+  'power-cut',
+  'restart',
+  'pause',
+  'isolate',
+  'lossy-network',
+  'small-packets',
+  'stalled-disk',
+  'lost-response',
+  'client-sleeps',
+] as const;
+
+const SIZES = ['empty', 'datagram', 'fragments', 'limit'] as const;
+
+export type Feature = keyof typeof FEATURES;
+export type Fault = (typeof FAULTS)[number];
+export type Size = (typeof SIZES)[number] | 'small';
+
+export interface Plan {
+  readonly servers: number;
+  /** The cluster version at which the cluster is founded. */
+  readonly version: number;
+  /**
+   * For an earlier version. `done`: all servers run the newest program. `rolling`: they get it one at a time during the
+   * workload. `none`: they keep the earlier one.
+   */
+  readonly upgrade: 'done' | 'rolling' | 'none';
+  /** Whether an operator raises the cluster version during the workload. */
+  readonly raises: boolean;
+  readonly users: number;
+  readonly callsPerUser: number;
+  /** The longest pause between two calls of a user. */
+  readonly pauseMs: number;
+  readonly timeoutMs: number;
+  readonly features: readonly Feature[];
+  readonly sizes: readonly Size[];
+  readonly faults: readonly Fault[];
+  /** `full`: the workload fills the disks. `retention`: one log with a size limit takes most of a disk. */
+  readonly disks: 'ample' | 'full' | 'retention';
+  readonly syncMs: readonly [number, number];
+  readonly snapshotAfterEntries: number;
+  /** How often the backup that is taken during the workload is restored. */
+  readonly restores: number;
+  readonly restartsAfterTrims: boolean;
+}
+
+/** `isSmall`: the limits are scaled down, so that a seed can afford to reach them. */
+export function drawPlan(prng: Prng, isSmall: boolean): Plan {
+  const disks = !isSmall || prng.chance(0.86) ? 'ample' : prng.chance(0.85) ? 'full' : 'retention';
+  const servers = prng.chance(disks === 'retention' ? 0.9 : 0.5) ? 1 : 3;
+  const features = (Object.keys(FEATURES) as Feature[]).filter((name) => prng.chance(FEATURES[name]));
+  const isOld = disks !== 'retention' && prng.chance(0.3);
+  const upgrade = isOld ? prng.pick(['done', 'done', 'rolling', 'none'] as const) : 'done';
+  const faults = prng.chance(0.45) ? [] : FAULTS.filter(() => prng.chance(0.25));
+  const sizes = SIZES.filter((size) => prng.chance(size === 'limit' && !isSmall ? 0.03 : 0.4));
+  if (disks === 'full') features.push('logs', 'bursts');
+  if (!features.some((name) => FEATURES[name] >= 0.3 && name !== 'idempotency')) features.push('keys');
+  return {
+    servers,
+    version: isOld ? prng.pick([1, 2, 3, CLUSTER_VERSION - 1, CLUSTER_VERSION - 1]) : CLUSTER_VERSION,
+    upgrade,
+    raises: isOld && prng.chance(0.5),
+    users: prng.between(1, 4),
+    callsPerUser: prng.between(6, 24),
+    pauseMs: prng.pick(servers === 1 ? [0, 20, 200, 900] : [0, 5, 20, 100]),
+    timeoutMs: prng.pick([700, 2_000, 10_000]),
+    features: [...new Set(features)].filter((name) => isSmall || !name.startsWith('many-')),
+    sizes: ['small', ...sizes],
+    faults,
+    disks,
+    syncMs: prng.chance(0.8) ? [0.2, 2] : [5, 30],
+    snapshotAfterEntries: prng.pick([8, 30, 100_000]),
+    restores: disks === 'ample' && prng.chance(0.12) ? prng.between(1, 3) : 0,
+    restartsAfterTrims: disks === 'ample' && prng.chance(0.03),
+  };
+}
+
+/** Whether nothing disturbs the cluster. Every call must then get a definite response from the state. */
+export function isCalm({ faults, disks, upgrade, features }: Plan): boolean {
+  const isOperated = features.includes('members') || features.includes('injected-faults');
+  return faults.length === 0 && disks === 'ample' && upgrade !== 'rolling' && !isOperated;
+}

@@ -1,0 +1,243 @@
+/**
+ * The API simulation: random calls of the whole library against simulated servers, judged by a reference model.
+ *
+ * A run draws a plan (plan.ts). Users then make the plan's operations (operations/table.ts) while faults strike
+ * (faults.ts). After the faults, the cluster must recover (liveness.ts), and the model (model.ts) must explain every
+ * response (history.ts). Some runs then restore a backup, once or twice, and do the same on the restored cluster.
+ */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
+import { Prng } from '../../core/base/prng.ts';
+import { agreed } from '../checks/agreement.ts';
+import { Events } from '../world/events.ts';
+import { type Backup, restore, takeBackup } from './backups.ts';
+import { Cluster, type Environment, type Observer } from './cluster.ts';
+import { Faults } from './faults.ts';
+import { judge } from './history.ts';
+import {
+  converge,
+  eventually,
+  freeDisks,
+  outgrowFollower,
+  readAll,
+  restartAfterTrims,
+  reuseLease,
+  streamRecords,
+} from './liveness.ts';
+import { Model } from './model.ts';
+import { FILE } from './operations/coursework.ts';
+import { close } from './operations/locks.ts';
+import { raiseVersion } from './operations/operator.ts';
+import { createLog, drawCreateLog, single } from './operations/requests.ts';
+import { operationsOf } from './operations/table.ts';
+import { perform } from './operations/writes.ts';
+import { drawPlan, type Plan } from './plan.ts';
+import { User } from './user.ts';
+import { type Held, LOGS, Workload } from './workload.ts';
+
+/** No run needs this much simulated time, unless a call never returns. */
+const RUN_MS_MAX = 590_000;
+/** Each write with an unknown outcome doubles the states that the model has to consider. */
+const UNKNOWN_MAX = 6;
+
+export interface ApiOptions {
+  readonly seed: number;
+  /** Runs all waiting microtasks. */
+  readonly settle: () => void;
+  /** Whether this code was loaded with scaled-down limits. */
+  readonly isSmall: boolean;
+  /** Receives the plan, each call and its outcome, the faults, and what the servers log. */
+  readonly log?: ((line: string) => void) | undefined;
+  readonly observer?: Observer | undefined;
+}
+
+/** How much a run has tested. */
+interface Counts {
+  leaders: number;
+  entries: number;
+  operations: number;
+  unknown: number;
+  /** How often each kind of fault struck. */
+  readonly faults: Record<string, number>;
+}
+
+export interface ApiRun extends Readonly<Counts> {
+  readonly seed: number;
+  /** The first problem, or null. */
+  readonly failure: string | null;
+  readonly plan: Plan;
+  readonly trace: string;
+  readonly simulatedMs: number;
+  readonly events: number;
+}
+
+export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOptions): ApiRun {
+  const prng = new Prng(seed);
+  const events = new Events(settle);
+  const plan = drawPlan(prng.fork(), isSmall);
+  const counts: Counts = { leaders: 0, entries: 0, operations: 0, unknown: 0, faults: {} };
+  let failure: string | null = null;
+  let isDone = false;
+  const fail = (problem: string): void => {
+    failure ??= `at ${events.now.toFixed(3)} ms: ${problem}`;
+  };
+  const timed = log && ((line: string): void => log(`${events.now.toFixed(3).padStart(10)} ${line}`));
+  log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
+  events.soon(null, () => {
+    liveAll({ events, prng, observer, log: timed ?? null, fail }, plan, counts).then(
+      () => (isDone = true),
+      (error: Error) => fail(error.constructor === Error ? error.message : `${error.stack}`),
+    );
+  });
+  try {
+    while (!isDone && failure === null) if (!events.step(RUN_MS_MAX)) fail('a call never returns');
+  } catch (error) {
+    fail((error as Error).stack ?? String(error));
+  }
+  return {
+    seed,
+    failure,
+    plan,
+    trace: events.trace,
+    simulatedMs: events.now,
+    events: events.count,
+    ...counts,
+  };
+}
+
+/** Runs the first life of the cluster, and one for each restore. */
+async function liveAll(environment: Environment, first: Plan, counts: Counts): Promise<void> {
+  const held: Held = { tokens: [], revision: 0, clientIds: [], cursors: [] };
+  let backup: Backup | null = null;
+  for (let life = 0; life <= first.restores; life++) {
+    const restored: Partial<Plan> = {
+      servers: 1,
+      upgrade: 'done',
+      version: backup?.version ?? 0,
+      callsPerUser: 6,
+    };
+    const plan: Plan = backup === null ? first : { ...first, ...restored };
+    const workload: Workload = new Workload(environment, plan, new Cluster(environment, plan), held);
+    const model = backup === null ? new Model() : await restore(workload, backup);
+    if (backup === null) model.createLog(FILE, FILES_LOCK, {});
+    // No number that a client may still hold may be issued again.
+    model.lastToken = Math.max(0, ...held.tokens.map(({ token }) => token));
+    const lowest = Math.min(
+      model.revision + 1,
+      ...Array.from(model.keys.values(), ({ revision }) => revision),
+    );
+    if (lowest <= held.revision) throw new Error(`a restore uses revision ${lowest} again`);
+    const faults = new Faults(workload);
+    const taken: Backup | null = await live(workload, faults, backup === null && plan.restores > 0);
+    backup ??= taken;
+    count(counts, workload, [...faults.struck, ...(life > 0 ? ['restore'] : [])]);
+    workload.cluster.end();
+    const problem = [() => judge(model, workload.steps), ...workload.checks].reduce<string | null>(
+      (found, check) => found ?? check(),
+      null,
+    );
+    if (problem !== null) throw new Error(problem);
+  }
+}
+
+function count(counts: Counts, { cluster, outcomes }: Workload, faults: Iterable<string>): void {
+  counts.leaders += cluster.terms.size;
+  counts.entries += cluster.leader?.server?.inside.appliedIndex ?? 0;
+  counts.operations += outcomes.ok + outcomes.refused + outcomes.failed + outcomes.unknown;
+  counts.unknown += outcomes.unknown;
+  for (const kind of faults) counts.faults[kind] = (counts.faults[kind] ?? 0) + 1;
+}
+
+async function live(workload: Workload, faults: Faults, needsBackup: boolean): Promise<Backup | null> {
+  const { plan, cluster } = workload;
+  const first = await prepare(workload);
+  const users = [
+    first,
+    ...Array.from({ length: plan.users - 1 }, (_, at) => new User(workload, `user-${at + 2}`)),
+  ];
+  const operator = new User(workload, 'operator');
+  const [backup] = await Promise.all([
+    operate(operator, faults, needsBackup),
+    ...users.map((user) => work(user, faults)),
+  ]);
+  faults.heal();
+  // The auditor has no session yet, like a command that was just started.
+  const auditor = new User(workload, 'auditor');
+  await readAll(auditor);
+  if (plan.disks !== 'ample') await freeDisks(auditor);
+  await eventually(auditor, () => perform(auditor, single(auditor, { put: 'b', value: workload.text(0) })));
+  await reuseLease(auditor);
+  if (plan.restartsAfterTrims && cluster.version === CLUSTER_VERSION) await restartAfterTrims(auditor);
+  let taken = backup;
+  for (let tries = 0; needsBackup && taken === null; tries++) {
+    if (tries === 10) throw new Error('no backup succeeds');
+    taken = await takeBackup(auditor);
+  }
+  await converge(auditor);
+  return taken;
+}
+
+/** Starts the servers, creates the logs, and limits the disks. Returns the first user. */
+async function prepare(workload: Workload): Promise<User> {
+  const { plan, cluster, environment } = workload;
+  const { prng } = environment;
+  for (const server of cluster.servers.slice(0, plan.servers)) server.start();
+  const isReady = (): boolean => agreed(cluster.servers, cluster.leader) !== null;
+  if (workload.has('observers')) {
+    // A client that comes before the cluster is founded must be served as soon as that is possible.
+    const { isCalm } = workload;
+    workload.isCalm = false;
+    const early = new User(workload, 'early');
+    await eventually(early, () => early.call(['logs.list'], () => early.client.logs.list()));
+    await early.client.close();
+    workload.isCalm = isCalm;
+  }
+  if (!(await cluster.until(isReady, 30_000))) throw new Error('no cluster is founded');
+  if (prng.chance(plan.servers === 1 ? 0.5 : 1)) cluster.servers[plan.servers]?.start();
+  const user = new User(workload, 'user-1');
+  if (workload.has('logs')) await Promise.all(LOGS.map((name) => perform(user, drawCreateLog(user, name))));
+  if (plan.disks === 'retention') await streamRecords(user);
+  else if (workload.has('bursts')) await perform(user, createLog('bulk'));
+  if (plan.disks === 'full' && plan.servers > 1 && plan.snapshotAfterEntries < 10)
+    await outgrowFollower(user);
+  else if (plan.disks === 'full') {
+    const draw = (): number => Math.floor(RESERVE_BYTES_MAX * (3 + 3 * prng.fraction()));
+    const roomBytes = draw();
+    for (const { disk } of cluster.servers.slice(0, plan.servers))
+      disk.capacityBytes = disk.usedBytes + (prng.chance(0.6) ? roomBytes : draw());
+    // A server needs this long to notice that something else has taken space.
+    await cluster.clock.pause(2 * SPACE_CHECK_MS);
+  }
+  return user;
+}
+
+async function work(user: User, faults: Faults): Promise<void> {
+  const { workload, prng, clock } = user;
+  const { plan, outcomes } = workload;
+  const operations = operationsOf(plan);
+  user.onCall = (isFencedRetry) => faults.maybeStrike(user, isFencedRetry);
+  for (let calls = 0; calls < plan.callsPerUser && outcomes.unknown < UNKNOWN_MAX; calls++) {
+    await clock.pause(prng.fraction() * plan.pauseMs);
+    await prng.pick(operations)(user);
+  }
+  await close(user);
+}
+
+/** Upgrades the servers, raises the cluster version and takes a backup, while the users work. */
+async function operate(user: User, faults: Faults, needsBackup: boolean): Promise<Backup | null> {
+  const { workload, prng, clock } = user;
+  const { plan, cluster } = workload;
+  const pause = (): Promise<void> =>
+    clock.pause((prng.fraction() * plan.callsPerUser * (plan.pauseMs + 5)) / 2);
+  const upgrading = plan.upgrade === 'rolling' ? faults.upgrade() : null;
+  const backingUp = needsBackup ? pause().then(() => takeBackup(user)) : null;
+  if (plan.raises) {
+    await pause();
+    const call = await raiseVersion(user);
+    const isDue = call.type === 'ok' && plan.upgrade === 'done' && workload.isCalm;
+    user.check(call, isDue && cluster.version < CLUSTER_VERSION ? 'the version is not raised' : null);
+  }
+  await upgrading;
+  return backingUp;
+}

@@ -1,0 +1,169 @@
+/**
+ * One client process of the API simulation. It makes calls of the library, classifies their outcomes, and fails the run
+ * if the circumstances do not justify an error. Whether a response fits the state is left to the model.
+ */
+
+import { CODES, type Reason } from '../../core/base/codes.ts';
+import { BrambleError, LockLostError, RefusedError, UsageError } from '../../core/base/errors.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import { Client } from '../../core/client/client.ts';
+import type { LockHandle } from '../../core/client/lock/lock.ts';
+import type { AskingRole } from '../../core/wire/keys.ts';
+import { DriftingClock } from '../world/clock.ts';
+import type { Life } from '../world/events.ts';
+import { type Step, shown } from './history.ts';
+import type { Model } from './model.ts';
+import type { Workload } from './workload.ts';
+
+type Outcome<T> =
+  | { readonly type: 'ok'; readonly value: T }
+  /** The state does not allow the call. */
+  | { readonly type: 'refused'; readonly reason: Reason }
+  /** The call had no effect, for a reason that does not depend on the model's state. */
+  | { readonly type: 'failed'; readonly reason: Reason }
+  | { readonly type: 'unknown'; readonly reason: Reason };
+
+export type Call<T> = Outcome<T> & { readonly label: string; readonly fromMs: number; readonly toMs: number };
+
+export interface CallOptions {
+  /** The cluster version that the call needs; 1 by default. */
+  readonly needs?: number;
+  /** The reasons for which the state may refuse the call. */
+  readonly refusals?: readonly Reason[];
+  /** True for a write under a handle that has an idempotency key or a sequence number. */
+  readonly isFencedRetry?: boolean;
+}
+
+/** The reason of every signal that a user aborts. */
+const ABORTED = new Error('aborted by the user');
+
+export class User {
+  readonly workload: Workload;
+  readonly prng: Prng;
+  readonly life: Life;
+  readonly clock: DriftingClock;
+  client: Client;
+  /** The locks that this user has acquired and not released. */
+  handles: LockHandle[] = [];
+  /** Called when a call begins, so that a fault can strike while it is in flight. */
+  onCall: (isFencedRetry: boolean) => void = () => {};
+
+  constructor(workload: Workload, name: string) {
+    this.workload = workload;
+    this.prng = workload.environment.prng;
+    this.life = workload.cluster.newLife(name);
+    this.clock = new DriftingClock(workload.environment.events, this.life, { rate: 1, origin: 0 });
+    this.client = this.connect();
+  }
+
+  connect(role: AskingRole = 'client'): Client {
+    const { cluster, plan, environment } = this.workload;
+    const ports = cluster.ports(this.life, role);
+    const client = new Client({ ...ports, timeoutMs: plan.timeoutMs, name: this.life.name });
+    environment.observer.onApi?.('client', client);
+    return client;
+  }
+
+  /** Returns `options` with the given probability, or else no options. */
+  maybe<T extends object>(probability: number, options: T): Partial<T> {
+    return this.prng.chance(probability) ? options : {};
+  }
+
+  abortAfter(ms: number): AbortSignal {
+    const controller = new AbortController();
+    this.clock.after(ms, () => controller.abort(ABORTED));
+    return controller.signal;
+  }
+
+  /** `what`: the name of the call and its arguments, for messages. */
+  async call<T>(
+    what: readonly unknown[],
+    run: () => Promise<T>,
+    options: CallOptions = {},
+  ): Promise<Call<T>> {
+    const { workload } = this;
+    const { log, fail } = workload.environment;
+    const { needs = 1, refusals = [], isFencedRetry = false } = options;
+    const label = `${this.life.name} ${what[0]}(${what.slice(1).map(shown).join(', ')})`;
+    const version = workload.cluster.version;
+    const fromMs = workload.now();
+    log?.(label);
+    this.onCall(isFencedRetry);
+    let outcome: Outcome<T>;
+    try {
+      outcome = { type: 'ok', value: await run() };
+      log?.(`${label} = ${shown(outcome.value)}`);
+      if (workload.cluster.version < needs) fail(`${label} succeeded below cluster version ${needs}`);
+    } catch (error) {
+      log?.(`${label} threw ${String(error)}`);
+      const known = this.#classify(error, { needs, refusals, version });
+      if (known === null)
+        fail(`${label} must not throw ${error instanceof BrambleError ? error : (error as Error).stack}`);
+      outcome = known ?? { type: 'unknown', reason: 'none' };
+    }
+    workload.outcomes[outcome.type] += 1;
+    return { ...outcome, label, fromMs, toMs: workload.now() };
+  }
+
+  /** Returns null for an error that nothing justifies. `version`: the cluster version when the call began. */
+  #classify(
+    error: unknown,
+    call: { needs: number; refusals: readonly Reason[]; version: number },
+  ): Outcome<never> | null {
+    const { workload } = this;
+    if (error === ABORTED) return { type: 'failed', reason: 'none' };
+    if (!(error instanceof BrambleError)) return null;
+    const { reason, code, definite } = error;
+    const failedIf = (isJustified: boolean): Outcome<never> | null =>
+      isJustified ? { type: 'failed', reason } : null;
+    if (reason === 'internal-error' || reason === 'damaged') return null;
+    if (!definite) return workload.isCalm ? null : { type: 'unknown', reason };
+    if (call.refusals.includes(reason)) return { type: 'refused', reason };
+    if (error instanceof UsageError) return null;
+    switch (reason) {
+      case 'version-too-low':
+        return failedIf(call.version < call.needs);
+      case 'disk-full':
+        return failedIf(workload.plan.disks !== 'ample' || workload.has('injected-faults'));
+      case 'too-many-sessions':
+        // Below version 5 each lease takes a session, and only a few are kept for clients.
+        return failedIf(
+          workload.has('many-clients') || (workload.has('many-grants') && workload.plan.version < 5),
+        );
+      case 'too-many-idempotency-keys':
+        return failedIf(workload.has('idempotency'));
+    }
+    if (error instanceof RefusedError && code !== CODES.unavailable && code !== CODES.sessionEnded)
+      return null;
+    return failedIf(error instanceof LockLostError || !workload.isCalm);
+  }
+
+  /** Notes that `check` must hold at some moment of the call. A stale read may show any earlier moment, too. */
+  observe(call: Call<unknown>, check: (model: Model) => string | null, isStale = false): void {
+    const { label, fromMs, toMs } = call;
+    this.workload.steps.push({ label, fromMs: isStale ? 0 : fromMs, toMs, isRead: true, apply: check });
+  }
+
+  /** Notes a step that changes the model. */
+  change(step: Omit<Step, 'isRead'>): Step {
+    const { label, fromMs, toMs, group, token, apply } = step;
+    const noted = { label, fromMs, toMs, group, token, apply, isRead: false };
+    this.workload.steps.push(noted);
+    return noted;
+  }
+
+  /** Fails the run unless `problem` is null. */
+  check(call: Call<unknown>, problem: string | null): void {
+    if (problem !== null) this.workload.environment.fail(`${call.label}: ${problem}`);
+  }
+}
+
+/** Collects what an iteration yields into `items`, until that has `limit` of them. */
+export async function collect<T>(
+  from: AsyncIterable<T>,
+  items: T[] = [],
+  limit = Number.POSITIVE_INFINITY,
+): Promise<T[]> {
+  for await (const item of from) if (items.push(item) >= limit) break;
+  return items;
+}

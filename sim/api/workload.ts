@@ -1,0 +1,121 @@
+/** What the users of one life of a cluster share: the history, and what they have learned from responses. */
+
+import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
+import type { Fence } from '../../core/state-machine/commands.ts';
+import type { Cluster, Environment } from './cluster.ts';
+import type { Step } from './history.ts';
+import { type Feature, isCalm, type Plan } from './plan.ts';
+
+export const KEYS = ['a', 'b', 'dir/a', 'dir/b', 'count'];
+export const LOGS = ['events', 'ledger', 'queue'];
+export const LOCKS = ['x', 'y'];
+
+/** Numbers and cursors that clients got from a cluster, and may still use after it was restored. */
+export interface Held {
+  readonly tokens: Fence[];
+  /** The highest revision that a write returned. */
+  revision: number;
+  readonly clientIds: {
+    readonly clientId: string;
+    readonly sender: string | undefined;
+    /** The last one that was used. */
+    sequence: number;
+    readonly workload: Workload;
+  }[];
+  /** Each with the record that it follows, and the workload that read it. */
+  readonly cursors: {
+    readonly log: string;
+    readonly cursor: string;
+    readonly offset: number;
+    readonly text: string;
+    readonly workload: Workload;
+  }[];
+}
+
+export class Workload {
+  readonly environment: Environment;
+  readonly plan: Plan;
+  readonly cluster: Cluster;
+  readonly held: Held;
+  readonly steps: Step[] = [];
+  /** Checks that need the whole history. Each returns a problem, or null. */
+  readonly checks: (() => string | null)[] = [];
+  /** The last entry that a user saw of each key. Conditional writes use it, so that they succeed often. */
+  readonly seen = new Map<string, { readonly value: string; readonly revision: number }>();
+  /** The last offset that a user saw of each log. */
+  readonly offsets = new Map<string, number>();
+  /** How many calls had each kind of outcome. */
+  readonly outcomes = { ok: 0, refused: 0, failed: 0, unknown: 0 };
+  isCalm: boolean;
+  readonly #parts = new Map<unknown, unknown>();
+  #numbers = 0;
+  #lastMs = 0;
+
+  constructor(environment: Environment, plan: Plan, cluster: Cluster, held: Held) {
+    this.environment = environment;
+    this.plan = plan;
+    this.cluster = cluster;
+    this.held = held;
+    this.isCalm = isCalm(plan);
+  }
+
+  has(feature: Feature): boolean {
+    return this.plan.features.includes(feature);
+  }
+
+  /** The one instance of a class in which a group of operations keeps its state. */
+  part<T>(type: new (workload: Workload) => T): T {
+    if (!this.#parts.has(type)) this.#parts.set(type, new type(this));
+    return this.#parts.get(type) as T;
+  }
+
+  /** The simulated time, but later than every earlier result, so that consecutive calls never count as concurrent. */
+  now(): number {
+    this.#lastMs = Math.max(this.environment.events.now, this.#lastMs + 1e-7);
+    return this.#lastMs;
+  }
+
+  /** A number that is unique in the run. */
+  number(): number {
+    return ++this.#numbers + 1_000 * Math.floor(this.environment.events.now);
+  }
+
+  key(): string {
+    const { prng } = this.environment;
+    // The longest key that there can be, in characters of four bytes.
+    return this.plan.sizes.includes('limit') && prng.chance(0.1) ? '🫐'.repeat(128) : prng.pick(KEYS);
+  }
+
+  /** A unique ASCII string of `length` characters, unless that is too short for its number. */
+  text(length: number): string {
+    return `v${this.number().toString(36)}`.padEnd(length, '.');
+  }
+
+  value(): string {
+    const length = this.#length(VALUE_BYTES_MAX);
+    return length === 0 ? '' : this.text(length);
+  }
+
+  /** The smallest record has one byte. */
+  record(): string {
+    const length = this.#length(RECORD_BYTES_MAX);
+    return length === 0 ? '\n' : this.text(length);
+  }
+
+  #length(limit: number): number {
+    const { prng } = this.environment;
+    switch (prng.chance(0.4) ? 'small' : prng.pick(this.plan.sizes)) {
+      case 'empty':
+        return 0;
+      case 'small':
+        return prng.between(8, 40);
+      case 'datagram':
+        // With its headers, such a request just fits one datagram or just does not.
+        return prng.between(1_080, 1_240);
+      case 'fragments':
+        return prng.between(1_300, Math.min(limit, 4_000));
+      case 'limit':
+        return limit - prng.between(0, 2);
+    }
+  }
+}

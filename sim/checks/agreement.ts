@@ -1,0 +1,71 @@
+/**
+ * Compares servers that have applied the same entries. Their state machines and the records in their files must be
+ * equal.
+ */
+
+import { equalBytes } from '../../core/base/bytes.ts';
+import { LOGS_MAX } from '../../core/base/limits.ts';
+import { findMember } from '../../core/raft/configuration.ts';
+import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
+import { DATA, type ServerProcess } from '../world/server-process.ts';
+
+/**
+ * Returns the leader's members once the leader serves and all of them have applied its whole log. Returns null before
+ * that.
+ */
+export function agreed(
+  servers: readonly ServerProcess[],
+  leader: ServerProcess | null,
+): readonly ServerProcess[] | null {
+  const raft = leader?.server?.inside.raft;
+  if (raft === undefined || !raft.serving) return null;
+  const { configuration, log, commitIndex } = raft;
+  const members = servers.filter((server) => findMember(configuration, server.node) !== null);
+  const agree = members.every(({ server }) => server?.inside.appliedIndex === log.lastIndex);
+  return agree && log.configurationIndex <= commitIndex ? members : null;
+}
+
+/** Returns how two of the servers differ, or null. The servers must have written all their files. */
+export function difference(servers: readonly ServerProcess[]): string | null {
+  const states = servers.map(({ server }) => encodeMachine(server!.inside.machine.image()));
+  const [first] = servers as [ServerProcess];
+  const { logs } = first.server!.inside.machine.logsAfter('', LOGS_MAX);
+  const names = logs.map((log) => log.name).sort();
+  for (const [index, state] of states.entries()) {
+    const other = servers[index] as ServerProcess;
+    if (!equalBytes(state, states[0] as Uint8Array))
+      return `the state machines of ${first.node} and ${other.node} differ`;
+    const files = other.disk.list(`${DATA}/files`);
+    if (files.join() !== names.join())
+      return `${other.node} has the files ${files.join(', ')}, and the logs are ${names.join(', ')}`;
+    for (const { id, name, start } of logs) {
+      const path = `${DATA}/files/${name}`;
+      const [here, there] = [first.disk.read(path), other.disk.read(path)];
+      // Each server decides where its segments begin, and files/ has the last one. Only the ends are compared then.
+      const isWhole = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
+      const size = isWhole ? undefined : Math.min(here?.length ?? 0, there?.length ?? 0);
+      if (here === null || there === null || !equalBytes(last(here, size), last(there, size)))
+        return `file ${name} differs between ${first.node} and ${other.node}`;
+    }
+  }
+  return null;
+}
+
+function hasSegments({ disk }: ServerProcess, id: number): boolean {
+  return disk.list(`${DATA}/store`).some((name) => name.startsWith(`${id}-`) && name.split('-').length > 2);
+}
+
+function last(bytes: Uint8Array, size = bytes.length): Uint8Array {
+  return bytes.subarray(bytes.length - size);
+}
+
+/** Says how far each server is, for an error message. */
+export function positions(servers: readonly ServerProcess[]): string {
+  const each = servers.map(({ node, server }) => {
+    if (server === null) return `${node} is down`;
+    const { raft, appliedIndex } = server.inside;
+    const { term, role, log, commitIndex } = raft;
+    return `${node} ${role} in term ${term}, log ${log.snapshotIndex}-${log.lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
+  });
+  return each.join('; ');
+}

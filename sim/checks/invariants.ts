@@ -1,0 +1,407 @@
+/**
+ * Raft's invariants (Raft figure 3), and what a server may never take back. They are checked after every event of every
+ * server.
+ *
+ * - Election safety: a term has at most one leader.
+ * - Log matching: an entry of one index and term is the same on all servers, and so are all entries before it.
+ * - Leader completeness: a new leader has every entry that was committed in an earlier term.
+ * - State machine safety: no index is committed with two different entries.
+ * - Terms and commit indexes only grow.
+ * - Promises: a server that comes back still has the term, the vote and the entries that it told others of.
+ * - Durability: a leader commits only entries of its own term that a majority of the voters has on disk.
+ * - Membership: a leader changes one member at a time, after an entry of its own term is committed. A snapshot has the
+ *   configuration that was committed last.
+ */
+
+import { equalBytes } from '../../core/base/bytes.ts';
+import { crc32c } from '../../core/base/crc32c.ts';
+import { ELECTION_TIMEOUT_CEILING_MS, STALL_LIMIT_MS } from '../../core/base/limits.ts';
+import { decodeConfiguration, findMember, isVoter, votersOf } from '../../core/raft/configuration.ts';
+import type { RaftMessage } from '../../core/raft/messages.ts';
+import { majority } from '../../core/raft/quorum.ts';
+import type { Raft } from '../../core/raft/raft.ts';
+import type { HardState, LogEntry } from '../../core/raft/types.ts';
+import type { NewSnapshot, Recovered } from '../../core/storage/interface.ts';
+
+/**
+ * A learner's last round (Raft dissertation §4.2.1) takes no longer than the longest election timeout. The factor
+ * allows for a clock that drifts.
+ */
+const ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
+
+/** One run of a server's program, as the last check found it. */
+interface View {
+  raft: Raft | null;
+  term: number;
+  commitIndex: number;
+  lastIndex: number;
+  lastTerm: number;
+  ledTerm: number;
+  /** The terms of the log's entries, by index. */
+  terms: number[];
+  /** The times at which the end of the log changed, and the last index from then on. */
+  lengths: { readonly at: number; readonly lastIndex: number }[];
+}
+
+/** What a server has told others that its disk holds. */
+interface Promises {
+  term: number;
+  /** The candidate that got the server's vote, by term. */
+  readonly votes: Map<number, string>;
+  ackedIndex: number;
+  ackedTerm: number;
+}
+
+interface Change {
+  readonly hardState?: HardState;
+  readonly entries?: readonly LogEntry[];
+}
+
+/**
+ * The part of the log that a disk certainly holds: what the server read at its start, and the writes whose sync has
+ * returned since.
+ */
+interface Durable {
+  hardState: HardState;
+  readonly terms: number[];
+  /** A snapshot covers all entries up to this one. */
+  snapshotIndex: number;
+  readonly writes: (Change & { readonly write: number })[];
+}
+
+interface Committed {
+  readonly term: number;
+  /** The earliest known term in which the entry was committed already. */
+  readonly byTerm: number;
+}
+
+export class Invariants {
+  readonly #fail: (problem: string) => void;
+  readonly #views = new Map<string, View>();
+  readonly #promises = new Map<string, Promises>();
+  /** By storage id. */
+  readonly #disks = new Map<string, Durable>();
+  /** What each candidate says about its log, by term and name. */
+  readonly #candidates = new Map<string, { readonly lastIndex: number; readonly lastTerm: number }>();
+  /** The leader of each term. */
+  readonly #leaders = new Map<number, string>();
+  #latestTerm = 0;
+  /** By term and index: a checksum of the entry, together with the term of the entry before it. */
+  readonly #entries = new Map<string, number>();
+  readonly #committed: (Committed | undefined)[] = [];
+  /** The committed configurations, in order. */
+  readonly #configurations: { readonly index: number; readonly data: Uint8Array }[] = [];
+
+  constructor(fail: (problem: string) => void) {
+    this.#fail = fail;
+  }
+
+  /** How many terms had a leader. */
+  get leaders(): number {
+    return this.#leaders.size;
+  }
+
+  /** How far the log is committed. */
+  get committed(): number {
+    return Math.max(0, this.#committed.length - 1);
+  }
+
+  /** The latest term that had a leader. */
+  get latestTerm(): number {
+    return this.#latestTerm;
+  }
+
+  /**
+   * Whether some committed configuration has this node as a member (`isMember`), or does not have it (not `isMember`).
+   * Only configurations count that were in force at entry `index` or later.
+   */
+  wasCommitted(
+    { node, isMember }: { readonly node: string; readonly isMember: boolean },
+    index: number,
+  ): boolean {
+    const first = this.#configurations.findLastIndex((one) => one.index <= index);
+    return this.#configurations.slice(Math.max(0, first)).some(({ data }) => {
+      const decoded = decodeConfiguration(data);
+      return decoded.ok && (findMember(decoded.value, node) !== null) === isMember;
+    });
+  }
+
+  #promisesOf(storageId: string): Promises {
+    let promises = this.#promises.get(storageId);
+    if (promises === undefined) {
+      promises = { term: 0, votes: new Map(), ackedIndex: 0, ackedTerm: 0 };
+      this.#promises.set(storageId, promises);
+    }
+    return promises;
+  }
+
+  /** Called when a server starts, with what its disk holds. */
+  recovered(node: string, recovered: Recovered): void {
+    this.#views.delete(node);
+    const { hardState, entries, snapshot, storageId } = recovered;
+    const terms: number[] = [];
+    for (const entry of entries) terms[entry.index] = entry.term;
+    this.#disks.set(storageId, { hardState, terms, snapshotIndex: snapshot?.index ?? 0, writes: [] });
+    const promises = this.#promisesOf(storageId);
+    if (hardState.term < promises.term)
+      this.#fail(`${node} has told others of term ${promises.term} and comes back in term ${hardState.term}`);
+    const vote = promises.votes.get(hardState.term);
+    if (vote !== undefined && hardState.votedFor?.split('/')[0] !== vote) {
+      const now = hardState.votedFor?.split('/')[0] ?? 'no server';
+      this.#fail(`${node} voted for ${vote} in term ${hardState.term} and comes back with a vote for ${now}`);
+    }
+    const last = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
+    if (last.index < promises.ackedIndex && last.term <= promises.ackedTerm) {
+      this.#fail(
+        `${node} has acknowledged entry ${promises.ackedIndex} and comes back with a log that ends at ${last.index}`,
+      );
+    }
+  }
+
+  /** Called when a server gives its disk something to write. */
+  wrote(storageId: string, write: number, change: Change): void {
+    this.#disks.get(storageId)?.writes.push({ ...change, write });
+  }
+
+  /** Called when a disk has synced all writes up to this one. */
+  synced(storageId: string, write: number): void {
+    const disk = this.#disks.get(storageId);
+    while (disk !== undefined && (disk.writes[0]?.write ?? Number.POSITIVE_INFINITY) <= write) {
+      const { hardState = disk.hardState, entries = [] } = disk.writes.shift() as Change;
+      disk.hardState = hardState;
+      for (const entry of entries) {
+        disk.terms.length = entry.index;
+        disk.terms[entry.index] = entry.term;
+      }
+    }
+  }
+
+  /**
+   * Called when a snapshot is durable. Everything in it was committed, so its configuration must be the committed one.
+   */
+  saved(storageId: string, { index, configuration }: Pick<NewSnapshot, 'index' | 'configuration'>): void {
+    const disk = this.#disks.get(storageId);
+    if (disk !== undefined) disk.snapshotIndex = Math.max(disk.snapshotIndex, index);
+    const committed = this.#configurations.findLast((one) => one.index <= index);
+    if (committed !== undefined && !equalBytes(committed.data, configuration))
+      this.#fail(`a snapshot at ${index} has another configuration than entry ${committed.index}`);
+  }
+
+  /** Called when a server sends a message to another server. What the message tells must be on the sender's disk. */
+  sent(raft: Raft, message: RaftMessage): void {
+    const { body, from, to, term } = message;
+    // A pre-vote request and a granted reply have a term that no server is in yet.
+    if (body.type === 'pre-vote' || (body.type === 'pre-vote-reply' && body.granted)) return;
+    const promises = this.#promisesOf(from.storageId);
+    promises.term = Math.max(promises.term, term);
+    const stored = this.#disks.get(from.storageId)?.hardState;
+    if (stored !== undefined && stored.term < term)
+      this.#fail(`${from.node} tells others of term ${term}, and its disk has term ${stored.term}`);
+    if (body.type === 'vote') {
+      this.#candidates.set(`${term} ${from.node}`, body);
+      this.#voted(message, from.node, stored);
+    } else if (body.type === 'vote-reply' && body.granted) {
+      this.#voted(message, to, stored);
+      this.#checkVote(raft, message);
+    } else if (body.type === 'append-reply') this.#acknowledged(raft, message, body.durableIndex);
+  }
+
+  #voted({ from, term }: RaftMessage, candidate: string, stored: HardState | undefined): void {
+    const { votes } = this.#promisesOf(from.storageId);
+    const known = votes.get(term);
+    if (known !== undefined && known !== candidate)
+      this.#fail(`${from.node} votes for ${candidate} in term ${term}, after a vote for ${known}`);
+    votes.set(term, candidate);
+    if (stored?.term === term && stored.votedFor?.split('/')[0] !== candidate)
+      this.#fail(`${from.node} votes for ${candidate} in term ${term}, and its disk does not have that vote`);
+  }
+
+  /** Raft §5.4.1: a server does not vote for a candidate whose log ends before its own. */
+  #checkVote({ term, log }: Raft, { from, to, term: voteTerm }: RaftMessage): void {
+    const candidate = this.#candidates.get(`${voteTerm} ${to}`);
+    // The vote waits for the server's disk. If the term has a leader by then, the server's log may have grown since it
+    // voted.
+    if (candidate === undefined || term !== voteTerm || this.#leaders.has(term)) return;
+    const { lastTerm, lastIndex } = candidate;
+    if (lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex)) return;
+    this.#fail(
+      `${from.node} votes for ${to}, whose log ends with ${lastIndex} of term ${lastTerm}, its own with ${log.lastIndex} of term ${log.lastTerm}`,
+    );
+  }
+
+  #acknowledged(raft: Raft, { from, term }: RaftMessage, index: number): void {
+    const promises = this.#promisesOf(from.storageId);
+    // A reply from an earlier term may speak of entries that have been replaced since.
+    if (raft.term !== term || index <= promises.ackedIndex) return;
+    promises.ackedIndex = index;
+    promises.ackedTerm = raft.log.term(index) ?? promises.ackedTerm;
+  }
+
+  /** Checks a server after one of its events. */
+  check(node: string, raft: Raft, now: number): void {
+    let view = this.#views.get(node);
+    if (view === undefined || view.raft !== raft) {
+      view = { raft, term: 0, commitIndex: 0, lastIndex: 0, lastTerm: 0, ledTerm: 0, terms: [], lengths: [] };
+      this.#views.set(node, view);
+    }
+    const { term, commitIndex, log } = raft;
+    if (term !== view.term) {
+      if (term < view.term) this.#fail(`${node} went from term ${view.term} back to ${term}`);
+      view.term = term;
+    }
+    if (log.lastIndex !== view.lastIndex || log.lastTerm !== view.lastTerm) {
+      this.#checkLog(node, raft, view, now);
+      view.lengths.push({ at: now, lastIndex: log.lastIndex });
+    }
+    if (commitIndex !== view.commitIndex) this.#checkCommit(node, raft, view);
+    const { durableIndex } = raft;
+    if (
+      durableIndex > log.snapshotIndex &&
+      !this.#holds(raft.self.storageId, durableIndex, log.term(durableIndex))
+    )
+      this.#fail(
+        `${node} takes entry ${durableIndex} of term ${log.term(durableIndex)} for durable, and its disk has not`,
+      );
+    if (raft.role === 'leader' && view.ledTerm !== term) {
+      view.ledTerm = term;
+      this.#checkLeader(node, raft);
+    }
+  }
+
+  #checkLog(node: string, raft: Raft, view: View, now: number): void {
+    const { log, self } = raft;
+    let index = log.lastIndex;
+    for (; index > log.snapshotIndex; index--) {
+      const term = log.term(index) as number;
+      if (view.terms[index] === term) break;
+      view.terms[index] = term;
+      const entry = log.slice(index, index + 1)[0];
+      if (entry?.type === 'configuration' && raft.role === 'leader' && term === raft.term)
+        this.#checkConfiguration(
+          node,
+          raft,
+          index,
+          view.lengths.findLast(({ at }) => at < now - ROUND_MS_MAX),
+        );
+      const key = `${term}/${index}`;
+      const content = crc32c(entry?.data ?? new Uint8Array()) * 64 + ((log.term(index - 1) ?? 0) % 64);
+      const known = this.#entries.get(key);
+      if (known === undefined) this.#entries.set(key, content);
+      else if (known !== content)
+        this.#fail(`entry ${index} of term ${term} is not the same on ${node} as it was elsewhere`);
+    }
+    const { configurationIndex: at } = log;
+    const [source] = at > log.snapshotIndex && at <= log.lastIndex ? log.slice(at, at + 1) : [];
+    if (at > log.snapshotIndex && source?.type !== 'configuration')
+      this.#fail(`${node} goes by the configuration of entry ${at}, which is not in its log`);
+    const promises = this.#promisesOf(self.storageId);
+    // Entries of a later leader have replaced acknowledged ones, so the acknowledgement no longer counts.
+    if (index < view.lastIndex && index < promises.ackedIndex) promises.ackedIndex = index;
+    view.terms.length = log.lastIndex + 1;
+    view.lastIndex = log.lastIndex;
+    view.lastTerm = log.lastTerm;
+  }
+
+  /** Checks a configuration that a leader has just proposed. */
+  #checkConfiguration(
+    node: string,
+    raft: Raft,
+    index: number,
+    earlier: { readonly lastIndex: number } | undefined,
+  ): void {
+    const { log, commitIndex, term } = raft;
+    if (commitIndex >= index) return;
+    if (log.term(commitIndex) !== term)
+      this.#fail(`${node} changes the members before an entry of its term ${term} is committed`);
+    const between = log.slice(commitIndex + 1, index).find((entry) => entry.type === 'configuration');
+    if (between !== undefined)
+      this.#fail(`${node} changes the members by entry ${index} while entry ${between.index} is under way`);
+    const before = log.configurationAt(index - 1);
+    for (const { node: member, storageId } of votersOf(log.configurationAt(index))) {
+      const isPromoted = findMember(before, member)?.voter === false;
+      const disk = raft.progress(member)?.disk;
+      if (isPromoted && (disk?.roomy === false || (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS))
+        this.#fail(`${node} makes ${member} a voter, which says that its disk is full or stalled`);
+      const needed = Math.min(earlier?.lastIndex ?? 0, commitIndex);
+      if (!isPromoted || needed <= log.snapshotIndex || this.#holds(storageId, needed, log.term(needed)))
+        continue;
+      this.#fail(`${node} makes ${member} a voter, which lacks entry ${needed} of long ago`);
+    }
+  }
+
+  #holds(storageId: string, index: number, term: number | null): boolean {
+    const disk = this.#disks.get(storageId);
+    return disk !== undefined && (disk.snapshotIndex >= index || disk.terms[index] === term);
+  }
+
+  /** Checks a commit index that a leader has moved by counting acknowledgements. */
+  #checkMajority(node: string, raft: Raft): void {
+    const { commitIndex, log, term } = raft;
+    if (log.term(commitIndex) !== term)
+      this.#fail(
+        `${node} commits entry ${commitIndex} of term ${log.term(commitIndex)} by counting, in term ${term}`,
+      );
+    // The newest configuration counts as soon as it is in the log. But it may have come right after this entry was
+    // committed, so a majority of the one before is enough as well.
+    const held = [log.configuration, log.configurationAt(commitIndex)].some((configuration) => {
+      const voters = votersOf(configuration);
+      const holding = voters.filter(({ storageId }) => this.#holds(storageId, commitIndex, term));
+      return holding.length >= majority(voters.length);
+    });
+    if (!held)
+      this.#fail(`${node} commits entry ${commitIndex}, which no majority of the voters has on disk`);
+  }
+
+  /** Notes an entry that no server had committed before. */
+  #noteCommitted({ log, term: byTerm }: Raft, index: number, term: number): void {
+    this.#committed[index] = { term, byTerm };
+    const [entry] = index > log.snapshotIndex ? log.slice(index, index + 1) : [];
+    if (entry?.type === 'configuration') this.#configurations.push({ index, data: entry.data });
+  }
+
+  #checkCommit(node: string, raft: Raft, view: View): void {
+    const { commitIndex, log, term } = raft;
+    if (commitIndex < view.commitIndex)
+      this.#fail(`${node} had committed up to ${view.commitIndex}, now ${commitIndex}`);
+    const wasCommitted = this.#committed[commitIndex] !== undefined;
+    for (let index = Math.max(view.commitIndex + 1, log.snapshotIndex); index <= commitIndex; index++) {
+      const found = log.term(index);
+      if (found === null || index === 0) continue;
+      const known = this.#committed[index];
+      if (known === undefined) this.#noteCommitted(raft, index, found);
+      else if (known.term !== found)
+        this.#fail(
+          `entry ${index} is committed as one of term ${known.term}, and on ${node} as one of term ${found}`,
+        );
+      else if (term < known.byTerm) this.#committed[index] = { term: found, byTerm: term };
+    }
+    // Another server may have told the leader that an entry of an older term is committed. The leader did not count
+    // then.
+    const isTold = wasCommitted && log.term(commitIndex) !== term;
+    if (raft.role === 'leader' && view.commitIndex !== 0 && !isTold) this.#checkMajority(node, raft);
+    if (
+      raft.role === 'leader' &&
+      log.configurationIndex <= commitIndex &&
+      !isVoter(log.configuration, raft.self)
+    )
+      this.#fail(`${node} leads on, and entry ${log.configurationIndex} has removed it`);
+    view.commitIndex = commitIndex;
+  }
+
+  #checkLeader(node: string, raft: Raft): void {
+    const { term, log } = raft;
+    const known = this.#leaders.get(term);
+    if (known !== undefined && known !== node)
+      this.#fail(`term ${term} has two leaders, ${known} and ${node}`);
+    this.#leaders.set(term, node);
+    this.#latestTerm = Math.max(this.#latestTerm, term);
+    for (let index = log.snapshotIndex + 1; index < this.#committed.length; index++) {
+      const committed = this.#committed[index];
+      if (committed === undefined || committed.byTerm >= term || log.term(index) === committed.term) continue;
+      this.#fail(
+        `${node} leads term ${term} without entry ${index}, committed in term ${committed.byTerm} or before`,
+      );
+      return;
+    }
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * `npm run sim` runs the shipped servers and clients through simulated faults, seed by seed. It is for people who
+ * change the code. So it is a program of its own and no command of bramble, and the released binary does not have it.
+ */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import process from 'node:process';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
+import { findCommit } from '../../core/cli/commands/version.ts';
+import { DURATION_FORM, parseDuration } from '../../core/cli/parsing/durations.ts';
+import { addressOf } from './playground.ts';
+import { apiReportOf, reportOf, type SeedReport, Summary } from './report.ts';
+import { runApiSeed } from './run-api-seed.ts';
+import { runSeed } from './run-seed.ts';
+import { shrink } from './shrink.ts';
+
+const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api]
+
+Runs four or six servers and a handful of clients on a simulated network, disk and clock through faults that the seed
+chooses, and checks Raft's invariants at every step and the clients' history at the end.
+
+  --seeds N      how many seeds, one after the other (1 if --seed is given, else 100)
+  --for TIME     as many seeds as fit
+  --seed S       the first one; by default it follows from the commit, so that each commit tries others
+  --faults 2,5   only these faults of the seed's schedule: what a shrunk failure prints
+  --releases     only leaders that are killed, paused and cut off before they write a release that they acknowledged
+  --api          instead: random calls of the whole library with all options, sizes and cluster versions, on full disks
+                 and across restores, judged by a reference model
+  --jobs J       processes that work side by side (1)
+  --json         one object a seed
+  --log          say on stderr what the servers log and which faults strike
+  --no-shrink    do not look for the faults that a failure needs
+
+Exit code: 0 if something was run and nothing violated, else 1.
+`;
+
+interface Plan {
+  readonly first: number;
+  /** Infinity: as many seeds as fit before `untilMs`. */
+  readonly count: number;
+  readonly step: number;
+  readonly untilMs: number;
+  readonly faults: readonly number[] | null;
+  readonly releasesOnly: boolean;
+  readonly isApi: boolean;
+  readonly shrinks: boolean;
+  readonly logs: boolean;
+}
+
+async function* work(plan: Plan): AsyncGenerator<SeedReport> {
+  const { first, count, step, untilMs, faults, releasesOnly, shrinks, logs } = plan;
+  const log = (line: string): void => {
+    if (logs) process.stderr.write(`${line}\n`);
+  };
+  for (let number = 0; number < count && performance.now() < untilMs; number += step) {
+    const seed = first + number;
+    if (plan.isApi) {
+      yield apiReportOf(await runApiSeed(seed, logs ? { log } : {}));
+      continue;
+    }
+    const run = await runSeed(seed, { faults, releasesOnly, log });
+    if (run.failure === null) yield reportOf(run, null);
+    else if (releasesOnly) yield reportOf(run, `${replayOf(seed, null)} --releases`);
+    else if (!shrinks || faults !== null) yield reportOf(run, replayOf(seed, faults));
+    else {
+      const shrunk = await shrink(run, (fewer) => runSeed(seed, { faults: fewer }));
+      yield reportOf(shrunk.run, replayOf(seed, shrunk.faults));
+    }
+  }
+}
+
+function replayOf(seed: number, faults: readonly number[] | null): string {
+  return `npm run sim -- --seed ${seed}${faults === null ? '' : ` --faults ${faults.join(',') || 'none'}`}`;
+}
+
+/** Runs seeds in another process, which prints one report a line. */
+async function* workElsewhere(args: readonly string[]): AsyncGenerator<SeedReport> {
+  const child = spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), ...args], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const closed = once(child, 'close');
+  for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line) as SeedReport;
+  const [code] = (await closed) as [number | null];
+  if (code !== 0 && code !== 1) throw new Error(`a process of the simulator ended with ${code}`);
+}
+
+/** Returns the first seed for this commit, from the commit's first 32 bits. Each commit has a thousand seeds. */
+function seedOfCommit(): number {
+  const commit = findCommit(fileURLToPath(new URL('.', import.meta.url)));
+  return 1_000 * (Number.parseInt(commit.slice(0, 8), 16) || 1);
+}
+
+function parse() {
+  const { values } = parseArgs({
+    options: {
+      seeds: { type: 'string' },
+      for: { type: 'string' },
+      seed: { type: 'string' },
+      faults: { type: 'string' },
+      jobs: { type: 'string' },
+      json: { type: 'boolean' },
+      'no-shrink': { type: 'boolean' },
+      releases: { type: 'boolean' },
+      api: { type: 'boolean' },
+      log: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+      step: { type: 'string' },
+    },
+  });
+  return values;
+}
+
+function whole(text: string, name: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new Error(`--${name} is ${text}, not a whole number`);
+}
+
+function duration(text: string): number {
+  const durationMs = parseDuration(text);
+  if (durationMs === null) throw new Error(`--for is ${text}, not ${DURATION_FORM}`);
+  return durationMs;
+}
+
+async function main(): Promise<number> {
+  const values = parse();
+  if (values.help === true) {
+    process.stdout.write(HELP);
+    return 0;
+  }
+  const startedAt = performance.now();
+  const first = values.seed === undefined ? seedOfCommit() : whole(values.seed, 'seed');
+  const forMs = values.for === undefined ? null : duration(values.for);
+  const usual = forMs !== null ? Number.POSITIVE_INFINITY : values.seed === undefined ? 100 : 1;
+  const count = values.seeds === undefined ? usual : whole(values.seeds, 'seeds');
+  const jobs = Math.max(1, Math.min(whole(values.jobs ?? '1', 'jobs'), count));
+  const faults =
+    values.faults === undefined
+      ? null
+      : values.faults === 'none'
+        ? []
+        : values.faults.split(',').map((each) => whole(each, 'faults'));
+  const shrinks = values['no-shrink'] !== true;
+  const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
+  const logs = values.log === true;
+  const releasesOnly = values.releases === true;
+  const isApi = values.api === true;
+  const summary = new Summary({ hasMinimums: !releasesOnly && !isApi });
+  const show = (report: SeedReport): void => {
+    summary.add(report);
+    if (values.json === true) process.stdout.write(`${JSON.stringify(report)}\n`);
+    else if (report.failure !== null)
+      process.stdout.write(
+        `seed ${report.seed} FAILED ${report.failure}\n  replay: ${report.replay}\n${watchLine(report)}`,
+      );
+    else if (count === 1) process.stdout.write(`${details(report)}\n`);
+  };
+  const drain = async (reports: AsyncIterable<SeedReport>): Promise<void> => {
+    for await (const report of reports) show(report);
+  };
+  const step = values.step === undefined ? 1 : whole(values.step, 'step');
+  if (jobs === 1)
+    await drain(work({ first, count, step, untilMs, faults, releasesOnly, isApi, shrinks, logs }));
+  else {
+    const shared = [
+      '--json',
+      '--step',
+      String(jobs),
+      ...(shrinks ? [] : ['--no-shrink']),
+      ...(values.for === undefined ? [] : ['--for', values.for]),
+      ...(releasesOnly ? ['--releases'] : []),
+      ...(isApi ? ['--api'] : []),
+    ];
+    await Promise.all(
+      Array.from({ length: jobs }, (_, job) => {
+        const seeds = count === Number.POSITIVE_INFINITY ? [] : ['--seeds', String(count - job)];
+        return drain(workElsewhere([...shared, ...seeds, '--seed', String(first + job)]));
+      }),
+    );
+  }
+  if (values.json !== true) {
+    process.stdout.write(`${summary.lines(performance.now() - startedAt).join('\n')}\n`);
+    process.stdout.write(`from seed ${first}\n`);
+  }
+  return summary.passed ? 0 : 1;
+}
+
+/** Says where to watch a failing run, event by event. */
+function watchLine({ seed, replay }: SeedReport): string {
+  if (/ --(releases|api)$/.test(replay ?? '')) return '';
+  const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;
+  const address = addressOf(seed, faults);
+  return address === null ? '' : `  watch:  ${address}\n`;
+}
+
+function details(report: SeedReport): string {
+  return `seed ${report.seed}: trace ${report.trace}, ${report.events} events, ${report.unknown} unknown outcomes`;
+}
+
+// If the reader closes the pipe (| head), the program ends quietly.
+process.stdout.on('error', () => process.exit());
+
+main().then(
+  (code) => {
+    process.exitCode = code;
+  },
+  (error: unknown) => {
+    process.stderr.write(`${(error as Error).message}\n`);
+    process.exitCode = 2;
+  },
+);

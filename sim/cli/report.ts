@@ -1,0 +1,115 @@
+/**
+ * What the simulator prints: one object for each run, and a summary with figures that show how much the runs have
+ * tested.
+ */
+
+import type { ApiRun } from '../api/simulation.ts';
+import type { Run } from '../run.ts';
+import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '../simulation.ts';
+
+/** A run without its history and schedule. A process sends it to the one that started it, and --json prints it. */
+export interface SeedReport extends Omit<Run, 'verdict' | 'faults' | 'schedule' | 'history'> {
+  /** What the checker said; null if the run failed before the checker was asked. */
+  readonly verdict: string | null;
+  readonly faults: Readonly<Record<string, number>>;
+  /** The command that replays a failure. */
+  readonly replay: string | null;
+}
+
+export function reportOf(run: Run, replay: string | null): SeedReport {
+  const { seed, failure, verdict, trace, events, leaders, entries, operations, unknown } = run;
+  const simulatedMs = Math.round(run.simulatedMs);
+  const faults = Object.fromEntries([...run.faults].sort());
+  return {
+    seed,
+    failure,
+    verdict: verdict?.verdict ?? null,
+    trace,
+    simulatedMs,
+    events,
+    leaders,
+    entries,
+    operations,
+    unknown,
+    faults,
+    replay,
+  };
+}
+
+export function apiReportOf({ plan: _, ...run }: ApiRun): SeedReport {
+  const { seed, failure } = run;
+  const replay = failure === null ? null : `npm run sim -- --seed ${seed} --api`;
+  const verdict = failure === null ? 'linearizable' : null;
+  return { ...run, simulatedMs: Math.round(run.simulatedMs), verdict, replay };
+}
+
+export class Summary {
+  seeds = 0;
+  failures = 0;
+  #simulatedMs = 0;
+  #leaders = 0;
+  #leadersMin = Number.POSITIVE_INFINITY;
+  #entries = 0;
+  #entriesMin = Number.POSITIVE_INFINITY;
+  #operations = 0;
+  #unjudged = 0;
+  #kindsMin = Number.POSITIVE_INFINITY;
+  readonly #faults = new Map<string, number>();
+
+  readonly #hasMinimums: boolean;
+
+  /** `hasMinimums`: each run had a schedule of faults, and must reach some numbers to prove anything. */
+  constructor({ hasMinimums } = { hasMinimums: true }) {
+    this.#hasMinimums = hasMinimums;
+  }
+
+  add(report: SeedReport): void {
+    const { leaders, entries, faults } = report;
+    this.seeds += 1;
+    this.#simulatedMs += report.simulatedMs;
+    this.#operations += report.operations;
+    if (report.failure !== null) {
+      this.failures += 1;
+      return;
+    }
+    if (report.verdict !== 'linearizable') this.#unjudged += 1;
+    this.#leaders += leaders;
+    this.#entries += entries;
+    this.#leadersMin = Math.min(this.#leadersMin, leaders);
+    this.#entriesMin = Math.min(this.#entriesMin, entries);
+    this.#kindsMin = Math.min(this.#kindsMin, Object.keys(faults).length);
+    for (const [kind, count] of Object.entries(faults))
+      this.#faults.set(kind, (this.#faults.get(kind) ?? 0) + count);
+  }
+
+  get passed(): boolean {
+    return this.seeds > 0 && this.failures === 0;
+  }
+
+  lines(tookMs: number): string[] {
+    const { seeds, failures } = this;
+    const hours = this.#simulatedMs / 3_600_000;
+    const faults = [...this.#faults].sort((a, b) => b[1] - a[1]).map(([kind, count]) => `${kind} ${count}`);
+    const least = (value: number, needed: number): string =>
+      `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} a seed, wanted ${needed}`;
+    const reached = [
+      `${this.#leaders} leaders (${least(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${least(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
+      `faults by kind (${least(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
+    ];
+    return [
+      `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
+      ...(this.#hasMinimums
+        ? reached
+        : [
+            `${this.#leaders} leaders, ${this.#entries} entries committed, ${this.#operations} operations`,
+            ...(faults.length > 0 ? [`faults by kind: ${faults.join(', ')}`] : []),
+          ]),
+      ...(this.#unjudged > 0 ? [`${this.#unjudged} histories were too tangled for the checker to tell`] : []),
+      seeds === 0
+        ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'
+        : failures === 0
+          ? 'no violation'
+          : `${failures} ${failures === 1 ? 'VIOLATION' : 'VIOLATIONS'}`,
+    ];
+  }
+}

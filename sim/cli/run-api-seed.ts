@@ -1,0 +1,21 @@
+/** Runs one seed of the API simulation in this process, with the limits that the seed asks for. */
+
+import type * as Simulation from '../api/simulation.ts';
+import { inCallback, settle } from './run-seed.ts';
+import { withSmallLimits } from './small-limits.ts';
+
+/** Every so many seeds, one has the real limits. */
+const REAL_LIMITS_EVERY = 5;
+
+const load = (): Promise<typeof Simulation> => import('../api/simulation.ts');
+let small: Promise<typeof Simulation> | null = null;
+
+export async function runApiSeed(
+  seed: number,
+  options: Pick<Simulation.ApiOptions, 'log' | 'observer'> = {},
+): Promise<Simulation.ApiRun> {
+  const isSmall = seed % REAL_LIMITS_EVERY !== 0;
+  if (isSmall) small ??= withSmallLimits(load);
+  const { simulateApi } = await (isSmall ? small! : load());
+  return inCallback(() => simulateApi({ ...options, seed, settle, isSmall }));
+}

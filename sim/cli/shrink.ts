@@ -1,0 +1,37 @@
+/** Finds out which faults a failing run does not need, and leaves them out. */
+
+import type { Run } from '../run.ts';
+
+const RUNS_MAX = 80;
+
+export interface Shrunk {
+  readonly run: Run;
+  /** The faults that are left, by their numbers in the seed's schedule. */
+  readonly faults: readonly number[];
+}
+
+/**
+ * Leaves out halves first, and then single faults, as long as the run still fails. It may fail in another way than
+ * before, since one mistake can show in many ways.
+ */
+export async function shrink(
+  failed: Run,
+  runWith: (faults: readonly number[]) => Promise<Run>,
+): Promise<Shrunk> {
+  let best: Shrunk = { run: failed, faults: failed.schedule.map((_, index) => index) };
+  let runs = 0;
+  const attempt = async (faults: readonly number[]): Promise<boolean> => {
+    runs += 1;
+    const run = await runWith(faults);
+    if (run.failure === null) return false;
+    best = { run, faults };
+    return true;
+  };
+  for (let size = Math.ceil(best.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+    for (let at = 0; at < best.faults.length && runs < RUNS_MAX; ) {
+      const without = [...best.faults.slice(0, at), ...best.faults.slice(at + size)];
+      if (!(await attempt(without))) at += size;
+    }
+  }
+  return best;
+}

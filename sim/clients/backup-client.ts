@@ -1,0 +1,100 @@
+/**
+ * A client that takes one backup after another, while other clients work and faults strike. Each backup must show the
+ * cluster as of one entry of its log. It must have exactly the state and the records that follow from all committed
+ * entries up to that one.
+ */
+
+import { equalBytes } from '../../core/base/bytes.ts';
+import { BrambleError } from '../../core/base/errors.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { Raft } from '../../core/raft/raft.ts';
+import type { LogEntry } from '../../core/raft/types.ts';
+import type { LogInfo } from '../../core/state-machine/commands.ts';
+import { Machine } from '../../core/state-machine/machine.ts';
+import { decodeCommand } from '../../core/wire/command-codec.ts';
+import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
+import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
+import type { DriftingClock } from '../world/clock.ts';
+
+const PAUSE_MS = 400;
+/** The pause between two requests for records. It makes a copy take a while, as a large one does. */
+const COPIES_MS = 15;
+
+export class BackupKeeper {
+  /** All committed entries, from entry 1 on. */
+  readonly #entries: LogEntry[] = [];
+
+  watch(raft: Raft): void {
+    const ready = raft.ready.bind(raft);
+    raft.ready = (now) => {
+      const result = ready(now);
+      for (const entry of result.committed)
+        if (entry.index === this.#entries.length + 1) this.#entries.push(entry);
+      return result;
+    };
+  }
+
+  /** Takes backups until the process ends. Throws an error that says what was wrong. */
+  async work({ client, clock }: { readonly client: Client; readonly clock: DriftingClock }): Promise<void> {
+    for (;;) {
+      await clock.pause(PAUSE_MS);
+      try {
+        await this.#copy(client, clock);
+      } catch (error) {
+        // Another server leads by now, so the client begins a new copy.
+        if (!(error instanceof BrambleError)) throw error;
+      }
+    }
+  }
+
+  async #copy(client: Client, clock: DriftingClock): Promise<void> {
+    const decoded = decodeSnapshotPayload(await client.state());
+    if (!decoded.ok) throw new Error(`a backup cannot be read: ${decoded.problem}`);
+    const { index, machine, logs } = decoded.value;
+    const { state, records } = this.#replay(index);
+    if (!equalBytes(machine, state)) throw new Error(`a backup as of entry ${index} has another state`);
+    for (const log of logs) {
+      const copied: Uint8Array[] = [];
+      while (log.start + copied.length < log.count) {
+        await clock.pause(COPIES_MS);
+        const page = await client.recordsOf(index, { id: log.id, from: log.start + copied.length });
+        if (page.length === 0)
+          throw new Error(`a backup as of entry ${index} lacks records of log ${log.name}`);
+        copied.push(...page);
+      }
+      compare(log, copied, records.get(log.id) ?? []);
+    }
+  }
+
+  /**
+   * Returns the state that follows from the first `upTo` entries. Also returns the records of each log by its id,
+   * including those that were trimmed.
+   */
+  #replay(upTo: number): { readonly state: Uint8Array; readonly records: Map<number, Uint8Array[]> } {
+    const machine = new Machine();
+    const records = new Map<number, Uint8Array[]>();
+    for (const { index, term, type, data } of this.#entries.slice(0, upTo)) {
+      const decoded = type === 'command' ? decodeCommand(data) : null;
+      if (decoded?.ok !== true) continue;
+      for (const effect of machine.apply({ index, term, command: decoded.value }).files) {
+        if (effect.type === 'create') records.set(effect.id, []);
+        else if (effect.type === 'append') records.get(effect.id)?.push(effect.data);
+      }
+    }
+    return { state: encodeMachine(machine.image()), records };
+  }
+}
+
+function compare(
+  { name, start, count }: LogInfo,
+  copied: readonly Uint8Array[],
+  all: readonly Uint8Array[],
+): void {
+  const isSame =
+    copied.length === count - start &&
+    copied.every((record, at) => equalBytes(record, all[start + at] ?? new Uint8Array()));
+  if (!isSame)
+    throw new Error(
+      `a backup has ${copied.length} records of log ${name} from ${start}, not those of ${count}`,
+    );
+}

@@ -1,0 +1,106 @@
+/**
+ * A client that uses the coursework's own calls and times: it resends every 2 s, and never renews its lease of 2 s. It
+ * keeps no deadline of its own, and often takes longer than its lease lasts. So only the servers' answers tell it that
+ * the lock is gone.
+ */
+
+import { CODES, type Code } from '../../core/base/codes.ts';
+import { BrambleError, RefusedError } from '../../core/base/errors.ts';
+import { FILES_LOCK } from '../../core/base/limits.ts';
+import { RpcCalls } from '../../core/client/rpc.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
+import { decodeResponse } from '../../core/wire/client-codec.ts';
+import type { ClientProcess } from '../world/client-process.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import type { Recorder } from './recorder.ts';
+import { GUARDED } from './simulated-client.ts';
+
+/** The pauses between two calls. Now and then one is longer than the lease. */
+const PAUSES_MS = [10, 100, 400, 2_400];
+const ROUNDS_MAX = 4;
+
+export interface CourseworkOptions {
+  readonly open: () => ReturnType<ClientProcess['open']>;
+  readonly recorder: Recorder;
+  readonly servers: readonly ServerProcess[];
+}
+
+/** Opens one connection after another until the process ends. */
+export async function useCoursework(options: CourseworkOptions): Promise<void> {
+  for (;;) {
+    try {
+      await connectOnce(options);
+    } catch (error) {
+      if (!(error instanceof BrambleError)) throw error;
+    }
+  }
+}
+
+async function connectOnce({ open, recorder, servers }: CourseworkOptions): Promise<void> {
+  const { endpoint, clock, entropy } = open();
+  const answer = newestAnswer(endpoint);
+  // The last server may never be started.
+  const { address } = entropy.pick(servers.slice(0, -1));
+  const calls = new RpcCalls(
+    { clock, entropy, open: async () => ({ endpoint, servers: [address] }) },
+    'coursework',
+  );
+  /** The calls return only a code. This returns the token or offset that came with it, which the history needs. */
+  const call = async (result: Promise<Code>): Promise<number> => {
+    const code = await result;
+    if (code !== CODES.done) throw new RefusedError(calls.message, code, 'none');
+    return answer.value;
+  };
+  const pause = (): Promise<void> => clock.pause(entropy.pick(PAUSES_MS) * entropy.fraction());
+  const client = recorder.newClient();
+  const append = async (token: number, data: string): Promise<void> => {
+    const log = entropy.pick(GUARDED[FILES_LOCK] as readonly string[]);
+    await recorder.record(
+      { client, op: 'append', key: log, arg: { data, lock: FILES_LOCK, token } },
+      () => call(calls.append(log, data)),
+      (offset) => ({ offset }),
+    );
+  };
+  await call(calls.init(0, 0, ''));
+  try {
+    for (let round = 1; round <= ROUNDS_MAX; round++) {
+      const token = await recorder.record(
+        { client, op: 'acquire', key: FILES_LOCK, arg: { shared: false, owner: `${client}`, depth: 1 } },
+        () => call(calls.acquire()),
+        (given) => ({ token: given }),
+      );
+      // The client never knows how long it holds the lock.
+      recorder.lost({ client, key: FILES_LOCK, token, heldUntilMs: 0 });
+      try {
+        for (let left = entropy.between(1, 3); left > 0; left--) {
+          await append(token, `${client}.${round}.${left}`);
+          await pause();
+        }
+        await recorder.record(
+          { client, op: 'release', key: FILES_LOCK, arg: { token } },
+          () => call(calls.release()),
+          () => null,
+        );
+      } catch (error) {
+        // The lock is gone, so the client acquires it again.
+        if (!(error instanceof BrambleError && error.code === CODES.notHolder)) throw error;
+      }
+      await pause();
+    }
+  } finally {
+    await calls.close();
+  }
+}
+
+/** The value that came with the newest answer: a token or an offset. Only one call is under way at a time. */
+function newestAnswer(endpoint: Endpoint): { readonly value: number } {
+  const newest = { value: 0 };
+  const onMessage = endpoint.onMessage.bind(endpoint);
+  endpoint.onMessage = (handler) =>
+    onMessage((from, message) => {
+      const decoded = decodeResponse(message);
+      if (decoded.ok && decoded.value.body.type === 'answer') newest.value = decoded.value.body.answer.value;
+      handler(from, message);
+    });
+  return newest;
+}

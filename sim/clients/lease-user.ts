@@ -1,0 +1,120 @@
+/**
+ * A user who holds a lock by a lease and keeps no connection. Each step may go through another client: the wait, the
+ * renewals, the writes and the release.
+ */
+
+import { hex } from '../../core/base/bytes.ts';
+import { CODES } from '../../core/base/codes.ts';
+import { BrambleError, RefusedError, UnknownOutcomeError } from '../../core/base/errors.ts';
+import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { Lease } from '../../core/client/lock/leases.ts';
+import type { DriftingClock } from '../world/clock.ts';
+import type { Recorder } from './recorder.ts';
+
+const TTL_MS = 1_600;
+const TRIES_MAX = 6;
+
+export interface LeaseUserOptions {
+  readonly either: () => Client;
+  readonly clock: DriftingClock;
+  readonly prng: Prng;
+  readonly recorder: Recorder;
+  /** The client's number in the history. */
+  readonly number: number;
+  readonly lock: string;
+  /** One of the logs that the lock guards. */
+  readonly log: string;
+  /** Called when the user learns until when the lock is held. */
+  readonly onDeadline: (held: {
+    readonly token: number;
+    readonly ttlMs: number;
+    readonly deadline: number;
+  }) => void;
+}
+
+export async function useLease(options: LeaseUserOptions): Promise<void> {
+  const { either, clock, prng, recorder, number: client, lock, log } = options;
+  const name = hex(prng.bytes(16));
+  /** On the user's clock. Null until an answer comes in time. */
+  let deadline: number | null = null;
+  const note = ({ token, ttlMs, remainingMs }: Lease): number => {
+    // An answer that comes too late gives nothing to rely on.
+    if (remainingMs > 0) {
+      deadline = clock.now() + remainingMs;
+      options.onDeadline({ token: token as number, ttlMs, deadline });
+    }
+    return token as number;
+  };
+  const arg = { shared: false, owner: name, depth: 1 };
+  const token = await recorder.record(
+    { client, op: 'acquire', key: lock, arg },
+    async () => note(await obtain(options, name)),
+    (granted) => ({ token: granted }),
+  );
+  const isHeld = (): boolean => deadline !== null && clock.now() < deadline;
+  const relied = (): number => {
+    if (deadline === null) return 0;
+    return Math.min(
+      clock.toWorld(clock.now()),
+      clock.countedToWorld(deadline, deadline - TTL_MS * (1 - CLOCK_DRIFT_MAX)),
+    );
+  };
+  /** Nothing may be refused for the lock's end before the user's deadline. */
+  const mustHold = <T>(asking: Promise<T>): Promise<T> =>
+    asking.catch((error: unknown) => {
+      const isOver = error instanceof RefusedError && error.code === CODES.notHolder;
+      if (isOver && relied() === clock.toWorld(clock.now()))
+        throw new Error(`lock ${lock} is lost before the deadline of its lease: ${error.message}`);
+      throw error;
+    });
+  let inDoubt = false;
+  try {
+    // Now and then the lease is held for longer than it lasts without a renewal.
+    const isLong = prng.chance(0.4);
+    for (let step = isLong ? 12 : prng.between(0, 4); step > 0 && isHeld(); step--) {
+      const data = `${client}.${step} by lease`;
+      await recorder.record(
+        { client, op: 'append', key: log, arg: { data, lock, token } },
+        () => mustHold(either().append(log, data, { token: { lock, token } })),
+        ({ offset }) => ({ offset }),
+      );
+      if (isLong || prng.chance(0.5)) await clock.pause((prng.fraction() * TTL_MS) / 2);
+      if (isLong || prng.chance(0.7)) note(await mustHold(either().leases.renew(name)));
+    }
+  } catch (error) {
+    inDoubt = !(error instanceof BrambleError && error.definite);
+    throw error;
+  } finally {
+    // Now and then the user dies, and its lease ends by itself.
+    recorder.lost({ client, key: lock, token, heldUntilMs: relied() });
+    if (prng.chance(0.8)) await leave(either(), name, inDoubt);
+  }
+}
+
+/** Asks again and again, as long as the lock is not obtained. */
+async function obtain({ either, prng, lock }: LeaseUserOptions, lease: string): Promise<Lease> {
+  for (let tries = 0; tries < TRIES_MAX; tries++) {
+    const held = await either().leases.acquire(lock, {
+      lease,
+      ttlMs: TTL_MS,
+      waitMs: prng.between(0, 1_000),
+    });
+    if (held.token !== null) return held;
+  }
+  const held = await either().leases.renew(lease);
+  if (held.token !== null) return held;
+  await either().leases.release(lease);
+  // The lock may have been obtained at the last moment.
+  throw new UnknownOutcomeError('the user gave up');
+}
+
+async function leave(client: Client, lease: string, inDoubt: boolean): Promise<void> {
+  try {
+    await client.leases.release(lease);
+  } catch (error) {
+    const isOver = error instanceof RefusedError && error.code === CODES.notHolder;
+    if (!isOver && !inDoubt) throw error;
+  }
+}

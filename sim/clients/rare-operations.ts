@@ -1,0 +1,133 @@
+/**
+ * A client that does what clients do seldom. It creates a log, trims it, copies the cluster's state, ends a grant by
+ * force, deletes the log, and creates it anew.
+ *
+ * No other client uses that log and its lock. So each step has one right outcome, and the checks need no history.
+ */
+
+import { BrambleError } from '../../core/base/errors.ts';
+import { CLOCK_DRIFT_MAX, RENEW_FRACTION } from '../../core/base/limits.ts';
+import type { Client } from '../../core/client/client.ts';
+import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
+import type { DriftingClock } from '../world/clock.ts';
+
+const TTL_MS = 1_600;
+const PAUSE_MS = 200;
+const KEPT_BYTES = 50;
+const KEPT_MS = 1_500;
+
+interface Connected {
+  readonly client: Client;
+  readonly clock: DriftingClock;
+}
+
+/** This log keeps only its newest record. A server that was away gets a log that begins later than its own. */
+const DIARY = 'diary';
+
+/** Runs one errand after another until the process ends. Throws an error that says what was wrong. */
+export async function runErrands({ client, clock }: Connected): Promise<void> {
+  for (let number = 1; ; number++) {
+    try {
+      await keepDiary(client, number);
+      // Each errand has a new name: after an unknown outcome, the old one may still be created or deleted.
+      await runErrand({ client, clock }, `errand_${number}`);
+      await keepNewest({ client, clock }, `kept_${number}`);
+    } catch (error) {
+      if (!(error instanceof BrambleError)) throw error;
+    }
+    await clock.pause(PAUSE_MS);
+  }
+}
+
+async function keepDiary(client: Client, number: number): Promise<void> {
+  if (number === 1) await client.logs.create(DIARY);
+  const { offset } = await client.append(DIARY, String(number));
+  await client.logs.trim(DIARY, offset);
+}
+
+/** A log that trims itself keeps its newest record, whatever its size, until that is older than the log keeps. */
+async function keepNewest({ client, clock }: Connected, name: string): Promise<void> {
+  await client.logs.create(name, { keep: { bytes: KEPT_BYTES, ageMs: KEPT_MS } });
+  for (let number = 0; number < 4; number++) {
+    const beganAt = clock.now();
+    const { offset } = await client.append(name, `${number}`.padEnd(KEPT_BYTES));
+    await clock.pause(KEPT_MS / 3);
+    const read = client.read(name, { from: offset });
+    const { records } = await read.catch((error: unknown) => {
+      const isTrimmed = error instanceof BrambleError && error.reason === 'trimmed-away';
+      if (!isTrimmed || clock.now() - beganAt > KEPT_MS * (1 - CLOCK_DRIFT_MAX)) throw error;
+      throw new Error(`log ${name} lets its newest record go after ${clock.now() - beganAt} ms`);
+    });
+    if (records.length === 0) throw new Error(`log ${name} has lost record ${offset}`);
+  }
+  await client.logs.delete(name);
+}
+
+async function runErrand({ client, clock }: Connected, name: string): Promise<void> {
+  const { logs, locks } = client;
+  await logs.create(name, { guard: name });
+  const first = await client.lock(name, { ttlMs: TTL_MS });
+  const token = { lock: name, token: first.token };
+  const texts: string[] = [];
+  const append = async (text: string): Promise<void> => {
+    const { offset } = await client.append(name, text, { token });
+    texts[offset] = text;
+  };
+  await Promise.all(['one', 'two', 'three'].map(append));
+  await logs.trim(name, 1);
+  await mustFail(`log ${name} gives a record that is trimmed away`, () => client.read(name, { from: 0 }));
+  await mustRead(client, name, { from: 1, texts: texts.slice(1) });
+  await mustCopy(client, name, { start: 1, count: texts.length });
+  // Just before the holder renews its lease. The renewal then arrives when the forced end is in the log, but not
+  // applied yet.
+  const renewalInMs = first.remainingMs - first.ttlMs * (1 - CLOCK_DRIFT_MAX - RENEW_FRACTION);
+  await clock.pause(renewalInMs - 0.5);
+  await locks.forceRelease(name);
+  await mustFail(`log ${name} takes a token whose grant was ended by force`, () => append('late'));
+  const second = await client.lock(name, { ttlMs: TTL_MS, try: true });
+  if (second.token <= first.token) throw new Error(`token ${second.token} comes after ${first.token}`);
+  await second.release();
+  await logs.delete(name);
+  await mustFail(`log ${name} is deleted, and can be read`, () => client.read(name));
+  await logs.create(name);
+  await client.append(name, 'anew');
+  await mustRead(client, name, { from: 0, texts: ['anew'] });
+  await logs.delete(name);
+}
+
+/** Accepts every definite refusal, whatever its reason, since the client's session may have ended. */
+async function mustFail(problem: string, work: () => Promise<unknown>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (error instanceof BrambleError && error.definite) return;
+    throw error;
+  }
+  throw new Error(problem);
+}
+
+/** `texts`: all records from `from` on. */
+async function mustRead(
+  client: Client,
+  name: string,
+  { from, texts }: { readonly from: number; readonly texts: readonly string[] },
+): Promise<void> {
+  const { records } = await client.read(name, { from }).catch((error: unknown) => {
+    if (error instanceof BrambleError && error.reason !== 'trimmed-away') throw error;
+    throw new Error(`log ${name} is trimmed below ${from}, and that record is gone`);
+  });
+  const shown = records.map((record) => record.text).join();
+  if (shown !== texts.join())
+    throw new Error(`log ${name} has the records ${texts.join()} from ${from} on, and shows ${shown}`);
+}
+
+async function mustCopy(
+  client: Client,
+  name: string,
+  { start, count }: { readonly start: number; readonly count: number },
+): Promise<void> {
+  const decoded = decodeSnapshotPayload(await client.state());
+  const log = decoded.ok ? decoded.value.logs.find((one) => one.name === name) : undefined;
+  if (log?.start !== start || log.count !== count)
+    throw new Error(`a copy has log ${name} from ${log?.start} to ${log?.count}, not ${start} to ${count}`);
+}

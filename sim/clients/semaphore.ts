@@ -1,0 +1,53 @@
+/**
+ * A lock with slots, as its simulated holders see it: at no time may more of them rely on it than any of them allows.
+ */
+
+import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { LockHandle } from '../../core/client/lock/lock.ts';
+import type { DriftingClock } from '../world/clock.ts';
+
+const LOCK = 'pool';
+const TTL_MS = 1_600;
+
+interface Holder {
+  readonly slots: number;
+  /** The simulated time until which the holder relies on the lock. */
+  readonly until: () => number;
+}
+
+export class Pool {
+  readonly #holders = new Set<Holder>();
+
+  #enter(holder: Holder, now: number): void {
+    for (const one of this.#holders) if (one.until() <= now) this.#holders.delete(one);
+    this.#holders.add(holder);
+    const allowed = Math.min(...Array.from(this.#holders, ({ slots }) => slots));
+    if (this.#holders.size > allowed)
+      throw new Error(`${this.#holders.size} clients hold a lock with ${allowed} slots`);
+  }
+
+  /** Holds a slot for a while, and writes under it. */
+  async use({ client, clock, prng }: { client: Client; clock: DriftingClock; prng: Prng }): Promise<void> {
+    const slots = prng.pick([1, 2, 3, 3]);
+    const handle = await client.lock(LOCK, { slots, ttlMs: TTL_MS, waitMs: prng.between(200, 3_000) });
+    let isLeft = false;
+    const until = (): number => (isLeft ? 0 : surelyUntil(handle, clock));
+    const now = clock.toWorld(clock.now());
+    if (until() > now) this.#enter({ slots, until }, now);
+    try {
+      await client.kv.put(`pool/${handle.token}`, '', { lock: handle, bound: true });
+      await clock.pause(prng.fraction() * TTL_MS);
+      if (handle.held) await client.kv.put('pool', `${handle.token}`, { lock: handle });
+    } finally {
+      isLeft = true;
+      await handle[Symbol.asyncDispose]();
+    }
+  }
+}
+
+/** The simulated time until which a holder can be certain of its lock. */
+export function surelyUntil({ deadline, ttlMs }: LockHandle, clock: DriftingClock): number {
+  return clock.countedToWorld(deadline, deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
+}

@@ -1,0 +1,81 @@
+/**
+ * A client that only watches. It follows one log and all keys, whatever happens to the cluster. Soon after the faults
+ * are over it must have seen everything, in order and nothing twice.
+ */
+
+import { BrambleError } from '../../core/base/errors.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { Machine } from '../../core/state-machine/machine.ts';
+import type { Connected } from '../checks/call-deadlines.ts';
+import type { DriftingClock } from '../world/clock.ts';
+
+/** The pause before the client follows or watches again. */
+const PAUSE_MS = 100;
+
+export class Watcher {
+  readonly #log: string;
+  readonly #client: Client;
+  readonly #clock: DriftingClock;
+  #next = 0;
+  readonly #values = new Map<string, string>();
+  readonly #entropy: Prng;
+  #revision: number | null = null;
+
+  constructor(log: string, { client, clock, entropy }: Connected) {
+    this.#log = log;
+    this.#client = client;
+    this.#clock = clock;
+    this.#entropy = entropy;
+  }
+
+  /** Watches until its process ends. */
+  async watch(): Promise<void> {
+    await Promise.all([this.#again(() => this.#follow()), this.#again(() => this.#watchKeys())]);
+  }
+
+  /** Calls `look` again and again, since a watch ends when no server answers for long. */
+  async #again(look: () => Promise<void>): Promise<void> {
+    for (;;) {
+      try {
+        await look();
+      } catch (error) {
+        if (!(error instanceof BrambleError)) throw error;
+      }
+      await this.#clock.pause(PAUSE_MS);
+    }
+  }
+
+  async #follow(): Promise<void> {
+    for await (const { offset } of this.#client.tail(this.#log, { from: this.#next, follow: true })) {
+      if (offset !== this.#next)
+        throw new Error(
+          `the reader that follows log ${this.#log} gets record ${offset} after ${this.#next - 1}`,
+        );
+      this.#next += 1;
+    }
+  }
+
+  /** Goes on from the last change that the client has seen. */
+  async #watchKeys(): Promise<void> {
+    const values = this.#values;
+    const since = this.#revision;
+    const begin = since === null ? { initial: true } : { since, keys: values.keys() };
+    for await (const { key, value, revision } of this.#client.kv.watch('', begin)) {
+      if (value === null) values.delete(key);
+      else values.set(key, value);
+      this.#revision = revision;
+      if (this.#entropy.chance(0.2)) return;
+    }
+  }
+
+  /** Returns what the client has yet to see of a state, or null. */
+  lacks(machine: Machine): string | null {
+    const { count = 0 } = machine.log(this.#log) ?? {};
+    if (this.#next < count) return `record ${this.#next} of log ${this.#log}, which has ${count}`;
+    const { entries } = machine.kv.list('', '', Number.POSITIVE_INFINITY);
+    const missed = entries.find(({ key, value }) => this.#values.get(key) !== value);
+    if (missed !== undefined) return `the value of key ${missed.key}`;
+    return this.#values.size > entries.length ? 'that a key was deleted' : null;
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Things that only some runs have, since each costs time: clients that do what the usual clients do not, an upgrade of
+ * all servers, or a power cut at the end.
+ */
+
+import type { Client } from '../core/client/client.ts';
+import type { Raft } from '../core/raft/raft.ts';
+import type { Machine } from '../core/state-machine/machine.ts';
+import { BackupKeeper } from './clients/backup-client.ts';
+import { useCoursework } from './clients/coursework.ts';
+import { publish, subscribe } from './clients/log-recreator.ts';
+import { runErrands } from './clients/rare-operations.ts';
+import type { Recorder } from './clients/recorder.ts';
+import { Crowd } from './clients/shared-client.ts';
+import { readStale } from './clients/stale-reader.ts';
+import { Watcher } from './clients/watcher.ts';
+import { Upgrade } from './scenarios/upgrade.ts';
+import type { ClientProcess } from './world/client-process.ts';
+import { type Events, Life } from './world/events.ts';
+import type { ServerProcess } from './world/server-process.ts';
+
+/** Each run has one of these, chosen by its seed modulo eight. */
+const EXTRAS = [
+  'watcher',
+  'errands',
+  'coursework',
+  'power-cut',
+  'watcher',
+  'upgrade',
+  'stale',
+  'crowd',
+] as const;
+
+export interface ExtrasOptions {
+  readonly seed: number;
+  readonly events: Events;
+  readonly recorder: Recorder;
+  readonly servers: readonly ServerProcess[];
+  readonly people: ClientProcess;
+  readonly administer: (work: (client: Client) => Promise<void>) => void;
+  readonly fail: (problem: string) => void;
+}
+
+export class Extras {
+  readonly name: (typeof EXTRAS)[number];
+  readonly #options: ExtrasOptions;
+  readonly #upgrade: Upgrade | null;
+  readonly #backups: BackupKeeper | null;
+  #watcher: Watcher | null = null;
+  #crowd: Crowd | null = null;
+  /** The process that ends when the usual clients have finished. Null if there is none. */
+  #life: Life | null = null;
+
+  constructor(options: ExtrasOptions) {
+    this.#options = options;
+    this.name = EXTRAS[options.seed % EXTRAS.length] as (typeof EXTRAS)[number];
+    this.#upgrade = this.name === 'upgrade' ? new Upgrade(options) : null;
+    this.#backups = this.name === 'errands' ? new BackupKeeper() : null;
+  }
+
+  watch(node: string, raft: Raft): void {
+    this.#upgrade?.watch(node, raft);
+    this.#backups?.watch(raft);
+  }
+
+  begin(): void {
+    const { people, recorder, servers } = this.#options;
+    switch (this.name) {
+      case 'watcher':
+        this.#startProcess((life, host) => {
+          this.#watcher = new Watcher('open', people.connect(life, host));
+          return this.#watcher.watch();
+        });
+        this.#life = this.#startProcess(async (life, host) => {
+          await Promise.all([publish(people.connect(life, host)), subscribe(people.connect(life, host))]);
+        });
+        break;
+      case 'errands':
+        this.#life = this.#startProcess(async (life, host) => {
+          await Promise.all([
+            runErrands(people.connect(life, host)),
+            this.#backups?.work(people.connect(life, host)),
+          ]);
+        });
+        break;
+      case 'coursework':
+        this.#life = this.#startProcess((life, host) =>
+          useCoursework({ open: () => people.open(life, host), recorder, servers }),
+        );
+        break;
+      case 'stale':
+        this.#life = this.#startProcess((life, host) =>
+          readStale(
+            people.connect(life, host),
+            servers.map(({ address }) => people.connect(life, host, [address]).client),
+          ),
+        );
+        break;
+      case 'crowd':
+        this.#life = this.#startProcess((life, host) => {
+          this.#crowd = new Crowd(
+            () => people.connect(life, host),
+            recorder,
+            (forMs) => this.#suspend(life, forMs),
+          );
+          return this.#crowd.work();
+        });
+        break;
+      case 'upgrade':
+        this.#upgrade?.begin();
+        break;
+      case 'power-cut':
+        break;
+    }
+  }
+
+  /**
+   * Runs `work` in a process of its own, on a host that no fault cuts off. Set `dead` on the life that it returns to
+   * end the process.
+   */
+  #startProcess(work: (life: Life, host: string) => Promise<void>): Life {
+    const { events, fail } = this.#options;
+    const life = new Life(this.name);
+    events.soon(life, () => {
+      work(life, this.name).catch((error: unknown) => fail((error as Error).message));
+    });
+    return life;
+  }
+
+  #suspend(life: Life, forMs: number): void {
+    const { events } = this.#options;
+    if (life.paused) return;
+    life.paused = true;
+    events.after(forMs, null, () => events.resume(life));
+  }
+
+  /** Ends the extra process. Only the crowd's client stays until nothing of the crowd is pending. */
+  end(): void {
+    if (this.#crowd !== null) this.#crowd.stop();
+    else this.leave();
+  }
+
+  leave(): void {
+    if (this.#life !== null) this.#life.dead = true;
+  }
+
+  /** Returns what has yet to end now that the faults are over, or null. */
+  pending(leader: ServerProcess | null): string | null {
+    if (this.#upgrade?.isOver(leader) === false) return 'the cluster version is not raised';
+    const machine = leader?.server?.inside.machine;
+    const left = machine === undefined ? 'no leader' : (this.#crowd?.leaves(machine) ?? null);
+    return this.#crowd === null || left === null ? null : `the crowd has left ${left}`;
+  }
+
+  /** Returns what the watcher has yet to see of a state, or null. */
+  lacks(machine: Machine): string | null {
+    return this.#watcher?.lacks(machine) ?? null;
+  }
+}

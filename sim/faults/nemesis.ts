@@ -1,0 +1,382 @@
+/**
+ * Makes the faults of a schedule strike, each at its time or at the moment that it waits for. Ends each fault when its
+ * time is over.
+ *
+ * No protocol survives the loss of too many disks. So the nemesis takes a disk away only while all other voters' disks
+ * are whole.
+ */
+
+import type { Conditions } from '../../core/base/fault-kinds.ts';
+import { findMember, votersOf } from '../../core/raft/configuration.ts';
+import type { RaftMessage } from '../../core/raft/messages.ts';
+import { ClientProcess } from '../world/client-process.ts';
+import type { Disk } from '../world/disk.ts';
+import { FINE } from '../world/network.ts';
+import { DATA, type ServerProcess, type World } from '../world/server-process.ts';
+import type { Fault, FaultKind, Moment } from './schedule.ts';
+
+export interface NemesisOptions {
+  readonly world: Pick<World, 'events' | 'network' | 'log'>;
+  readonly servers: readonly ServerProcess[];
+  readonly clients: readonly ClientProcess[];
+  /** Asks the cluster for a change, as an administrator does. The change may fail. */
+  readonly administer: (
+    change: { readonly type: 'add' | 'remove' | 'transfer'; readonly node: string },
+    done: () => void,
+  ) => void;
+}
+
+/** Longer than any leader waits for its successor. */
+const LATE_MS = 900;
+
+export class Nemesis {
+  /** How often each kind has struck. */
+  readonly met = new Map<FaultKind, number>();
+  readonly #options: NemesisOptions;
+  readonly #waiting = new Set<Fault>();
+  readonly #standing = new Set<() => void>();
+  readonly #conditions = new Set<Partial<Conditions>>();
+  /** How many changes of members were asked for and not answered yet. */
+  #changes = 0;
+  /** Whether the next server that a leader asks to campaign has to stand still first. */
+  #delaysTransfer = false;
+  #over = false;
+
+  constructor(options: NemesisOptions, faults: readonly Fault[]) {
+    this.#options = options;
+    for (const fault of faults) {
+      options.world.events.after(fault.atMs - options.world.events.now, null, () => {
+        if (fault.moment === null) this.strike(fault);
+        else this.#waiting.add(fault);
+      });
+    }
+  }
+
+  /** Called when something happens, at a server or a client, that a fault may wait for. */
+  moment(moment: Exclude<Moment, null>, at: ServerProcess | ClientProcess): void {
+    for (const fault of this.#waiting) {
+      if (fault.moment !== moment) continue;
+      this.#waiting.delete(fault);
+      // Slightly later, so that what was just sent is on its way.
+      this.#options.world.events.after(0.001, null, () => this.strike(fault, at));
+      return;
+    }
+  }
+
+  /** Called when a server begins to save a snapshot. */
+  saves(server: ServerProcess): void {
+    const inside = server.server?.inside;
+    if (inside?.raft.role === 'leader' && inside.raft.durableIndex < inside.appliedIndex)
+      this.moment('snapshot', server);
+  }
+
+  sent(server: ServerProcess, { body, to }: RaftMessage): void {
+    if (body.type === 'transfer' && this.#delaysTransfer) this.#delay(to);
+    if (this.#waiting.size === 0) return;
+    if (body.type === 'vote-reply' && body.granted) this.moment('vote', server);
+    else if (body.type === 'append-reply') this.moment('acknowledgement', server);
+    else if (body.type === 'append' && body.entries.some((entry) => entry.type === 'configuration'))
+      this.moment('configuration', server);
+  }
+
+  /**
+   * Pauses the server that a leader asks to campaign. When that server goes on, the leader has long given up its
+   * request.
+   */
+  #delay(node: string): void {
+    this.#delaysTransfer = false;
+    const successor = this.#options.servers.find((server) => server.node === node);
+    // Slightly later, so that the request is on its way first.
+    this.#options.world.events.after(0.001, null, () => {
+      if (successor !== undefined && !this.#over) this.#pause(successor, LATE_MS);
+    });
+  }
+
+  /** Ends all faults, lets no other strike, and starts all servers that are down. */
+  heal(): void {
+    this.#over = true;
+    this.#waiting.clear();
+    for (const undo of [...this.#standing]) undo();
+    for (const server of this.#options.servers) if (server.starts > 0) server.start();
+  }
+
+  /**
+   * Makes a fault strike now. `at`: the server or client that has reached the fault's moment; null: the fault's target
+   * is struck.
+   */
+  strike(fault: Fault, at: ServerProcess | ClientProcess | null = null): void {
+    if (this.#over) return;
+    const { atMs, target, ...rest } = fault;
+    this.#options.world.log('fault', `${JSON.stringify({ ...rest, at: at === null ? target : at.host })}`);
+    if (!this.#apply(fault, at)) return;
+    this.met.set(fault.kind, (this.met.get(fault.kind) ?? 0) + 1);
+  }
+
+  /** Calls `undo` once: after `forMs`, or earlier if all faults are ended. */
+  #until(forMs: number, undo: () => void): true {
+    const once = (): void => {
+      if (this.#standing.delete(once)) undo();
+    };
+    this.#standing.add(once);
+    this.#options.world.events.after(forMs, null, once);
+    return true;
+  }
+
+  get leader(): ServerProcess | null {
+    let best: ServerProcess | null = null;
+    for (const server of this.#options.servers) {
+      const raft = server.server?.inside.raft;
+      if (raft?.role !== 'leader') continue;
+      if (best === null || raft.term > (best.server?.inside.raft.term ?? 0)) best = server;
+    }
+    return best;
+  }
+
+  #victim({ target }: Fault, at: ServerProcess | null): ServerProcess | null {
+    if (at !== null) return at;
+    const { leader } = this;
+    if (target.role === 'leader' && leader !== null) return leader;
+    const others = this.#options.servers.filter(
+      (server) => server.isUp && (target.role === 'any' || server !== leader),
+    );
+    return others[target.pick % Math.max(1, others.length)] ?? null;
+  }
+
+  #apply(fault: Fault, at: ServerProcess | ClientProcess | null): boolean {
+    const { servers, clients, administer } = this.#options;
+    if ('conditions' in fault) return this.#weather(fault.conditions, fault.forMs);
+    const { kind } = fault;
+    switch (kind) {
+      case 'member-added':
+      case 'transfer':
+      case 'member-removed': {
+        const some = servers[fault.target.pick % servers.length] as ServerProcess;
+        // If a voter is removed while another has lost its disk, the cluster may be lost, and no protocol can help it.
+        if (kind !== 'transfer' && !this.#areDisksWhole()) return false;
+        if (kind === 'member-added' && some.starts === 0) some.start();
+        const type = kind === 'transfer' ? kind : kind === 'member-added' ? 'add' : 'remove';
+        const ask = (change: Parameters<typeof administer>[0]): void => {
+          this.#changes += 1;
+          administer(change, () => {
+            this.#changes -= 1;
+          });
+        };
+        this.#delaysTransfer ||= kind === 'transfer' && fault.target.role !== 'follower';
+        ask({ type, node: some.node });
+        // A second administrator, who does not know of the first one, asks for another change.
+        const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
+        if (kind !== 'transfer' && fault.target.role !== 'any' && other.starts > 0)
+          ask({ type: kind === 'member-added' ? 'remove' : 'add', node: other.node });
+        return true;
+      }
+      case 'client-killed':
+      case 'client-paused':
+      case 'client-cut':
+      case 'client-asleep':
+      case 'client-moved': {
+        const some = clients[fault.target.pick % clients.length] as ClientProcess;
+        return this.#client(at instanceof ClientProcess ? at : some, fault);
+      }
+      default: {
+        const victim = this.#victim(fault, at instanceof ClientProcess ? null : at);
+        return victim !== null && this.#befall(fault, victim);
+      }
+    }
+  }
+
+  #befall(fault: Fault, victim: ServerProcess): boolean {
+    const { forMs } = fault;
+    const { disk } = victim;
+    const startAgain = (): true => this.#until(forMs, () => victim.start());
+    const victims = 'everybody' in fault && fault.everybody ? this.#options.servers : [victim];
+    switch (fault.kind) {
+      case 'partition':
+        return this.#partition(fault, victim);
+      case 'backlog': {
+        const { events, network } = this.#options.world;
+        network.backlogs.set(victim.node, { untilMs: events.now + forMs, clearedMs: fault.clearedMs });
+        return this.#until(forMs, () => network.backlogs.delete(victim.node));
+      }
+      case 'kill':
+        victim.kill();
+        return startAgain();
+      case 'restart':
+        victim.stop();
+        // After SIGTERM the server takes some time to end. It starts again after that.
+        return this.#until(forMs + 3_000, () => {
+          victim.kill();
+          victim.start();
+        });
+      case 'power-cut':
+        for (const one of victims) {
+          if (!one.isUp) continue;
+          one.powerCut(fault.remains);
+          this.#until(forMs, () => one.start());
+        }
+        return true;
+      case 'pause':
+        if (fault.strands) this.#strand(victim, forMs);
+        return this.#pause(victim, forMs);
+      case 'slow-disk':
+        for (const one of victims) {
+          one.disk.syncMs = [fault.syncMs / 4, fault.syncMs];
+          this.#until(forMs, () => {
+            one.disk.syncMs = [0.2, 2];
+          });
+        }
+        return true;
+      case 'stalled-disk':
+        for (const { disk } of victims) {
+          disk.stalledUntil = this.#options.world.events.now + forMs + 500;
+          this.#until(forMs + 500, () => {
+            disk.stalledUntil = 0;
+          });
+        }
+        return true;
+      case 'full-disk':
+        for (const one of victims) this.#fill(one.disk, forMs);
+        return true;
+      case 'flipped-bit':
+        if (!this.#mayLose(victim)) return false;
+        victim.powerCut('synced');
+        victim.diskId = null;
+        disk.flipBit(`${DATA}/wal`);
+        return startAgain();
+      case 'wiped-disk':
+        if (!this.#mayLose(victim)) return false;
+        victim.wipe();
+        return startAgain();
+      default:
+        return false;
+    }
+  }
+
+  #weather(conditions: Partial<Conditions>, forMs: number): true {
+    const { network } = this.#options.world;
+    const worst = (): void => {
+      const of = (name: keyof Conditions): number =>
+        Math.max(FINE[name], ...[...this.#conditions].map((each) => each[name] ?? 0));
+      network.conditions = {
+        loss: of('loss'),
+        duplicate: of('duplicate'),
+        corrupt: of('corrupt'),
+        delayMs: of('delayMs'),
+      };
+    };
+    this.#conditions.add(conditions);
+    worst();
+    return this.#until(forMs, () => {
+      this.#conditions.delete(conditions);
+      worst();
+    });
+  }
+
+  #partition(fault: Extract<Fault, { kind: 'partition' }>, victim: ServerProcess): true {
+    const { servers, world } = this.#options;
+    const { network } = world;
+    const others = servers.filter((server) => server !== victim);
+    // Two of five servers may be cut off together. A majority then never hears what these two tell each other.
+    const isPair = servers.length > 5 && fault.from === 'all' && fault.target.pick % 3 > 0;
+    const cutOff = isPair ? [victim, ...others.splice(fault.target.pick % others.length, 1)] : [victim];
+    const cutFrom = fault.from === 'all' ? others : others.slice(0, 1);
+    const cut = (change: 1 | -1): void => {
+      for (const { node } of cutOff)
+        for (const other of cutFrom) {
+          if (fault.way !== 'in') network.cut(node, other.node, change);
+          if (fault.way !== 'out') network.cut(other.node, node, change);
+        }
+    };
+    cut(1);
+    // If the others do not hear the victim, its disk hangs as well. The victim then gets its successor's entries while
+    // its own are still being written.
+    const { now } = world.events;
+    if (fault.way === 'out') victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
+    return this.#until(fault.forMs, () => cut(-1));
+  }
+
+  #pause(victim: { readonly life: ServerProcess['life'] }, forMs: number): boolean {
+    const { life } = victim;
+    if (life === null || life.paused) return false;
+    life.paused = true;
+    return this.#until(forMs, () => this.#options.world.events.resume(life));
+  }
+
+  /**
+   * Lets every second client reach only this server, while the server is paused and after it has lost the lead.
+   *
+   * The server hears of its successor a little after it goes on, so that it first handles what the clients have sent.
+   */
+  #strand(server: ServerProcess, forMs: number): void {
+    const { clients, servers } = this.#options;
+    const others = servers.filter((one) => one !== server);
+    this.#cutOff(server, others, forMs + 100);
+    for (const client of clients.filter((_, index) => index % 2 === 0))
+      this.#cutOff(client, others, forMs + 2_500);
+  }
+
+  #cutOff(one: ServerProcess | ClientProcess, from: readonly ServerProcess[], forMs: number): true {
+    const { network } = this.#options.world;
+    const cut = (change: 1 | -1): void => {
+      for (const { host } of from) {
+        network.cut(one.host, host, change);
+        network.cut(host, one.host, change);
+      }
+    };
+    cut(1);
+    return this.#until(forMs, () => cut(-1));
+  }
+
+  #client(client: ClientProcess, fault: Fault): boolean {
+    const { kind, forMs } = fault;
+    const { events, network } = this.#options.world;
+    const { life } = client;
+    if (life === null || life.paused) return false;
+    switch (kind) {
+      case 'client-cut':
+        return this.#cutOff(client, this.#options.servers, forMs);
+      case 'client-paused':
+        return this.#pause(client, forMs);
+      case 'client-moved':
+        network.move(life);
+        return true;
+      case 'client-asleep':
+        events.sleep(life);
+        return this.#until(forMs, () => {
+          if (fault.moves) network.move(life);
+          events.resume(life);
+        });
+      default:
+        client.kill();
+        return this.#until(forMs, () => client.start());
+    }
+  }
+
+  #fill(disk: Disk, forMs: number): void {
+    disk.capacityBytes = disk.usedBytes + 512;
+    this.#until(forMs, () => {
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+    });
+  }
+
+  /**
+   * Whether the cluster can do without this disk: all other disks are whole, and enough voters are left to elect a
+   * leader and to commit.
+   */
+  #mayLose(victim: ServerProcess): boolean {
+    const raft = this.leader?.server?.inside.raft;
+    if (raft === undefined || this.#changes > 0 || !this.#areDisksWhole()) return false;
+    if (findMember(raft.configuration, victim.node) === null) return true;
+    // A learner counts as well, since the leader may promote it before it hears that the disk is gone.
+    const voters = new Set(votersOf(raft.configuration).map((voter) => voter.node));
+    return voters.add(victim.node).size >= 3;
+  }
+
+  /** Whether every voter has the disk that the cluster knows, and the newest configuration is committed. */
+  #areDisksWhole(): boolean {
+    const raft = this.leader?.server?.inside.raft;
+    if (raft === undefined || raft.log.configurationIndex > raft.commitIndex) return false;
+    return votersOf(raft.configuration).every((voter) =>
+      this.#options.servers.some((one) => one.node === voter.node && one.diskId === voter.storageId),
+    );
+  }
+}

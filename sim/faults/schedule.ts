@@ -1,0 +1,212 @@
+/**
+ * The schedule of faults of a run. It is drawn from the seed before the run begins, so that one fault can be left out
+ * without changing the others. This makes it possible to shrink a failing run.
+ */
+
+import {
+  type Conditions,
+  FAULT_KINDS,
+  type KindRow,
+  type KindWith,
+  kindsWhere,
+} from '../../core/base/fault-kinds.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Remains } from '../world/disk.ts';
+
+/** The server or client that a fault strikes, chosen when it strikes: the leader or one of the others, by number. */
+interface Target {
+  readonly role: 'leader' | 'follower' | 'any';
+  readonly pick: number;
+}
+
+/**
+ * What a fault waits for once its time has come; null: it strikes at once.
+ *
+ * 'snapshot': a leader begins to save a snapshot of committed entries that its own disk does not have yet.
+ */
+export type Moment =
+  | 'vote'
+  | 'acknowledgement'
+  | 'election'
+  | 'configuration'
+  | 'grant'
+  | 'write'
+  | 'snapshot'
+  | null;
+
+interface Common {
+  readonly atMs: number;
+  readonly forMs: number;
+  readonly moment: Moment;
+  readonly target: Target;
+}
+
+/** The kinds that only change the conditions of the network. The table of kinds says how. */
+type WeatherKind = KindWith<{ simulator: object }>;
+
+const WEATHER_KINDS = kindsWhere(({ simulator }) => simulator !== undefined) as WeatherKind[];
+const weatherOf = (kind: WeatherKind) => FAULT_KINDS[kind].simulator as NonNullable<KindRow['simulator']>;
+
+function isWeatherKind(kind: string): kind is WeatherKind {
+  return WEATHER_KINDS.some((one) => one === kind);
+}
+
+export type Fault = Common &
+  (
+    | { readonly kind: 'partition'; readonly way: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
+    | { readonly kind: WeatherKind; readonly conditions: Partial<Conditions> }
+    /** Delays datagrams to one server, but only the longer ones. */
+    | { readonly kind: 'backlog'; readonly clearedMs: number }
+    | { readonly kind: 'kill' }
+    | { readonly kind: 'power-cut'; readonly remains: Remains; readonly everybody: boolean }
+    | { readonly kind: 'restart' }
+    /** `strands`: some clients reach only this server, during the pause and for a while after it. */
+    | { readonly kind: 'pause'; readonly strands: boolean }
+    | { readonly kind: 'slow-disk'; readonly syncMs: number; readonly everybody: boolean }
+    | { readonly kind: 'stalled-disk'; readonly everybody: boolean }
+    | { readonly kind: 'full-disk'; readonly everybody: boolean }
+    | { readonly kind: 'flipped-bit' }
+    | { readonly kind: 'wiped-disk' }
+    | { readonly kind: 'member-added' }
+    | { readonly kind: 'member-removed' }
+    | { readonly kind: 'transfer' }
+    | { readonly kind: 'client-killed' }
+    | { readonly kind: 'client-paused' }
+    | { readonly kind: 'client-cut' }
+    /** The client's machine sleeps. If `moves`, it wakes at another address. */
+    | { readonly kind: 'client-asleep'; readonly moves: boolean }
+    | { readonly kind: 'client-moved' }
+  );
+
+export type FaultKind = Fault['kind'] | 'clock-drift';
+
+/** How often each kind is drawn, relative to the other kinds that a run has. */
+const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
+  partition: 5,
+  backlog: 4,
+  kill: 2,
+  'power-cut': 4,
+  restart: 1,
+  pause: 6,
+  'slow-disk': 2,
+  'stalled-disk': 1,
+  'full-disk': 1,
+  'flipped-bit': 1,
+  'wiped-disk': 2,
+  'member-added': 2,
+  'member-removed': 2,
+  transfer: 2,
+  'client-killed': 2,
+  'client-paused': 2,
+  'client-cut': 4,
+  'client-asleep': 3,
+  'client-moved': 2,
+};
+
+const SPARE = { atMs: 0, forMs: 400, moment: null, target: { role: 'leader', pick: 0 } } as const;
+/** Strike in a run whose own faults found too few victims. */
+export const SPARE_FAULTS: readonly Fault[] = [
+  { ...SPARE, kind: 'partition', way: 'both', from: 'all' },
+  { ...SPARE, kind: 'delay', conditions: { delayMs: 50 } },
+  { ...SPARE, kind: 'kill' },
+];
+
+/** The order of the kinds decides what a seed draws. These come first, whatever their order in the tables. */
+const FIRST_KINDS = ['partition', 'loss', 'duplicate', 'delay'];
+const KINDS = [...new Set([...FIRST_KINDS, ...WEATHER_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
+const MOMENTS: readonly Moment[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
+
+function drawKinds(prng: Prng): Fault['kind'][] {
+  const kinds = KINDS.filter(() => prng.chance(0.45));
+  // Every run must have a kind of fault that makes leaders change.
+  if (!kinds.includes('partition') && !kinds.includes('power-cut'))
+    kinds.push(prng.chance(0.5) ? 'partition' : 'power-cut');
+  if (!kinds.includes('pause') && prng.chance(0.4)) kinds.push('pause');
+  while (kinds.length < 4) kinds.push(prng.pick(KINDS));
+  return kinds;
+}
+
+/**
+ * Draws faults between `fromMs` and `toMs`, of a few kinds only. Runs that differ find more mistakes than runs that all
+ * have every kind.
+ */
+export function drawFaults(
+  prng: Prng,
+  span: { readonly fromMs: number; readonly toMs: number },
+  only: readonly Fault['kind'][] | null,
+): Fault[] {
+  const kinds = only === null ? drawKinds(prng) : only;
+  const weights = kinds.map((kind) => (isWeatherKind(kind) ? weatherOf(kind).weight : WEIGHTS[kind]));
+  const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const faults: Fault[] = [];
+  const count = prng.between(6, 16);
+  for (let number = 0; number < count; number++) {
+    let dice = prng.fraction() * total;
+    const at = weights.findIndex((weight) => (dice -= weight) < 0);
+    const kind = kinds[Math.max(0, at)] as Fault['kind'];
+    // The effect of a client's fault shows only when a lease has run out, so the fault must strike early.
+    const toMs = kind.startsWith('client') ? span.fromMs + (span.toMs - span.fromMs) / 2 : span.toMs;
+    const atMs = Math.round(span.fromMs + prng.fraction() * (toMs - span.fromMs));
+    faults.push(draw(prng.fork(), kind, atMs));
+  }
+  return faults.sort((a, b) => a.atMs - b.atMs);
+}
+
+function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
+  const role = prng.pick(['leader', 'leader', 'follower', 'any'] as const);
+  const common: Common = {
+    atMs,
+    forMs: Math.round(prng.chance(0.5) ? 30 + prng.fraction() * 400 : 300 + prng.fraction() * 2_500),
+    moment: prng.chance(0.4) ? prng.pick(MOMENTS) : null,
+    target: { role, pick: prng.between(0, 60) },
+  };
+  if (isWeatherKind(kind)) return { ...common, kind, conditions: weatherOf(kind).conditions(prng) };
+  switch (kind) {
+    case 'partition': {
+      const way = prng.pick(['both', 'both', 'in', 'out'] as const);
+      const from = prng.pick(['all', 'all', 'one'] as const);
+      if (way !== 'out' || prng.chance(0.4)) return { ...common, kind, way, from };
+      // Long enough for another server to lead, and to replace the entries that only this server has.
+      const forMs = Math.round(1_000 + prng.fraction() * 1_000);
+      return { ...common, kind, way, from: 'all', forMs, moment: 'snapshot' };
+    }
+    case 'backlog':
+      return {
+        ...common,
+        kind,
+        target: { ...common.target, role: 'follower' },
+        forMs: Math.round(400 + prng.fraction() * 1_500),
+        clearedMs: prng.pick([0, 80]),
+      };
+    case 'power-cut': {
+      // The power goes right after the server has told others of a vote or an entry, which must be on its disk by then.
+      // Or it goes in the middle of a write.
+      const remains = prng.pick(['synced', 'synced', 'torn', 'all'] as const);
+      const told = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.moment;
+      const moment = remains === 'torn' ? 'write' : told;
+      return { ...common, kind, moment, remains, everybody: prng.chance(0.15) };
+    }
+    case 'pause': {
+      if (prng.chance(0.4)) return { ...common, kind, strands: false };
+      // Long enough for another server to lead when this one goes on.
+      const forMs = Math.round(600 + prng.fraction() * 1_000);
+      return { ...common, kind, forMs, strands: true, moment: null, target: { role: 'leader', pick: 0 } };
+    }
+    case 'slow-disk':
+      return { ...common, kind, syncMs: 10 + prng.fraction() * 200, everybody: prng.chance(0.4) };
+    case 'stalled-disk':
+    case 'full-disk':
+      return { ...common, kind, everybody: prng.chance(0.4) };
+    case 'client-killed':
+    case 'client-paused':
+    case 'client-cut':
+    case 'client-asleep': {
+      // Strikes when the client has just got a lock, and lasts longer than its lease.
+      const moment: Moment = prng.chance(0.7) ? 'grant' : null;
+      const away = { ...common, moment, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
+      return kind === 'client-asleep' ? { ...away, kind, moves: prng.chance(0.5) } : { ...away, kind };
+    }
+    default:
+      return { ...common, kind };
+  }
+}

@@ -1,0 +1,131 @@
+// Planted mistakes of the library: in calls that end early, in releases, and when a client goes on after a gap or a sleep.
+
+import type { Mistake } from './mutation.ts';
+import { CROWD, LOST_RELEASES, TRAVELLER, WATCHER } from './scenario-seeds.ts';
+
+export const CLIENTS: readonly Mistake[] = [
+  {
+    title: 'a release that overtakes the appends before it',
+    file: 'core/client/lock/lock.ts',
+    from: "if (this.#appends !== null) await Promise.all(this.#appends);\n    if (this.#is('lost'))",
+    to: "if (this.#is('lost'))",
+    within: 1_000,
+    ...CROWD,
+  },
+  {
+    title: 'a client that keeps a grant which its caller no longer wants',
+    file: 'core/client/lock/lock.ts',
+    from: "this.#end('released');\n    void this.#giveBack();",
+    to: "this.#end('released');",
+    within: 1_000,
+  },
+
+  {
+    title: 'a lock that cannot be left, since its client was closed',
+    file: 'core/client/lock/lock.ts',
+    from: "if (this.#is('released')) return;",
+    to: '',
+    within: 200,
+    ...CROWD,
+  },
+  {
+    title: 'an aborted wait that goes on until a server answers',
+    file: 'core/client/lock/locks.ts',
+    from: 'return options.signal ? unlessAborted(acquiring, options.signal) : acquiring;',
+    to: 'return acquiring;',
+    within: 1_000,
+  },
+  {
+    title: 'an aborted read that goes on until a server answers',
+    file: 'core/client/request/reader.ts',
+    from: "signal?.addEventListener('abort', aborted, { once: true });",
+    to: '',
+    within: 100,
+  },
+  {
+    title: 'a closed client whose reads never end',
+    file: 'core/client/request/channel.ts',
+    from: '    for (const exchange of [...this.#open.values()]) exchange.withdraw();\n    await this.endpoint.close();',
+    to: '    await this.endpoint.close();',
+    within: 100,
+  },
+  {
+    title: 'a watch that passes over a change',
+    file: 'core/client/data/kv-watch.ts',
+    from: '        this.#since = answer.revision;',
+    to: '        this.#since = answer.revision + 1;',
+    within: 100,
+  },
+  {
+    title: 'a reader that goes on in another log of the same name',
+    file: 'core/server/service/reads.ts',
+    from: " && body.identity !== '' && body.identity !== identity",
+    to: ' && false',
+    within: 40,
+    ...WATCHER,
+  },
+  {
+    title: 'a cursor that forgets its log',
+    file: 'core/client/data/log-record.ts',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
+    from: '@${identity}`;',
+    to: '@`;',
+    within: 40,
+    ...WATCHER,
+  },
+  {
+    title: 'a record that its cursor passes over',
+    file: 'core/client/data/log-record.ts',
+    from: 'cursorAt(this.offset + 1,',
+    to: 'cursorAt(this.offset + 2,',
+    within: 40,
+    ...WATCHER,
+  },
+  {
+    title: 'a resumed watch that begins one change too late',
+    file: 'core/client/data/kv-watch.ts',
+    from: 'this.#since = options.since ?? 0;',
+    to: 'this.#since = (options.since ?? -1) + 1;',
+    within: 200,
+    ...WATCHER,
+  },
+  {
+    title: 'a client that does not renew its lock at once after its machine slept',
+    file: 'core/client/lock/suspend-aware-timers.ts',
+    from: '- before > SLEPT_MS_MIN;',
+    to: '- before > Number.POSITIVE_INFINITY;',
+    within: 20,
+    ...TRAVELLER,
+  },
+  {
+    title: 'answers that go to where a client was first heard',
+    file: 'core/transport/channel.ts',
+    from: 'if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);',
+    to: '',
+    within: 20,
+    ...TRAVELLER,
+  },
+  {
+    title: 'an early release that its client does not repeat',
+    file: 'core/client/request/exchange.ts',
+    from: 'this.#arm(EARLY_RELEASE_REPEAT_MS);',
+    to: 'this.#timer?.cancel();',
+    within: 40,
+    ...LOST_RELEASES,
+  },
+  {
+    title: 'a client that asks another leader before it has repeated its release',
+    file: 'core/client/session/session.ts',
+    from: 'this.#early.conditionFor(operation) ?? this.#answeredBelow',
+    to: 'this.#answeredBelow',
+    within: 40,
+    ...LOST_RELEASES,
+  },
+  {
+    title: 'an entry that overtakes an early release',
+    file: 'core/server/service/deferred-releases.ts',
+    from: 'const refused = this.write();\n    if (refused !== null) return { refused };',
+    to: '',
+    within: 40,
+  },
+];

@@ -1,0 +1,85 @@
+// Planted mistakes in elections and in handing over the leadership.
+
+import type { Mistake } from './mutation.ts';
+import { LAST_SERVER } from './scenario-seeds.ts';
+
+export const ELECTIONS: readonly Mistake[] = [
+  {
+    title: 'two votes in a term',
+    file: 'core/raft/raft.ts',
+    from: 'const free = this.#votedFor === null || this.#votedFor === key;',
+    to: 'const free = true;',
+    within: 1_000,
+    first: 17,
+    kinds: ['partition', 'delay'],
+  },
+  {
+    title: 'a vote for a log that is behind',
+    file: 'core/raft/raft.ts',
+    from: 'const granted = free && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);',
+    to: 'const granted = free && this.#leader === null;',
+    within: 1_000,
+  },
+  {
+    title: 'a majority that is one short',
+    file: 'core/raft/quorum.ts',
+    from: 'return Math.floor(voters / 2) + 1;',
+    to: 'return Math.max(1, Math.floor(voters / 2));',
+    within: 100,
+  },
+  {
+    title: 'a wiped voter that votes',
+    file: 'core/raft/configuration.ts',
+    from: 'return member?.voter === true && member.storageId === server.storageId;',
+    to: 'return member?.voter === true;',
+    within: 1_000,
+    first: 16,
+    kinds: ['wiped-disk', 'partition'],
+  },
+  {
+    title: 'a pre-vote granted while the leader is heard',
+    file: 'core/raft/raft.ts',
+    from: '!this.#leaderIsAlive(now) &&\n      this.log.isUpToDate',
+    to: 'this.log.isUpToDate',
+    within: 1_000,
+  },
+  {
+    title: 'a pre-vote granted for a log that is behind',
+    file: 'core/raft/raft.ts',
+    from: '!this.#leaderIsAlive(now) &&\n      this.log.isUpToDate(body.lastIndex, body.lastTerm);',
+    to: '!this.#leaderIsAlive(now);',
+    within: 1_000,
+    kinds: ['pause', 'wiped-disk', 'member-added'],
+  },
+  {
+    title: 'a leader that stays though no follower answers it',
+    file: 'core/raft/leadership.ts',
+    from: 'if (!this.#hearsMajority(heardUntil)) return this.#resign(now);',
+    to: '',
+    within: 100,
+  },
+  {
+    title: 'a request to campaign that was given up and still deposes',
+    file: 'core/raft/transfer.ts',
+    from: '    this.present = null;\n    this.#over = this.#number;',
+    to: '    this.present = null;',
+    within: 1_000,
+    kinds: ['transfer'],
+  },
+  {
+    title: 'a leader that waits for its successor without end',
+    file: 'core/raft/leadership.ts',
+    from: 'if (present !== null && now - present.startedAt > timing().electionTimeoutMs) transfers.cancel();',
+    to: '',
+    within: 1_000,
+    kinds: ['transfer', 'stalled-disk'],
+  },
+  {
+    title: 'a removed voter that does not stand, though no other server can win',
+    file: 'core/raft/raft.ts',
+    from: 'return isVoter(this.log.configurationAt(configurationIndex - 1), this.self);',
+    to: 'return false;',
+    within: 100,
+    ...LAST_SERVER,
+  },
+];

@@ -1,0 +1,104 @@
+// Planted mistakes in changes of the members and of the cluster version.
+
+import type { Mistake } from './mutation.ts';
+import { EARLY_CHANGE, UPGRADE } from './scenario-seeds.ts';
+
+export const MEMBERS: readonly Mistake[] = [
+  {
+    title: "a configuration proposed before the own term's commit",
+    file: 'core/raft/leadership.ts',
+    from: "if (!this.serving) return 'not-serving';",
+    to: '',
+    within: 40,
+    ...EARLY_CHANGE,
+  },
+  {
+    title: 'two changes of members at once',
+    file: 'core/raft/leadership.ts',
+    from: "if (log.configurationIndex > local.commitIndex) return 'change-under-way';",
+    to: '',
+    within: 1_000,
+    first: 25,
+  },
+  {
+    title: 'members that stay in force though their entry was replaced',
+    file: 'core/raft/log.ts',
+    from: 'this.#configurations = this.#configurations.filter((one) => one.index < index);',
+    to: '',
+    within: 1_000,
+    first: 47,
+    kinds: ['member-added', 'member-removed', 'partition'],
+  },
+  {
+    title: 'a learner promoted too early',
+    file: 'core/raft/leadership.ts',
+    from: 'if (progress.member.voter || progress.matchIndex < progress.roundTarget) continue;',
+    to: 'if (progress.member.voter) continue;',
+    within: 1_000,
+    kinds: ['flipped-bit', 'client-cut'],
+  },
+  {
+    title: 'a learner promoted although its disk is full or stalled',
+    file: 'core/raft/leadership.ts',
+    from: 'if (!progress.caughtUp || !heard || !well) continue;',
+    to: 'if (!progress.caughtUp || !heard) continue;',
+    within: 1_000,
+    kinds: ['wiped-disk', 'full-disk', 'stalled-disk'],
+  },
+  {
+    title: 'a leader that stays after its own removal',
+    file: 'core/raft/leadership.ts',
+    from: 'if (log.configurationIndex <= index && !isVoter(log.configuration, self)) stepDown(now);',
+    to: '',
+    within: 1_000,
+  },
+  {
+    title: 'a command written that the cluster version does not have',
+    file: 'core/server/replica/proposals.ts',
+    from: 'if (versionOf(command) > this.version)',
+    to: 'if (versionOf(command) > this.version + 1)',
+    within: 400,
+    ...UPGRADE,
+  },
+  {
+    title: 'a key changed under a token that is over',
+    file: 'core/state-machine/writes.ts',
+    from: 'return this.#fenced(null, operation.fence, draft) ?? this.#kv',
+    to: 'return this.#kv',
+    within: 100,
+  },
+  {
+    title: 'a cluster version raised above what a silent member supports',
+    file: 'core/server/replica/membership.ts',
+    from: 'reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,',
+    to: '(raft.progress(node)?.versionMax ?? 0),',
+    within: 1_000,
+    ...UPGRADE,
+  },
+  {
+    title: 'a change of members that is carried out again when its request is repeated',
+    file: 'core/server/service/operations.ts',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
+    from: 'this.#options.administration.repeated(`${session}/${sequence}`, caller)',
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
+    to: '(this.#options.administration.applied(`${session}/${sequence}`, caller, operation.change), true)',
+    within: 100,
+    ...UPGRADE,
+  },
+  {
+    title: 'a command in the new format before the raise is committed',
+    file: 'core/server/replica/proposals.ts',
+    from: 'log.configurationAt(commitIndex).version',
+    to: 'log.configurationAt(Math.max(commitIndex, log.lastIndex)).version',
+    within: 1_000,
+    ...UPGRADE,
+    kinds: ['slow-disk', 'delay'],
+  },
+  {
+    title: 'a change of members answered before it is committed',
+    file: 'core/server/replica/membership.ts',
+    from: 'const ready = this.#waiting.filter((one) => one.index <= raft.commitIndex);',
+    to: 'const ready = this.#waiting.filter((one) => one.index <= raft.log.lastIndex);',
+    within: 1_000,
+  },
+];

@@ -1,0 +1,85 @@
+// Planted mistakes in how the leader copies its log and its snapshots to the followers.
+
+import type { Mistake } from './mutation.ts';
+import { BROKEN_FETCH, ERRANDS, STUCK_ENTRIES, UNAPPLIED_ENTRIES } from './scenario-seeds.ts';
+
+export const REPLICATION: readonly Mistake[] = [
+  {
+    title: "an older term's entry committed by counting",
+    file: 'core/raft/leadership.ts',
+    from: 'if (index <= local.commitIndex || log.term(index) !== term()) return;',
+    to: 'if (index <= local.commitIndex) return;',
+    within: 1_000,
+    first: 37,
+  },
+  {
+    title: 'the log is not truncated on conflict',
+    file: 'core/raft/local-log.ts',
+    from: 'if (entry.index <= this.#commitIndex || this.#log.term(entry.index) === entry.term) continue;',
+    to: 'if (entry.index <= this.#log.lastIndex) continue;',
+    within: 100,
+  },
+  {
+    title: "a former leader's message is taken",
+    file: 'core/raft/raft.ts',
+    from: 'if (message.term < this.#term) return this.#stepOld(message);',
+    to: "if (message.term < this.#term && body.type !== 'append') return this.#stepOld(message);",
+    within: 1_000,
+  },
+  {
+    title: "a follower that takes a former leader's entries for the next leader's",
+    file: 'core/raft/local-log.ts',
+    from: 'this.#receivedIndex = this.#commitIndex;\n    this.#stash.clear();',
+    to: 'this.#stash.clear();',
+    within: 1_000,
+    kinds: ['partition', 'delay'],
+  },
+  {
+    title: 'an entry committed that is not known to be the leader’s',
+    file: 'core/raft/local-log.ts',
+    from: 'this.commit(Math.min(index, this.#receivedIndex));',
+    to: 'this.commit(Math.min(index, this.#log.lastIndex));',
+    within: 100,
+  },
+  {
+    title: 'an acknowledgement of another disk',
+    file: 'core/raft/replication.ts',
+    from: 'progress === undefined || progress.member.storageId !== from.storageId ? null : progress',
+    to: 'progress === undefined ? null : progress',
+    within: 100,
+  },
+  {
+    title: 'a snapshot that takes back the records of entries that came meanwhile',
+    file: 'core/server/replica/snapshot-receiver.ts',
+    from: 'if (this.#isPast(fetching.index)) {',
+    to: 'if (false) {',
+    within: 100,
+    ...STUCK_ENTRIES,
+    kinds: ['backlog'],
+  },
+  {
+    title: 'a follower that refuses a snapshot, and keeps to itself what it knows to be committed',
+    file: 'core/server/replica/snapshot-receiver.ts',
+    from: '        this.#tellCommitted(fetching.from);\n',
+    to: '',
+    within: 100,
+    ...BROKEN_FETCH,
+  },
+  {
+    title: 'a log compacted in front of a member that has just got its snapshot',
+    file: 'core/raft/raft.ts',
+    from: 'Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX))',
+    to: 'Math.max(neededFrom, index)',
+    within: 100,
+    ...ERRANDS,
+  },
+  {
+    title: 'entries applied while a snapshot takes the place of the state',
+    file: 'core/raft/local-log.ts',
+    from: 'if (this.#isInstalling || (',
+    to: 'if ((',
+    within: 100,
+    ...UNAPPLIED_ENTRIES,
+    kinds: ['backlog'],
+  },
+];

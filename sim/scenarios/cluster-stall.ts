@@ -1,0 +1,86 @@
+/**
+ * Scenario: all servers stand still for longer than a session may be silent, as when the machine under them is
+ * suspended. What clients send meanwhile is lost, since the sockets' buffers are full. The clients' sessions must live
+ * on, and the queue of a lock must keep its order.
+ */
+
+import { BrambleError } from '../../core/base/errors.ts';
+import { SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { Life } from '../world/events.ts';
+import { FINE } from '../world/network.ts';
+import type { StartClient } from './start-client.ts';
+
+const STANDSTILL_MS = SESSION_TIMEOUT_MS + 3_000;
+/** The holder's lease outlasts the standstill. */
+const TTL_MS = 2 * SESSION_TIMEOUT_MS;
+const LOCK = 'files';
+const WAITERS = 3;
+const SLACK_MS = 3_000;
+/** Time for all waiting clients to ask again, and for each to have the lock. */
+const AFTERWARDS_MS = 15_000;
+/** The other servers go on this much later than the leader, so that it stays the leader. */
+const FIRST_MS = 20;
+
+export function* standStill(options: QuietTime, startClient: StartClient): Steps {
+  const { events, network, servers, leader, pass, fail } = options;
+  const served: number[] = [];
+  let arrived = 0;
+  let isReleasing = false;
+  let isInDoubt = false;
+  /** If clients give their servers little time, a call may fail here. The order of the queue then proves nothing. */
+  const inDoubt = (error: unknown): void => {
+    if (!(error instanceof BrambleError)) throw error;
+    isInDoubt = true;
+  };
+  const holder = startClient(async ({ client, clock }) => {
+    const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
+    arrived += 1;
+    while (!isReleasing) await clock.pause(10);
+    await handle.release().catch(inDoubt);
+  });
+  yield* pass(SLACK_MS, () => arrived === 1);
+  const waiters: Life[] = [];
+  for (let number = 0; number < WAITERS; number++) {
+    const onQueued = (): void => {
+      arrived += 1;
+    };
+    const waiter = startClient(async ({ client }) => {
+      try {
+        const handle = await client.lock(LOCK, { ttlMs: 1_600, onQueued });
+        served.push(number);
+        await handle.release();
+      } catch (error) {
+        inDoubt(error);
+      }
+    });
+    yield* pass(SLACK_MS, () => arrived === 2 + number);
+    waiters.push(waiter);
+  }
+  const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
+  yield* pass(SLACK_MS, () => false);
+  const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
+  const known = sessions();
+
+  const first = leader();
+  network.conditions = { ...FINE, loss: 1 };
+  for (const { life } of servers) if (life !== null) life.paused = true;
+  yield* pass(STANDSTILL_MS, () => false);
+  network.conditions = FINE;
+  isReleasing = true;
+  if (first?.life != null) events.resume(first.life);
+  yield* pass(FIRST_MS, () => false);
+  for (const { life } of servers) if (life?.paused === true) events.resume(life);
+
+  const isServed = yield* pass(AFTERWARDS_MS, () => served.length === WAITERS || isInDoubt);
+  const order = served.join(', ');
+  if (!isServed)
+    return fail(
+      `after a standstill of all servers not all who waited got lock ${LOCK}, only: ${order || 'none'}`,
+    );
+  if (!isInDoubt && order !== Array.from(served.keys()).join(', '))
+    return fail(`after a standstill of all servers those who waited got lock ${LOCK} in the order ${order}`);
+  const ended = known.filter((session) => !sessions().includes(session));
+  if (ended.length > 0) fail(`sessions ${ended.join(', ')} are ended for a standstill of the servers`);
+  for (const life of [holder, ...waiters, idle]) life.dead = true;
+}

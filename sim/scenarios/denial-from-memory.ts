@@ -1,0 +1,58 @@
+/**
+ * Scenario: a client waits for a lock when the leader n1 is paused. n2 is elected and grants the lock. The client's next
+ * request takes the slot of that acquire, and reaches only n1, which goes on and still believes that it leads. By n1's
+ * memory the slot is taken. But n1 must not deny the request, since no majority confirms that (denials.ts).
+ */
+
+import { votersOf } from '../../core/raft/configuration.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import { Life } from '../world/events.ts';
+import { clientStarter } from './start-client.ts';
+
+const LOCK = 'awaited';
+const TTL_MS = 1_600;
+const PATIENCE_MS = 15_000;
+/** Within this time the client has tried each server. */
+const TOUR_MS = 3_000;
+
+export function* denyFromMemory(quiet: QuietTime): Steps {
+  const { events, network, servers, people, leader, pass } = quiet;
+  if (!(yield* pass(PATIENCE_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+  const old = leader();
+  const { server, life: oldLife } = old ?? {};
+  if (!old || !server || !oldLife || votersOf(server.inside.raft.configuration).length < 3) return;
+  const others = servers.filter((other) => other !== old).map(({ node }) => node);
+  const cutOff = (host: string, change: 1 | -1): void => {
+    for (const node of others) {
+      network.cut(host, node, change);
+      network.cut(node, host, change);
+    }
+  };
+  const ignore = (): void => {};
+  const holder = clientStarter(quiet)(({ client }) =>
+    client.lock(LOCK, { ttlMs: TTL_MS }).then(ignore, ignore),
+  );
+  yield* pass(PATIENCE_MS, () => server.inside.machine.lock(LOCK) !== null);
+
+  const waiter = new Life('denied');
+  let isGranted = false;
+  events.soon(waiter, () => {
+    const { client } = people.connect(waiter, waiter.name);
+    const work = async (): Promise<void> => {
+      await client.lock(LOCK, { ttlMs: TTL_MS });
+      cutOff(waiter.name, 1);
+      isGranted = true;
+      await client.kv.put('denied', 'no');
+    };
+    work().catch(ignore);
+  });
+  yield* pass(PATIENCE_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
+  holder.dead = true;
+  oldLife.paused = true;
+  cutOff(old.node, 1);
+  if (yield* pass(PATIENCE_MS, () => isGranted)) yield* pass(TOUR_MS, () => false);
+  events.resume(oldLife);
+  yield* pass(TOUR_MS, () => false);
+  cutOff(old.node, -1);
+  waiter.dead = true;
+}

@@ -1,0 +1,49 @@
+/**
+ * Scenario: a request is repeated long after its first answer, by another client and under another leader. It must get
+ * that answer for ten minutes, in which the cluster writes little else.
+ */
+
+import { UnavailableError, UnknownOutcomeError } from '../../core/base/errors.ts';
+import { FIRST_ANSWER_KEPT_MS } from '../../core/base/limits.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { StartClient } from './start-client.ts';
+
+const SLACK_MS = 10_000;
+
+/** Repeats a request while its outcome is unknown or no server can take it. */
+async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isOpen = error instanceof UnavailableError || error instanceof UnknownOutcomeError;
+      if (!isOpen) throw error;
+    }
+  }
+}
+
+export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: StartClient): Steps {
+  const offsets: number[] = [];
+  const ask = function* (): Steps {
+    const asked = offsets.length;
+    const life = startClient(async ({ client }) => {
+      // Another key's request tells the time, as a busy cluster's requests do.
+      await untilAnswered(() => client.append('open', 'now', { idempotencyKey: `${asked}` }));
+      const once = { idempotencyKey: 'long ago' };
+      const { offset } = await untilAnswered(() => client.append('open', 'once', once));
+      // The leader refuses this if the faults have left only one server.
+      await client.members.transferLeader('').catch(() => {});
+      offsets.push(offset);
+    });
+    if (!(yield* pass(6 * SLACK_MS, () => offsets.length > asked)))
+      fail('an append is not answered in peace');
+    life.dead = true;
+  };
+  yield* ask();
+  yield* pass(FIRST_ANSWER_KEPT_MS / 2, () => false);
+  yield* ask();
+  yield* pass(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
+  yield* ask();
+  if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
+    fail(`a request that is repeated within ten minutes gets the offsets ${offsets.join(', ')}`);
+}

@@ -1,0 +1,133 @@
+/**
+ * Scenario: the leader acknowledges a release early. Before it has written the release, it is killed, paused or cut off.
+ *
+ * The lock must not stay with the client that let go. Its lease is so long that only the repeated release frees it in
+ * time. Nor may that client meet its own old grant at the next leader.
+ */
+
+import { CODES } from '../../core/base/codes.ts';
+import { BrambleError, RefusedError } from '../../core/base/errors.ts';
+import { Prng } from '../../core/base/prng.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { LockHandle } from '../../core/client/lock/lock.ts';
+import { votersOf } from '../../core/raft/configuration.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import { clientStarter } from './start-client.ts';
+
+const TTL_MS = 600_000;
+const PATIENCE_MS = 30_000;
+const BLOWS = ['kill', 'pause', 'cut'] as const;
+
+export function* loseReleases(seed: number, quiet: QuietTime): Steps {
+  const prng = new Prng(seed);
+  for (const blow of BLOWS) yield* loseRelease(quiet, { prng, blow });
+}
+
+interface Round {
+  readonly prng: Prng;
+  readonly blow: (typeof BLOWS)[number];
+}
+
+function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
+  const { leader, pass, fail } = quiet;
+  if (!(yield* pass(PATIENCE_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+  const raft = leader()?.server?.inside.raft;
+  if (raft === undefined || votersOf(raft.configuration).length < 3) return;
+  const lock = `let-go-${blow}`;
+  const startClient = clientStarter(quiet);
+  const next = prng.pick([tryAgain, writeLate, async () => {}]);
+  const pauseMs = prng.pick([0, 1, 50, 400]) * prng.fraction();
+  const first = { handle: null as LockHandle | null, hasLetGo: false, isThrough: false };
+  const firstLife = startClient(async ({ client, clock }) => {
+    first.handle = await hold(client, lock);
+    const isAcknowledged = await first.handle.release().then(() => true, ignoreGivingUp);
+    first.hasLetGo = true;
+    await clock.pause(pauseMs);
+    if (isAcknowledged) await next(client, first.handle).catch(ignoreGivingUp);
+    first.isThrough = true;
+  });
+  if (!(yield* pass(PATIENCE_MS, () => first.hasLetGo))) return fail(`no client gets lock ${lock} in peace`);
+
+  const victim = leader();
+  const mend = victim === null ? () => {} : strike(quiet, victim, blow);
+  yield* pass(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
+  mend();
+  if (!(yield* pass(PATIENCE_MS, () => first.isThrough))) fail(`the client of lock ${lock} gets no answer`);
+
+  let isTaken = false;
+  const secondLife = startClient(async ({ client }) => {
+    const { token } = await hold(client, lock);
+    if (token <= (first.handle?.token ?? 0))
+      throw new Error(`lock ${lock} is granted again with token ${token}`);
+    await client.close();
+    isTaken = true;
+  });
+  if (!(yield* pass(PATIENCE_MS, () => isTaken))) fail(`lock ${lock} stays with a client that let go`);
+  firstLife.dead = true;
+  secondLife.dead = true;
+}
+
+/** Returns what ends the fault. */
+function strike(
+  { events, network, servers }: QuietTime,
+  victim: ServerProcess,
+  blow: Round['blow'],
+): () => void {
+  const { life } = victim;
+  if (blow === 'kill') {
+    victim.kill();
+    return () => victim.start();
+  }
+  if (blow === 'pause' && life !== null) {
+    life.paused = true;
+    return () => events.resume(life);
+  }
+  const cut = (change: 1 | -1): void => {
+    for (const { node } of servers.filter((server) => server !== victim)) {
+      network.cut(victim.node, node, change);
+      network.cut(node, victim.node, change);
+    }
+  };
+  cut(1);
+  return () => cut(-1);
+}
+
+async function hold(client: Client, lock: string): Promise<LockHandle> {
+  for (;;) {
+    const handle = await client.lock(lock, { ttlMs: TTL_MS }).catch(ignoreGivingUp);
+    if (handle !== undefined) return handle;
+  }
+}
+
+async function tryAgain(client: Client, { name, token }: LockHandle): Promise<void> {
+  const again = await client.lock(name, { try: true, ttlMs: TTL_MS }).catch((error: unknown) => {
+    if (isRefusal(error, 'lock-is-held'))
+      throw new Error(`lock ${name} is refused for token ${token}, which was released`);
+    throw error;
+  });
+  await again.release();
+}
+
+async function writeLate(client: Client, { name: lock, token }: LockHandle): Promise<void> {
+  try {
+    await client.append('open', 'too late', { token: { lock, token } });
+  } catch (error) {
+    if (isRefusal(error, 'token-not-current')) return;
+    throw error;
+  }
+  throw new Error(`a record is appended under token ${token} of lock ${lock}, which was released`);
+}
+
+const isRefusal = (error: unknown, reason: string): boolean =>
+  error instanceof RefusedError && error.reason === reason;
+
+/** Some clients give up before there is a new leader. That is no failure, but every other error is. */
+function ignoreGivingUp(error: unknown): undefined {
+  if (
+    error instanceof BrambleError &&
+    (!error.definite || error.code === null || error.code === CODES.unavailable)
+  )
+    return;
+  throw error;
+}

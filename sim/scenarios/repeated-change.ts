@@ -1,0 +1,65 @@
+/**
+ * Scenario: an administrator moves n3 to another address and does not hear that this is done. A second administrator
+ * moves n3 back. Then the first one's request comes once more, and must change nothing: it has a number that was used.
+ */
+
+import { findMember, votersOf } from '../../core/raft/configuration.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import { Life } from '../world/events.ts';
+
+const LED_MS_MAX = 10_000;
+const ELSEWHERE = '10.0.9.9:7700';
+/** Both changes together. A client waits for at least a second for an answer. */
+const CHANGED_MS_MAX = 900;
+const ANSWERED_MS_MAX = 11_000;
+
+export function* repeatChange({
+  events,
+  network,
+  servers,
+  people,
+  leader,
+  administer,
+  pass,
+  fail,
+}: QuietTime): Steps {
+  const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
+  if (!(yield* pass(LED_MS_MAX, serves))) return;
+  const first = leader();
+  const raft = first?.server?.inside.raft;
+  const moved = servers.find((one) => one !== first && raft?.progress(one.node)?.member.voter === true);
+  if (first === null || raft === undefined || moved === undefined) return;
+  // The other voters must be able to commit the changes.
+  if (votersOf(raft.configuration).length < 3) return;
+  const { term } = raft;
+  const { node, address } = moved;
+  const isAt = (expected: string): boolean =>
+    findMember(raft.log.configurationAt(raft.commitIndex), node)?.address === expected;
+
+  const life = new Life('impatient');
+  let isConnected = false;
+  let isAnswered = false;
+  events.soon(life, () => {
+    const { client } = people.connect(life, life.name);
+    const change = async (): Promise<void> => {
+      await client.kv.put('x', 'y');
+      isConnected = true;
+      await client.members.add(node, ELSEWHERE);
+    };
+    const end = (): void => {
+      isAnswered = true;
+    };
+    change().then(end, end);
+  });
+  if (!(yield* pass(LED_MS_MAX, () => isConnected))) return fail('an administrator is not served in peace');
+  network.cut(first.node, life.name, 1);
+  const isMoved = yield* pass(CHANGED_MS_MAX, () => isAt(ELSEWHERE));
+  administer(({ members }) => members.add(node, address));
+  const isBack = isMoved && (yield* pass(CHANGED_MS_MAX, () => isAt(address)));
+  network.cut(first.node, life.name, -1);
+  yield* pass(ANSWERED_MS_MAX, () => isAnswered);
+  life.dead = true;
+  // Another leader does not know what came of the change.
+  if (isBack && raft.role === 'leader' && raft.term === term && !isAt(address))
+    fail(`${node} is moved to ${ELSEWHERE} a second time, since the request for that came again`);
+}

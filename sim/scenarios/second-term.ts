@@ -1,0 +1,63 @@
+/**
+ * Scenario: the other servers no longer hear the leader n1 when a client releases its lock, and the client dies. n2 is
+ * elected, and the release in n1's log is replaced. Then n1 leads once more. It must not count on that release, but end
+ * the grant when its lease is over.
+ */
+
+import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
+import { votersOf } from '../../core/raft/configuration.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import { clientStarter } from './start-client.ts';
+
+const LOCK = 'files';
+const TTL_MS = 1_600;
+const LED_MS_MAX = 10_000;
+const SLACK_MS = 3_000;
+/** A transfer may fail, and is then asked for again. */
+const TRIES = 5;
+const HANDED_OVER_MS = 1_000;
+
+export function* leadAgain(quiet: QuietTime): Steps {
+  const { network, servers, leader, administer, pass, fail } = quiet;
+  const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
+  if (!(yield* pass(LED_MS_MAX, serves))) return;
+  const old = leader() as ServerProcess;
+  const raft = old.server?.inside.raft;
+  if (raft === undefined || votersOf(raft.configuration).length < 3) return;
+  const startClient = clientStarter(quiet);
+  let isHeld = false;
+  let isReleasing = false;
+  const holder = startClient(async ({ client, clock }) => {
+    const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
+    isHeld = true;
+    while (!isReleasing) await clock.pause(1);
+    await handle.release();
+  });
+  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${LOCK} in peace`);
+
+  const cut = (change: 1 | -1): void => {
+    for (const { node } of servers) if (node !== old.node) network.cut(old.node, node, change);
+  };
+  cut(1);
+  const { lastIndex } = raft.log;
+  isReleasing = true;
+  yield* pass(SLACK_MS, () => raft.log.lastIndex > lastIndex);
+  holder.dead = true;
+  yield* pass(LED_MS_MAX, () => leader() !== old && serves());
+  cut(-1);
+  for (let tries = 0; tries < TRIES && leader() !== old; tries++) {
+    administer(({ members }) => members.transferLeader(old.node));
+    yield* pass(HANDED_OVER_MS, () => leader() === old && serves());
+  }
+  if (leader() !== old) return;
+
+  let isTaken = false;
+  const next = startClient(async ({ client }) => {
+    await client.lock(LOCK, { ttlMs: TTL_MS });
+    isTaken = true;
+  });
+  if (!(yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
+    fail(`${old.node} leads again, and keeps lock ${LOCK} for a release that was replaced`);
+  next.dead = true;
+}

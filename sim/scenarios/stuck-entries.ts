@@ -1,0 +1,76 @@
+/**
+ * Scenario: n3 gets the leader's heartbeats, but entries are stuck on their way to it, and its answers are lost. The
+ * leader n1 compacts its log, hears n3 again, and sends it a snapshot. While n3 fetches the records of that snapshot, the
+ * entries arrive after all. They go further than the snapshot, so n3 must not put the snapshot's records into its files.
+ */
+
+import { votersOf } from '../../core/raft/configuration.ts';
+import type { QuietTime, Steps } from '../run.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+import { clientStarter } from './start-client.ts';
+
+const LOG = 'late';
+const WRITERS = 4;
+/** The leader has at most 128 appends on their way to a server. So clients write little, and snapshots must be frequent. */
+const WRITE_EVERY_MS = 25;
+const SNAPSHOT_AFTER_MAX = 25;
+const LED_MS_MAX = 10_000;
+/** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
+const UNHEARD_MS = 600;
+const STUCK_MS = 1_200;
+/** The state of the snapshot arrives this long before the entries, and its records this long after them. */
+const STATE_BEFORE_MS = 1;
+const RECORDS_AFTER_MS = 20;
+
+export function* freeEntries(quiet: QuietTime): Steps {
+  const { events, network, servers, leader, pass, snapshotAfterEntries } = quiet;
+  if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
+  if (!(yield* pass(LED_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  const old = leader() as ServerProcess;
+  const raft = old.server?.inside.raft;
+  const behind = servers.find((one) => one !== old && raft?.progress(one.node)?.member.voter === true);
+  if (raft === undefined || behind === undefined || votersOf(raft.configuration).length < 3) return;
+  const startClient = clientStarter(quiet);
+  let isOver = false;
+
+  network.cut(behind.node, old.node, 1);
+  yield* pass(UNHEARD_MS, () => false);
+  const others = servers.filter((one) => one !== old && one !== behind);
+  /** Without these answers the leader can commit nothing more. */
+  const silence = (change: 1 | -1): void => {
+    for (const { node } of others) network.cut(node, old.node, change);
+  };
+  const freeAt = events.now + STUCK_MS;
+  const stick = (untilMs: number): void => void network.backlogs.set(behind.node, { untilMs, clearedMs: 0 });
+  stick(freeAt);
+  const missing = raft.log.lastIndex;
+  const made = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
+  const writers = Array.from({ length: WRITERS }, () =>
+    startClient(async ({ client, clock }) => {
+      while (!isOver) {
+        await clock.pause(WRITE_EVERY_MS);
+        await client.append(LOG, 'x').catch(() => {});
+        // A read makes the leader send a heartbeat, which says what is committed.
+        await client.kv.get('x').catch(() => {});
+      }
+    }),
+  );
+  yield* pass(freeAt - events.now, () => raft.log.snapshotIndex > missing);
+  // The snapshot must not have the last entries that are on their way.
+  silence(1);
+  yield* pass(2 * WRITE_EVERY_MS, () => false);
+  network.cut(behind.node, old.node, -1);
+  const left = (): number => freeAt - STATE_BEFORE_MS - events.now;
+  const isOffered = yield* pass(left(), () => raft.progress(behind.node)?.state === 'snapshot');
+  silence(-1);
+  if (isOffered) {
+    stick(freeAt - STATE_BEFORE_MS);
+    yield* pass(left(), () => false);
+    stick(freeAt + RECORDS_AFTER_MS);
+  }
+  yield* pass(freeAt + RECORDS_AFTER_MS - events.now, () => false);
+  network.backlogs.delete(behind.node);
+  isOver = true;
+  yield* pass(UNHEARD_MS, () => false);
+  for (const life of [made, ...writers]) life.dead = true;
+}

@@ -1,0 +1,131 @@
+/**
+ * A rolling upgrade. One server after another gets a program that supports another cluster version. One of them gets
+ * the old program back for a while. An impatient administrator asks for the version to be raised before that is
+ * possible.
+ *
+ * Until every member supports the new version, no server may write what the older program cannot read. The raise itself
+ * counts only once it is committed. Both rules make it safe to go back to the older program.
+ */
+
+import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
+import type { Client } from '../../core/client/client.ts';
+import type { Raft } from '../../core/raft/raft.ts';
+import { decodeCommand, versionOf } from '../../core/wire/command-codec.ts';
+import type { Events } from '../world/events.ts';
+import type { ServerProcess } from '../world/server-process.ts';
+
+const VERSION_BEFORE = 1;
+/** When each server gets the new program. The last server is the first, since it may join the cluster at any time. */
+const INSTALLED_AT_MS = [100, 1_100, 2_100, 0];
+/** When a follower gets the old program back, and when it gets the new one again. */
+const TAKEN_BACK_AT_MS = 3_300;
+const AGAIN_AT_MS = 4_800;
+/** Counted from SIGTERM: when the server is surely down, when it has the other program, and when it starts. */
+const GONE_MS = 300;
+const CHANGED_MS = 800;
+const STARTED_MS = 1_000;
+/**
+ * When an administrator asks for the version to be raised. The first requests come too early. The next one comes while
+ * a follower has the old program, and is repeated until the version is raised.
+ */
+const ASKED_MS = [500, 1_500];
+const ASKED_AGAIN_MS = TAKEN_BACK_AT_MS + CHANGED_MS + 50;
+const ASK_EVERY_MS = 450;
+/**
+ * A leader knows another server's program from what it heard up to half a second ago, and the leader's clock may be
+ * slow.
+ */
+const KNOWN_AFTER_MS = 600;
+
+export interface UpgradeOptions {
+  readonly events: Events;
+  readonly servers: readonly ServerProcess[];
+  readonly administer: (work: (client: Client) => Promise<void>) => void;
+  readonly fail: (problem: string) => void;
+}
+
+export class Upgrade {
+  readonly #options: UpgradeOptions;
+  #isRaised = false;
+
+  constructor(options: UpgradeOptions) {
+    this.#options = options;
+    for (const server of options.servers) {
+      server.versionMax = VERSION_BEFORE;
+      server.foundingVersion = VERSION_BEFORE;
+    }
+  }
+
+  begin(): void {
+    const { events, servers } = this.#options;
+    for (const [index, server] of servers.entries())
+      events.after(INSTALLED_AT_MS[index] ?? 0, null, () => this.#install(server, CLUSTER_VERSION));
+    events.after(TAKEN_BACK_AT_MS, null, () => {
+      const follower = servers.find(({ server }) => server?.inside.raft.role === 'follower');
+      if (follower === undefined) return;
+      this.#install(follower, VERSION_BEFORE);
+      const againInMs = AGAIN_AT_MS - TAKEN_BACK_AT_MS;
+      events.after(againInMs, null, () => this.#install(follower, CLUSTER_VERSION));
+    });
+    for (const atMs of ASKED_MS) events.after(atMs, null, () => this.#ask());
+    const askAgain = (): void => {
+      this.#ask();
+      if (!this.#isRaised) events.after(ASK_EVERY_MS, null, askAgain);
+    };
+    events.after(ASKED_AGAIN_MS, null, askAgain);
+  }
+
+  #install(server: ServerProcess, version: number): void {
+    const { events } = this.#options;
+    if (server.isUp) server.stop();
+    events.after(GONE_MS, null, () => server.kill());
+    events.after(CHANGED_MS, null, () => {
+      // If the server was started again meanwhile, it gets the new program a little later.
+      if (!server.isUp) server.versionMax = version;
+      else if (version !== VERSION_BEFORE) this.#install(server, version);
+    });
+    events.after(STARTED_MS, null, () => {
+      if (server.starts > 0) server.start();
+    });
+  }
+
+  #ask(): void {
+    if (this.#isRaised) return;
+    this.#options.administer((client) => client.members.raiseVersion());
+  }
+
+  watch(node: string, raft: Raft): void {
+    const { servers, events, fail } = this.#options;
+    const proposeConfiguration = raft.proposeConfiguration.bind(raft);
+    const propose = raft.propose.bind(raft);
+    raft.proposeConfiguration = (next) => {
+      const before = raft.configuration.version;
+      const index = proposeConfiguration(next);
+      if (typeof index !== 'number' || next.version === before) return index;
+      for (const member of next.members) {
+        const server = servers.find(({ node }) => node === member.node);
+        const { versionMax = 0, downAt = 0 } = server ?? {};
+        if (versionMax < next.version && events.now - downAt > KNOWN_AFTER_MS)
+          fail(
+            `${node} raises the cluster version to ${next.version}, and ${member.node} supports ${versionMax}`,
+          );
+      }
+      return index;
+    };
+    raft.propose = (type, data) => {
+      const { version } = raft.log.configurationAt(raft.commitIndex);
+      const command = type === 'command' ? decodeCommand(data) : null;
+      if (command?.ok === true && versionOf(command.value) > version)
+        fail(`${node} writes a command that version ${version} does not have, and no other is committed`);
+      return propose(type, data);
+    };
+  }
+
+  /** Whether the raised version is committed. It must be, once every member runs and supports it. */
+  isOver(leader: ServerProcess | null): boolean {
+    const raft = leader?.server?.inside.raft;
+    this.#isRaised ||=
+      raft !== undefined && raft.log.configurationAt(raft.commitIndex).version === CLUSTER_VERSION;
+    return this.#isRaised;
+  }
+}

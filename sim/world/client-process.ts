@@ -1,0 +1,136 @@
+/**
+ * Simulated clients at work. Each has a process of its own, a clock of its own and the shipped client library. What they
+ * do is in person.ts.
+ */
+
+import { SILENT_LOGGER } from '../../core/base/ports.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import { Client } from '../../core/client/client.ts';
+import { createEndpoint } from '../../core/transport/endpoint.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
+import { clientKeyRing } from '../../core/wire/keys.ts';
+import type { Habits } from '../clients/client-profile.ts';
+import type { Recorder } from '../clients/recorder.ts';
+import type { Pool } from '../clients/semaphore.ts';
+import { type OnDeadline, Person } from '../clients/simulated-client.ts';
+import type { Ends } from '../clients/worker.ts';
+import { DriftingClock } from './clock.ts';
+import { simulatedCrypto } from './crypto.ts';
+import { Life } from './events.ts';
+import { FINE } from './network.ts';
+import type { World } from './server-process.ts';
+
+export interface ClientProcessOptions {
+  readonly world: World;
+  readonly host: string;
+  readonly servers: readonly string[];
+  readonly prng: Prng;
+  readonly rate: number;
+  readonly recorder: Recorder;
+  readonly habits: Habits;
+  /** All clients share these two. */
+  readonly pool: Pool;
+  readonly ends: Ends;
+  /** Called when the client has just got a lock. */
+  readonly onGranted: () => void;
+  /** Called when the client learns until when it holds a lock, on its own clock. */
+  readonly onDeadline: OnDeadline;
+  readonly onFailure: (error: unknown) => void;
+}
+
+interface Ground {
+  readonly endpoint: Endpoint;
+  readonly clock: DriftingClock;
+  readonly entropy: Prng;
+}
+
+export class ClientProcess {
+  readonly host: string;
+  readonly #options: ClientProcessOptions;
+  #life: Life | null = null;
+  #stopping = false;
+  #starts = 0;
+
+  constructor(options: ClientProcessOptions) {
+    this.#options = options;
+    this.host = options.host;
+  }
+
+  get life(): Life | null {
+    return this.#life;
+  }
+
+  /** Makes the endpoint and the clock that a client needs. `from`: this client's host, or one that no fault strikes. */
+  open(life: Life, from: string): Ground {
+    const { world, prng, rate } = this.#options;
+    this.#starts += 1;
+    const clock = new DriftingClock(world.events, life, { rate, origin: 77_000 * this.#starts });
+    const entropy = prng.fork();
+    const endpoint = createEndpoint({
+      clock,
+      entropy,
+      logger: SILENT_LOGGER,
+      crypto: simulatedCrypto,
+      role: 'client' as const,
+      socket: world.network.bind(`${from}:${10_000 + this.#starts}`, from, life),
+      keys: clientKeyRing(simulatedCrypto, world.key),
+    });
+    return { endpoint, clock, entropy };
+  }
+
+  /** Connects a client of its own to the cluster, or to some of its servers. */
+  connect(
+    life: Life,
+    from = this.host,
+    servers = this.#options.servers,
+  ): Ground & { client: Client; timeoutMs: number } {
+    const ground = this.open(life, from);
+    const { timeoutMs } = this.#options.habits;
+    return { ...ground, timeoutMs, client: new Client({ ...ground, servers, timeoutMs }) };
+  }
+
+  start(): void {
+    if (this.#life !== null || this.#stopping) return;
+    const life = new Life(this.host);
+    this.#life = life;
+    this.#options.world.events.soon(life, () => {
+      this.#work(life).catch(this.#options.onFailure);
+    });
+  }
+
+  kill(): void {
+    if (this.#life !== null) this.#life.dead = true;
+    this.#life = null;
+  }
+
+  /** Ends the client's work after what it is doing now. */
+  stop(): void {
+    this.#stopping = true;
+  }
+
+  get isWorking(): boolean {
+    return this.#life !== null;
+  }
+
+  async #work(life: Life): Promise<void> {
+    const { world, recorder, habits, pool, ends, prng, onGranted, onDeadline } = this.#options;
+    while (!this.#stopping) {
+      const { client, clock } = this.connect(life);
+      let second: Client | null = null;
+      const another = (): Client => {
+        second ??= this.connect(life).client;
+        return second;
+      };
+      const tools = { client, another, clock, recorder, habits, pool, ends, prng, onGranted, onDeadline };
+      let person = new Person(tools);
+      do {
+        if (!(await person.act())) person = new Person(tools);
+        await clock.pause(prng.fraction() * habits.pauseMs);
+        // Now and then the client closes its connection and comes again. It does so more often on a bad network, where
+        // it may have to say goodbye twice.
+      } while (!this.#stopping && !prng.chance(world.network.conditions === FINE ? 0.05 : 0.3));
+      await Promise.all([client.close(), (second as Client | null)?.close()]);
+    }
+    this.kill();
+  }
+}

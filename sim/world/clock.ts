@@ -1,0 +1,80 @@
+/**
+ * The monotonic clock of one simulated process. It runs at a rate of its own, and stands still while the machine
+ * sleeps. Its origin means nothing to other processes.
+ */
+
+import type { Clock, Timer } from '../../core/base/ports.ts';
+import type { Events, Life } from './events.ts';
+
+const NO_TIMER: Timer = { cancel: () => {} };
+
+export class DriftingClock implements Clock {
+  readonly #events: Events;
+  readonly #life: Life;
+  readonly #rate: number;
+  readonly #origin: number;
+
+  /** `rate`: how many milliseconds pass on this clock in one simulated millisecond. */
+  constructor(events: Events, life: Life, options: { readonly rate: number; readonly origin: number }) {
+    this.#events = events;
+    this.#life = life;
+    this.#rate = options.rate;
+    this.#origin = options.origin;
+  }
+
+  now(): number {
+    return this.#origin + (this.#events.now - this.sleptMs()) * this.#rate;
+  }
+
+  sleptMs(): number {
+    let sleptMs = 0;
+    for (const { fromMs, toMs } of this.#life.sleeps) sleptMs += toMs - fromMs;
+    return sleptMs;
+  }
+
+  /** Converts a time of this clock to simulated time (`Events.now`). */
+  toWorld(time: number): number {
+    let world = (time - this.#origin) / this.#rate;
+    for (const { fromMs, toMs } of this.#life.sleeps) if (fromMs < world) world += toMs - fromMs;
+    return world;
+  }
+
+  /**
+   * Converts a time that the process computed from an earlier time `from`, such as a deadline.
+   *
+   * If the machine fell asleep between the two, this returns the beginning of that sleep. This clock stood still from
+   * then on, so it no longer shows how much time passed on other clocks.
+   */
+  countedToWorld(time: number, from: number): number {
+    const begin = this.toWorld(from);
+    const end = this.toWorld(time);
+    const sleep = this.#life.sleeps.find(({ fromMs }) => fromMs >= begin && fromMs < end);
+    return sleep?.fromMs ?? end;
+  }
+
+  after(delayMs: number, callback: () => void): Timer {
+    if (this.#life.dead) return NO_TIMER;
+    const due = this.now() + Math.max(0, delayMs);
+    let timer = NO_TIMER;
+    const wait = (ms: number): void => {
+      // Slightly later, so that rounding never lets a timer ring early on its own clock.
+      timer = this.#events.after(ms / this.#rate + 1e-6, this.#life, ring);
+    };
+    const ring = (): void => {
+      // A timer stands still while its machine sleeps, so it may have to wait longer.
+      const leftMs = this.#life.sleeps.length === 0 ? 0 : due - this.now();
+      if (leftMs > 0) wait(leftMs);
+      else callback();
+    };
+    wait(Math.max(0, delayMs));
+    return { cancel: () => timer.cancel() };
+  }
+
+  pause(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.after(ms, resolve));
+  }
+
+  soon(callback: () => void): void {
+    if (!this.#life.dead) this.#events.soon(this.#life, callback);
+  }
+}

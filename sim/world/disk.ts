@@ -1,0 +1,321 @@
+/**
+ * A simulated disk that knows what a power cut would leave. The processes that use the disk come and go, the disk
+ * stays.
+ *
+ * A write is only in the page cache until a sync of its file has returned. A new, changed or removed name is durable
+ * only when a sync of its directory has returned.
+ *
+ * A power cut leaves all that was synced, unless the simulator flips a bit of it. Of the rest it may leave:
+ * - names: all changes up to some moment, since a journal keeps their order;
+ * - a file's bytes: any part of what was written since the last sync, torn at any byte.
+ */
+
+import type { Prng } from '../../core/base/prng.ts';
+import type { FileStatus } from '../../core/storage/fs/file-system.ts';
+import type { Events, Life } from './events.ts';
+
+export interface Write {
+  readonly position: number;
+  readonly bytes: Uint8Array;
+  /** The bytes that the write replaced, and how long the file was before it. */
+  readonly before: Uint8Array;
+  readonly sizeBefore: number;
+  /** True if this is a truncation to `position`. */
+  readonly cuts: boolean;
+}
+
+export class Node {
+  readonly number: number;
+  readonly type: FileStatus['type'];
+  readonly target: string;
+  data = new Uint8Array(0);
+  size = 0;
+  /** The writes that are not durable yet, in order. `synced` counts the durable ones. */
+  writes: Write[] = [];
+  synced = 0;
+  links = 0;
+  /** Where the newest synced write begins. A bit that flips after this position looks like a torn end. */
+  lastWriteAt = 0;
+
+  constructor(number: number, type: FileStatus['type'], target = '') {
+    this.number = number;
+    this.type = type;
+    this.target = target;
+  }
+
+  get bytes(): Uint8Array {
+    return this.data.subarray(0, this.size);
+  }
+
+  put(bytes: Uint8Array, position: number): void {
+    const end = position + bytes.length;
+    if (end > this.data.length) {
+      const grown = new Uint8Array(Math.max(256, end, 2 * this.data.length));
+      grown.set(this.bytes);
+      this.data = grown;
+    }
+    this.data.set(bytes, position);
+    this.size = Math.max(this.size, end);
+  }
+
+  resize(size: number): void {
+    if (size > this.size) this.put(new Uint8Array(size - this.size), this.size);
+    this.data.fill(0, size, this.size);
+    this.size = size;
+  }
+}
+
+/** A change of one name that is not durable yet. If `node` is null, the name was removed. */
+interface Naming {
+  readonly path: string;
+  readonly node: Node | null;
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(1, path.lastIndexOf('/')));
+}
+
+export function failure(code: string, operation: string, path: string): Error {
+  return Object.assign(new Error(`${code}: ${operation} ${path}`), { code });
+}
+
+/** What a power cut leaves of the data that was not synced: nothing, a part, or all. */
+export type Remains = 'synced' | 'torn' | 'all';
+
+export class Disk {
+  /** How many bytes fit on the disk. */
+  capacityBytes = Number.POSITIVE_INFINITY;
+  /** The shortest and the longest time that a sync takes, in milliseconds. */
+  syncMs: readonly [number, number] = [0.2, 2];
+  /** How long one sync in seven takes, as on a memory card that is busy with itself; 0: no sync does. */
+  hiccupMs = 0;
+  /** No sync returns before this simulated time. */
+  stalledUntil = 0;
+  syncs = 0;
+  /** The simulator has flipped a bit, so the server may refuse this disk. */
+  isDamaged = false;
+  /** Called when a sync begins. */
+  onSync: () => void = () => {};
+  usedBytes = 0;
+  readonly #events: Events;
+  readonly #prng: Prng;
+  #names = new Map<string, Node>();
+  #unsyncedNames: Naming[] = [];
+  #durableNames = new Map<string, Node>();
+  #namesSynced = 0;
+  #numbers = 0;
+  #boots = 0;
+  #cuts = 0;
+
+  constructor(events: Events, prng: Prng) {
+    this.#events = events;
+    this.#prng = prng;
+    this.wipe();
+  }
+
+  /** Replaces the disk with a new, empty one. */
+  wipe(): void {
+    this.#names = new Map([['/', this.#make('directory')]]);
+    this.#durableNames = new Map(this.#names);
+    this.#unsyncedNames = [];
+    this.usedBytes = 0;
+    this.isDamaged = false;
+    this.#cuts += 1;
+  }
+
+  #make(type: FileStatus['type'], target = ''): Node {
+    this.#numbers += 1;
+    return new Node(this.#numbers, type, target);
+  }
+
+  /** Cuts the power. The caller ends the process that uses the disk. */
+  powerCut(remains: Remains): void {
+    this.#cuts += 1;
+    const prng = this.#prng;
+    const left = this.#unsyncedNames;
+    const kept =
+      remains === 'all' ? left.length : remains === 'synced' ? 0 : prng.between(0, left.length + 1);
+    for (const naming of left.slice(0, kept)) applyNaming(this.#durableNames, naming);
+    this.#namesSynced += left.length;
+    this.#unsyncedNames = [];
+    const nodes = new Set([...this.#names.values(), ...this.#durableNames.values()]);
+    for (const node of nodes) leave(node, remains, prng);
+    this.#names = new Map(this.#durableNames);
+    this.#count();
+  }
+
+  #count(): void {
+    this.usedBytes = 0;
+    for (const node of this.#names.values()) node.links = 0;
+    for (const node of this.#names.values()) {
+      if (node.links === 0) this.usedBytes += node.size;
+      node.links += 1;
+    }
+  }
+
+  /**
+   * Flips one bit of a log segment in `directory`. The bit lies before the newest write, so that no server can take it
+   * for a torn end. Returns false if there is no such place.
+   */
+  flipBit(directory: string): boolean {
+    const found = [...this.#names].filter(
+      ([path, node]) => parentOf(path) === directory && node.lastWriteAt > 0,
+    );
+    if (found.length === 0) return false;
+    const [, node] = this.#prng.pick(found);
+    const at = this.#prng.between(0, node.lastWriteAt);
+    node.data[at] = (node.data[at] as number) ^ (1 << this.#prng.between(0, 8));
+    this.isDamaged = true;
+    return true;
+  }
+
+  /** Returns a file's bytes as every process sees them, or null. */
+  read(path: string): Uint8Array | null {
+    return this.#names.get(path)?.bytes ?? null;
+  }
+
+  /** Called when a process mounts the disk. Returns a name that tells this process from earlier ones. */
+  boot(): string {
+    this.#boots += 1;
+    return `boot ${this.#boots}`;
+  }
+
+  // --- operations of processes; only mounted.ts calls them -------------------------------------------------
+
+  node(path: string, operation: string): Node {
+    const node = this.#names.get(path);
+    if (node === undefined) throw failure('ENOENT', operation, path);
+    return node;
+  }
+
+  find(path: string): Node | null {
+    return this.#names.get(path) ?? null;
+  }
+
+  name(path: string, node: Node | null): void {
+    const before = this.#names.get(path);
+    if (before !== undefined && before !== node) {
+      before.links -= 1;
+      if (before.links === 0) this.usedBytes -= before.size;
+    }
+    if (node !== null && before !== node) {
+      if (node.links === 0) this.usedBytes += node.size;
+      node.links += 1;
+    }
+    const naming = { path, node };
+    applyNaming(this.#names, naming);
+    this.#unsyncedNames.push(naming);
+  }
+
+  /** Renames everything in a directory, after the directory itself has got another name. */
+  moveWithin(from: string, to: string): void {
+    for (const [path, node] of [...this.#names]) {
+      if (!path.startsWith(`${from}/`)) continue;
+      this.name(`${to}${path.slice(from.length)}`, node);
+      this.name(path, null);
+    }
+  }
+
+  add(path: string, type: FileStatus['type'], target = ''): Node {
+    if (this.#names.get(parentOf(path))?.type !== 'directory') throw failure('ENOENT', 'make', path);
+    const node = this.#make(type, target);
+    this.name(path, node);
+    return node;
+  }
+
+  list(path: string): string[] {
+    this.node(path, 'list');
+    const start = path === '/' ? 1 : path.length + 1;
+    const names: string[] = [];
+    for (const name of this.#names.keys()) {
+      if (name !== '/' && parentOf(name) === path) names.push(name.slice(start));
+    }
+    return names.sort();
+  }
+
+  /** Makes changes of names durable in the order in which they were made, as a journal does. */
+  syncNames(upTo = this.namings): void {
+    const synced = this.#unsyncedNames.splice(0, Math.max(0, upTo - this.#namesSynced));
+    for (const naming of synced) applyNaming(this.#durableNames, naming);
+    this.#namesSynced += synced.length;
+  }
+
+  /** How many changes of names there were so far. */
+  get namings(): number {
+    return this.#namesSynced + this.#unsyncedNames.length;
+  }
+
+  /** Calls `work` when a sync that begins now is done. After a power cut it never does. */
+  whenSynced(work: () => void): void {
+    const cuts = this.#cuts;
+    this.onSync();
+    this.syncs += 1;
+    const done = (): void => {
+      if (cuts !== this.#cuts) return;
+      // A stall may have begun or become longer while the sync was under way.
+      const stallMs = this.stalledUntil - this.#events.now;
+      if (stallMs > 0) this.#events.after(stallMs, null, done);
+      else work();
+    };
+    const [low, high] = this.syncMs;
+    const isLong = this.hiccupMs > 0 && this.#prng.chance(1 / 7);
+    const usualMs = low + this.#prng.fraction() * (high - low);
+    this.#events.after(isLong ? this.hiccupMs : usualMs, null, done);
+  }
+
+  write(node: Node, bytes: Uint8Array, position: number): boolean {
+    const growth = Math.max(0, position + bytes.length - node.size);
+    const room = Math.max(0, this.capacityBytes - this.usedBytes);
+    const fits = growth <= room;
+    const taken = fits ? bytes.slice() : bytes.slice(0, Math.max(0, bytes.length - growth + room));
+    const before = node.data.slice(position, Math.min(node.size, position + taken.length));
+    node.writes.push({ position, bytes: taken, before, sizeBefore: node.size, cuts: false });
+    const sizeBefore = node.size;
+    if (taken.length > 0) node.put(taken, position);
+    if (node.links > 0) this.usedBytes += node.size - sizeBefore;
+    return fits;
+  }
+
+  truncate(node: Node, size: number): void {
+    const sizeBefore = node.size;
+    const before = node.data.slice(size, sizeBefore);
+    node.writes.push({ position: size, bytes: new Uint8Array(0), before, sizeBefore, cuts: true });
+    node.resize(size);
+    if (node.links > 0) this.usedBytes += node.size - sizeBefore;
+  }
+
+  /** Tells a process that its operation is done. */
+  tell(life: Life, done: () => void): void {
+    this.#events.soon(life, done);
+  }
+}
+
+function applyNaming(names: Map<string, Node>, { path, node }: Naming): void {
+  if (node === null) names.delete(path);
+  else names.set(path, node);
+}
+
+/** Changes a file to what a power cut leaves of it. */
+function leave(node: Node, remains: Remains, prng: Prng): void {
+  const { writes } = node;
+  node.writes = [];
+  node.synced = 0;
+  if (writes.length === 0 || remains === 'all') return;
+  for (const write of writes.toReversed()) {
+    node.resize(write.sizeBefore);
+    node.data.set(write.before, write.position);
+  }
+  if (remains === 'synced') return;
+  for (const write of writes) {
+    if (write.cuts) {
+      if (prng.chance(0.5)) node.resize(write.position);
+      continue;
+    }
+    // Pages reach the disk in any order, and the file's new length may reach it before or after them. Missing bytes
+    // read as zeros.
+    if (prng.chance(0.5)) node.resize(Math.max(node.size, write.position + write.bytes.length));
+    const low = prng.chance(0.7) ? 0 : prng.between(0, write.bytes.length + 1);
+    const high = prng.chance(0.3) ? write.bytes.length : prng.between(low, write.bytes.length + 1);
+    if (high > low) node.put(write.bytes.subarray(low, high), write.position + low);
+  }
+}

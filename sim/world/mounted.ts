@@ -1,0 +1,173 @@
+/**
+ * A simulated disk as one process sees it. What the process still asks for after its death does not happen, and never
+ * returns.
+ */
+
+import type {
+  FileStatus,
+  FileSystem,
+  KernelLock,
+  OpenFile,
+  OpenMode,
+} from '../../core/storage/fs/file-system.ts';
+import { type Disk, failure, type Node, parentOf, type Write } from './disk.ts';
+import type { Life } from './events.ts';
+
+export function mount(disk: Disk, life: Life): FileSystem {
+  return new Mounted(disk, life);
+}
+
+const NEVER = new Promise<never>(() => {});
+
+class Mounted implements FileSystem {
+  readonly processId = 1;
+  readonly #disk: Disk;
+  readonly #life: Life;
+  readonly #boot: string;
+
+  constructor(disk: Disk, life: Life) {
+    this.#disk = disk;
+    this.#life = life;
+    this.#boot = disk.boot();
+  }
+
+  async #do<T>(work: () => T): Promise<T> {
+    return this.#life.dead ? NEVER : work();
+  }
+
+  #sync(work: () => void): Promise<void> {
+    if (this.#life.dead) return NEVER;
+    return new Promise((resolve) => {
+      // The disk finishes the sync without the process. Only a living process learns of it.
+      this.#disk.whenSynced(() => {
+        work();
+        this.#disk.tell(this.#life, resolve);
+      });
+    });
+  }
+
+  open(path: string, mode: OpenMode): Promise<OpenFile> {
+    return this.#do(() => {
+      const disk = this.#disk;
+      const present = disk.find(path);
+      if (mode === 'create' && present !== null) throw failure('EEXIST', 'open', path);
+      if (mode === 'create' || (mode === 'replace' && present === null))
+        return this.#file(path, disk.add(path, 'file'));
+      const node = disk.node(path, 'open');
+      if (mode === 'replace') disk.truncate(node, 0);
+      return this.#file(path, node);
+    });
+  }
+
+  #file(path: string, node: Node): OpenFile {
+    const disk = this.#disk;
+    const file: OpenFile = {
+      read: (target, position) =>
+        this.#do(() => {
+          const part = node.bytes.subarray(position, position + target.length);
+          target.set(part);
+          return part.length;
+        }),
+      write: (bytes, position) =>
+        this.#do(() => {
+          if (!disk.write(node, bytes, position)) throw failure('ENOSPC', 'write', path);
+        }),
+      writeDurably: (bytes, position) => file.write(bytes, position).then(() => file.sync()),
+      sync: () => {
+        const upTo = node.synced + node.writes.length;
+        return this.#sync(() => {
+          const count = Math.min(upTo - node.synced, node.writes.length);
+          if (count <= 0) return;
+          const last = node.writes[count - 1] as Write;
+          node.lastWriteAt = last.cuts ? 0 : last.position;
+          node.writes.splice(0, count);
+          node.synced += count;
+        });
+      },
+      truncate: (size) => this.#do(() => disk.truncate(node, size)),
+      close: () => this.#do(() => {}),
+    };
+    return file;
+  }
+
+  list(path: string): Promise<string[]> {
+    return this.#do(() => this.#disk.list(path));
+  }
+
+  status(path: string): Promise<FileStatus | null> {
+    return this.#do(() => {
+      const node = this.#disk.find(path);
+      return node === null ? null : { size: node.size, identity: String(node.number), type: node.type };
+    });
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return this.#do(() => {
+      const missing: string[] = [];
+      for (let at = path; this.#disk.find(at) === null; at = parentOf(at)) missing.push(at);
+      for (const at of missing.reverse()) this.#disk.add(at, 'directory');
+      if (missing.length > 0) this.#disk.syncNames();
+    });
+  }
+
+  syncDirectory(): Promise<void> {
+    const upTo = this.#disk.namings;
+    return this.#sync(() => this.#disk.syncNames(upTo));
+  }
+
+  link(from: string, to: string): Promise<void> {
+    return this.#do(() => {
+      if (this.#disk.find(to) !== null) throw failure('EEXIST', 'link', to);
+      this.#disk.name(to, this.#disk.node(from, 'link'));
+    });
+  }
+
+  symbolicLink(target: string, path: string): Promise<void> {
+    return this.#do(() => {
+      if (this.#disk.find(path) !== null) throw failure('EEXIST', 'symlink', path);
+      this.#disk.add(path, 'other', target);
+    });
+  }
+
+  readLink(path: string): Promise<string> {
+    return this.#do(() => {
+      const node = this.#disk.node(path, 'readlink');
+      if (node.type !== 'other') throw failure('EINVAL', 'readlink', path);
+      return node.target;
+    });
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    return this.#do(() => {
+      const node = this.#disk.node(from, 'rename');
+      // POSIX: a rename does nothing if both names belong to one file.
+      if (this.#disk.find(to) === node) return;
+      this.#disk.name(to, node);
+      this.#disk.name(from, null);
+      if (node.type === 'directory') this.#disk.moveWithin(from, to);
+    });
+  }
+
+  remove(path: string): Promise<void> {
+    return this.#do(() => {
+      this.#disk.node(path, 'remove');
+      this.#disk.name(path, null);
+    });
+  }
+
+  space(): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
+    return this.#do(() => {
+      const totalBytes = Math.min(this.#disk.capacityBytes, 2 ** 40);
+      return { freeBytes: Math.max(0, totalBytes - this.#disk.usedBytes), totalBytes };
+    });
+  }
+
+  /** Always free, since a simulated disk has one process at a time. */
+  lock(): Promise<KernelLock> {
+    return this.#do(() => ({ type: 'held', release: () => this.#do(() => {}) }));
+  }
+
+  processStart(processId: number): Promise<string | null> {
+    return this.#do(() => (processId === this.processId ? this.#boot : null));
+  }
+}

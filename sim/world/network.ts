@@ -1,0 +1,174 @@
+/**
+ * The simulated network between hosts. It loses, doubles, delays and corrupts datagrams, and cuts links in one
+ * direction or in both. Delayed datagrams may overtake each other.
+ */
+
+import type { Conditions } from '../../core/base/fault-kinds.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
+import type { Events, Life } from './events.ts';
+
+export const FINE: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
+
+/** Every heartbeat is shorter than this. */
+const LONG_BYTES = 110;
+
+export interface Backlog {
+  readonly untilMs: number;
+  /** The delayed datagrams arrive within this time after `untilMs`, in any order; 0: all at once. */
+  readonly clearedMs: number;
+}
+
+/** The addresses that a datagram goes from and to. */
+export interface Way {
+  readonly from: Address;
+  readonly to: Address;
+}
+
+interface Socket {
+  address: Address;
+  readonly host: string;
+  readonly life: Life;
+  handler: ((datagram: Uint8Array, from: Address) => void) | null;
+  /** The datagrams that a slow process has not read yet, the oldest first. */
+  readonly unread: (() => void)[];
+}
+
+export class Network {
+  /** The shortest and the longest usual latency, in milliseconds. */
+  latencyMs: readonly [number, number] = [0.1, 1];
+  conditions: Conditions = FINE;
+  /** Longer datagrams are dropped without any notice, as in a tunnel that filters ICMP. */
+  datagramBytesMax = Number.POSITIVE_INFINITY;
+  sent = 0;
+  /** Called with every datagram that leaves a host. */
+  overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
+  /** Called with every datagram that leaves a host, and with the time of its arrival; null: it will not arrive. */
+  onSent: ((datagram: Uint8Array, way: Way, arrivesAt: number | null) => void) | null = null;
+  #moves = 0;
+  readonly #events: Events;
+  readonly #prng: Prng;
+  readonly #sockets = new Map<Address, Socket>();
+  /** How many faults cut each link. The key is `from>to`, with the names of the hosts. */
+  readonly #cuts = new Map<string, number>();
+  /**
+   * By host: datagrams to it that are longer than a heartbeat have to wait. A server there hears the leader's
+   * heartbeats, but gets no entries.
+   */
+  readonly backlogs = new Map<string, Backlog>();
+
+  constructor(events: Events, prng: Prng) {
+    this.#events = events;
+    this.#prng = prng;
+  }
+
+  /**
+   * Opens a socket for a process on a host. Throws if a living process has the address, since that is a mistake of the
+   * simulator.
+   */
+  bind(address: Address, host: string, life: Life): DatagramSocket {
+    const known = this.#sockets.get(address);
+    if (known !== undefined && !known.life.dead) throw new Error(`${address} is taken`);
+    const socket: Socket = { address, host, life, handler: null, unread: [] };
+    this.#sockets.set(address, socket);
+    return {
+      get address() {
+        return socket.address;
+      },
+      send: (datagram, to) => {
+        if (!life.dead && this.#sockets.get(socket.address) === socket)
+          this.#send(datagram, { host, from: socket.address, to });
+      },
+      onDatagram: (handler) => {
+        socket.handler = handler;
+      },
+      close: async () => {
+        if (this.#sockets.get(socket.address) === socket) this.#sockets.delete(socket.address);
+      },
+    };
+  }
+
+  /** Gives a process's machine another address. Datagrams that are on their way to the old address are lost. */
+  move(life: Life): void {
+    for (const socket of [...this.#sockets.values()]) {
+      if (socket.life !== life) continue;
+      this.#sockets.delete(socket.address);
+      this.#moves += 1;
+      socket.address = `10.9.0.${this.#moves}:7700`;
+      this.#sockets.set(socket.address, socket);
+    }
+  }
+
+  /** Cuts the link from one host to another once more (1), or mends one of its cuts (-1). */
+  cut(from: string, to: string, change: 1 | -1): void {
+    const way = `${from}>${to}`;
+    const count = (this.#cuts.get(way) ?? 0) + change;
+    if (count === 0) this.#cuts.delete(way);
+    else this.#cuts.set(way, count);
+  }
+
+  #send(datagram: Uint8Array, way: Way & { readonly host: string }): void {
+    this.sent += 1;
+    this.overheard(datagram, way.from, way.to);
+    if (datagram.length > this.datagramBytesMax || this.#loses(way)) {
+      this.onSent?.(datagram, way, null);
+      return;
+    }
+    const { duplicate, corrupt } = this.conditions;
+    const isCorrupt = corrupt > 0 && this.#prng.chance(corrupt);
+    const second = duplicate > 0 ? datagram.slice() : datagram;
+    this.carry(isCorrupt ? this.#corrupted(datagram) : datagram, way);
+    if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, way);
+  }
+
+  #loses({ host, to }: Way & { readonly host: string }): boolean {
+    const target = this.#sockets.get(to);
+    if (target === undefined) return true;
+    if (this.#cuts.size > 0 && this.#cuts.has(`${host}>${target.host}`)) return true;
+    const { loss } = this.conditions;
+    return loss > 0 && this.#prng.chance(loss);
+  }
+
+  #corrupted(datagram: Uint8Array): Uint8Array {
+    const copy = datagram.slice();
+    const at = this.#prng.between(0, copy.length);
+    copy[at] = (copy[at] as number) ^ (1 << this.#prng.between(0, 8));
+    return copy;
+  }
+
+  #arrivesAt({ length }: Uint8Array, to: Address): number {
+    const [low, high] = this.latencyMs;
+    const { now } = this.#events;
+    const backlog = length < LONG_BYTES ? undefined : this.backlogs.get(this.#sockets.get(to)?.host ?? '');
+    if (backlog !== undefined && backlog.untilMs > now)
+      return backlog.untilMs + this.#prng.fraction() * backlog.clearedMs;
+    return now + low + this.#prng.fraction() * (high - low + this.conditions.delayMs);
+  }
+
+  /** Delivers a datagram to the process that has the address when the datagram arrives. */
+  carry(datagram: Uint8Array, way: Way): void {
+    const { from, to } = way;
+    const arrivesAt = this.#arrivesAt(datagram, to);
+    this.onSent?.(datagram, way, arrivesAt);
+    this.#events.at(arrivesAt, null, () => {
+      const socket = this.#sockets.get(to);
+      if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
+      // The end of the seal stands for the whole content.
+      this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
+      const { life, unread } = socket;
+      const handOver = (): void => socket.handler?.(datagram, from);
+      if (life.datagramMs === 0 && unread.length === 0) this.#events.soon(life, handOver);
+      else if (unread.push(handOver) === 1) this.#readSlowly(socket);
+    });
+  }
+
+  /** As in Node, the process's timers and other work go on between the datagrams, however many wait. */
+  #readSlowly(socket: Socket): void {
+    const { life, unread } = socket;
+    this.#events.soon(life, () => {
+      life.busyUntil = this.#events.now + life.datagramMs;
+      unread.shift()?.();
+      if (unread.length > 0) this.#readSlowly(socket);
+    });
+  }
+}

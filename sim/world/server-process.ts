@@ -1,0 +1,330 @@
+/**
+ * One server of a simulated cluster. Its disk and its address stay. The shipped program runs on them, dies, and is
+ * started again. This file puts the program together as core/cli/server/server-command.ts does for real.
+ */
+
+import { hex, unhex } from '../../core/base/bytes.ts';
+import { CLUSTER_VERSION, ClusterVersionError } from '../../core/base/cluster-version.ts';
+import type { Logger } from '../../core/base/ports.ts';
+import type { Prng } from '../../core/base/prng.ts';
+import type { LogEntry } from '../../core/raft/types.ts';
+import { type Discovered, Discovery, type Peer } from '../../core/server/replica/discovery.ts';
+import {
+  FOUNDING_STATE,
+  foundingEntry,
+  replayBacklog,
+  storedConfiguration,
+} from '../../core/server/replica/initial-state.ts';
+import { Server } from '../../core/server/server.ts';
+import { openStorage } from '../../core/storage/disk-storage.ts';
+import { FaultyDisk } from '../../core/storage/fs/faulty-disk.ts';
+import { isNoSpace } from '../../core/storage/fs/file-system.ts';
+import { DamageError, type Storage } from '../../core/storage/interface.ts';
+import { BALLAST_NAME } from '../../core/storage/space.ts';
+import { createEndpoint } from '../../core/transport/endpoint.ts';
+import type { DatagramSocket, Endpoint } from '../../core/transport/interface.ts';
+import { Shaper } from '../../core/transport/shaper.ts';
+import { type KeyRing, type newClusterKey, serverKeyRing } from '../../core/wire/keys.ts';
+import { DriftingClock } from './clock.ts';
+import { simulatedCrypto } from './crypto.ts';
+import { Disk, type Remains } from './disk.ts';
+import { type Events, Life } from './events.ts';
+import { mount } from './mounted.ts';
+import type { Network } from './network.ts';
+
+export const DATA = '/data';
+/** More clients than connect at a time, and fewer than connect during a run. */
+const BOOTS_MAX = 12;
+/** The smallest ballast that a server accepts. The simulated disks are small, and writing a ballast takes time. */
+const RESERVE_BYTES = 16_384;
+
+export interface World {
+  readonly events: Events;
+  readonly network: Network;
+  readonly key: ReturnType<typeof newClusterKey>;
+  readonly snapshotAfterEntries: number;
+  /** The log goes on in another file after this many bytes. */
+  readonly segmentBytes: number;
+  /** How many files the founding of the cluster creates. */
+  readonly files: number;
+  /** How many clients' boots a server remembers; BOOTS_MAX unless given. */
+  readonly bootsMax?: number;
+  /** The size of each server's reserve, if not RESERVE_BYTES. */
+  readonly reserveBytes?: number;
+  /** True: the servers run as with --allow-fault-injection. */
+  readonly allowsFaults?: boolean;
+  /** True: a start reads its snapshot and its log from the disk in parts, as a real server does. */
+  readonly streams?: boolean;
+  readonly log: (who: string, message: string) => void;
+}
+
+export interface ServerProcessOptions {
+  readonly world: World;
+  readonly node: string;
+  readonly address: string;
+  /** The servers that found the cluster together. Empty for a server that joins later. */
+  readonly peers: readonly Peer[];
+  readonly join: readonly string[];
+  readonly prng: Prng;
+  /** The rate of the server's clock (clock.ts). */
+  readonly rate: number;
+  /** Receives the storage at each start, with what the disk held. */
+  readonly onRecovered: (storage: Storage) => void;
+  /** Called when the server refuses its disk as damaged, although the simulator has not damaged it. */
+  readonly onDamage: (error: DamageError) => void;
+  /** Called after each event of the server's process. */
+  readonly afterEvent: () => void;
+  /** Receives the endpoint before the server uses it. */
+  readonly onEndpoint: (endpoint: Endpoint) => void;
+  /** Receives the server before it starts. */
+  readonly onServer: (server: Server) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export class ServerProcess {
+  readonly node: string;
+  readonly address: string;
+  readonly disk: Disk;
+  /** Null while the server is down or still reads its disk. */
+  server: Server | null = null;
+  storage: Storage | null = null;
+  starts = 0;
+  /** When the server last went down, in simulated time. */
+  downAt = 0;
+  /** The newest cluster version that the installed program supports. A change takes effect at the next start. */
+  versionMax = CLUSTER_VERSION;
+  /** The version of the cluster, if this server founds it. */
+  foundingVersion = CLUSTER_VERSION;
+  /** The id of the server's disk while the disk is known to be whole; null: the disk is new or damaged. */
+  diskId: string | null = null;
+  readonly #options: ServerProcessOptions;
+  readonly #keys: KeyRing;
+  #life: Life | null = null;
+
+  constructor(options: ServerProcessOptions) {
+    this.#options = options;
+    this.node = options.node;
+    this.address = options.address;
+    this.disk = new Disk(options.world.events, options.prng.fork());
+    this.#keys = serverKeyRing(simulatedCrypto, options.world.key);
+  }
+
+  get life(): Life | null {
+    return this.#life;
+  }
+
+  /** The server's name in the network. */
+  get host(): string {
+    return this.node;
+  }
+
+  get isUp(): boolean {
+    return this.#life !== null;
+  }
+
+  /** Whether the disk has less room than a server keeps free: RESERVE_BYTES, and as much again in its ballast. */
+  get isDiskFull(): boolean {
+    const { capacityBytes, usedBytes } = this.disk;
+    const ballastBytes = this.disk.read(`${DATA}/${BALLAST_NAME}`)?.length ?? 0;
+    return capacityBytes - usedBytes + ballastBytes < 2 * RESERVE_BYTES;
+  }
+
+  start(): void {
+    if (this.#life !== null) return;
+    const life = new Life(this.node);
+    life.afterEvent = this.#options.afterEvent;
+    this.#life = life;
+    this.starts += 1;
+    this.#options.world.events.soon(life, () => {
+      this.#run(life).catch((error: unknown) => {
+        if (life.dead) return;
+        if (error instanceof DamageError) {
+          this.kill();
+          this.#options.onDamage(error);
+        } else if (isNoSpace(error)) {
+          // The disk is too full for a new directory. The program ends, and the service manager starts it again.
+          this.kill();
+          this.#options.world.events.after(1_000, null, () => this.start());
+        } else this.#options.onFailure(error);
+      });
+    });
+  }
+
+  /** Ends the process like kill -9. What it has written stays on the disk until a power cut, synced or not. */
+  kill(): void {
+    if (this.#life === null) return;
+    this.#life.dead = true;
+    this.#life = null;
+    this.downAt = this.#options.world.events.now;
+    this.server = null;
+    this.storage = null;
+  }
+
+  powerCut(remains: Remains): void {
+    this.kill();
+    this.disk.powerCut(remains);
+  }
+
+  /** Gives the server a new, empty disk. */
+  wipe(): void {
+    this.kill();
+    this.disk.wipe();
+    this.diskId = null;
+  }
+
+  /** Ends the process like SIGTERM. */
+  stop(): void {
+    const life = this.#life;
+    const server = this.server;
+    if (life === null || server === null) return this.kill();
+    void server.stop().then(() => {
+      if (this.#life === life) this.kill();
+    });
+  }
+
+  async #run(life: Life): Promise<void> {
+    const { world, prng, rate, node } = this.#options;
+    const { events } = world;
+    const clock = new DriftingClock(events, life, { rate, origin: 1_000 * this.starts });
+    const entropy = prng.fork();
+    const logger: Logger = {
+      log: (level, message, fields = {}) => {
+        if (level !== 'debug') world.log(node, `${message} ${JSON.stringify(fields)}`);
+      },
+    };
+    const { storage, disk } = await this.#open({ life, clock, entropy, logger });
+    const parts = { life, clock, entropy, logger, storage };
+    const { clusterId, founding } = await this.#belong(parts);
+    const replayed = await replayBacklog(storage, clock);
+    const socket = world.network.bind(this.address, node, life);
+    const faultHands = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
+    const endpoint = this.#endpoint(parts, faultHands?.shaper ?? socket, clusterId);
+    this.#options.onEndpoint(endpoint);
+    const server = new Server({
+      node,
+      address: this.address,
+      version: 'simulated',
+      clusterName: 'bramble',
+      insecure: false,
+      clusterId,
+      founding,
+      files: world.files,
+      storage,
+      endpoint,
+      clock,
+      entropy,
+      logger,
+      contacts: [...this.#options.peers.map((peer) => peer.address), ...this.#options.join].filter(
+        (address) => address !== this.address,
+      ),
+      crypto: simulatedCrypto,
+      snapshotAfterEntries: world.snapshotAfterEntries,
+      versionMax: this.versionMax,
+      faultHands,
+      replayed,
+      onFatal: (error) => {
+        if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
+        // The server was no member when the version was raised, and is one now. An administrator installs the program
+        // that the error message asks for.
+        this.kill();
+        this.versionMax = CLUSTER_VERSION;
+        events.after(1_000, null, () => this.start());
+      },
+    });
+    this.server = server;
+    storage.takenOver();
+    this.#options.onServer(server);
+    await server.start();
+  }
+
+  async #open({
+    life,
+    clock,
+    entropy,
+    logger,
+  }: Omit<Parts, 'storage'>): Promise<{ storage: Storage; disk: FaultyDisk | null }> {
+    const { world } = this.#options;
+    const mounted = mount(this.disk, life);
+    const disk = world.allowsFaults === true ? new FaultyDisk(mounted, clock) : null;
+    const storage = await openStorage({
+      directory: DATA,
+      clock,
+      entropy,
+      logger,
+      reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
+      segmentBytes: world.segmentBytes,
+      streams: world.streams ?? false,
+      // Every second start leaves the logs' files to be put right later, as a start with thousands of logs does.
+      ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
+      fileSystem: disk?.fileSystem ?? mounted,
+      // Only a flipped bit may look like damage. If the simulator flipped none, the server refuses the disk and the run
+      // fails.
+      setsDamageAside: this.disk.isDamaged,
+    });
+    this.storage = storage;
+    this.diskId = storage.recovered.storageId;
+    if (storage.recovered.fresh) this.disk.isDamaged = false;
+    this.#options.onRecovered(storage);
+    return { storage, disk };
+  }
+
+  #endpoint({ clock, entropy, logger }: Parts, socket: DatagramSocket, clusterId: string | null): Endpoint {
+    const { world } = this.#options;
+    return createEndpoint({
+      clock,
+      entropy,
+      logger,
+      crypto: simulatedCrypto,
+      keys: this.#keys,
+      role: 'server' as const,
+      socket,
+      bootsMax: { others: world.bootsMax ?? BOOTS_MAX },
+      clusterId: clusterId === null ? null : unhex(clusterId),
+    });
+  }
+
+  async #discover(parts: Parts): Promise<Discovered> {
+    const { life, clock, logger, storage } = parts;
+    const { world, node, peers, join } = this.#options;
+    const { storageId } = storage.recovered;
+    if (peers.length === 1) return { type: 'found', storageIds: new Map([[node, storageId]]) };
+    const endpoint = this.#endpoint(parts, world.network.bind(this.address, node, life), null);
+    const self = { node, storageId };
+    const discovery = new Discovery({ self, peers, join, clusterName: 'bramble', endpoint, clock, logger });
+    const result = await discovery.result;
+    await endpoint.close();
+    return result;
+  }
+
+  /** Finds out which cluster this server belongs to, and founds the cluster if this server has to. */
+  async #belong(parts: Parts): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
+    const { entropy, storage } = parts;
+    const { node, peers } = this.#options;
+    const stored = storedConfiguration(storage.recovered);
+    if (stored !== null) return { clusterId: stored.clusterId, founding: null };
+    const result = await this.#discover(parts);
+    if (result.type === 'wrong-cluster') throw new Error(`${node} found a cluster ${result.clusterName}`);
+    if (result.type === 'join') return { clusterId: result.clusterId, founding: null };
+    const members = peers.map((peer) => ({
+      node: peer.id,
+      address: peer.address,
+      voter: true,
+      storageId: result.storageIds.get(peer.id) as string,
+    }));
+    const clusterId = hex(entropy.bytes(16));
+    const version = this.foundingVersion;
+    const founding = foundingEntry({ clusterId, clusterName: 'bramble', version, members });
+    const durable = new Promise<void>((resolve) => storage.onDurable(() => resolve()));
+    storage.write({ hardState: FOUNDING_STATE, entries: [founding] });
+    await durable;
+    return { clusterId, founding };
+  }
+}
+
+interface Parts {
+  readonly life: Life;
+  readonly clock: DriftingClock;
+  readonly entropy: Prng;
+  readonly logger: Logger;
+  readonly storage: Storage;
+}

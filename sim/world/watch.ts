@@ -1,0 +1,56 @@
+/** Observes what a server sends to other servers and what it writes to its disk, without changing either. */
+
+import type { RaftMessage } from '../../core/raft/messages.ts';
+import type { Storage } from '../../core/storage/interface.ts';
+import type { Endpoint } from '../../core/transport/interface.ts';
+import { MESSAGE_FAMILIES } from '../../core/wire/client-codec.ts';
+import { decodeRaftMessage } from '../../core/wire/raft-codec.ts';
+import type { Invariants } from '../checks/invariants.ts';
+
+/**
+ * Tells the invariants what the server's disk held at its start, what the server writes, and which writes the disk
+ * reports as durable. Calls `saves` when the server begins to save a snapshot.
+ */
+export function watchDisk(node: string, storage: Storage, invariants: Invariants, saves: () => void): void {
+  const { storageId } = storage.recovered;
+  invariants.recovered(node, storage.recovered);
+  const write = storage.write.bind(storage);
+  const onDurable = storage.onDurable.bind(storage);
+  const saveSnapshot = storage.saveSnapshot.bind(storage);
+  storage.write = (change) => {
+    const number = write(change);
+    invariants.wrote(storageId, number, change);
+    return number;
+  };
+  storage.onDurable = (listener) =>
+    onDurable((durable) => {
+      invariants.synced(storageId, durable.write);
+      listener(durable);
+    });
+  storage.saveSnapshot = async (snapshot) => {
+    const saving = saveSnapshot(snapshot);
+    saves();
+    const saved = await saving;
+    if (saved) invariants.saved(storageId, snapshot);
+    return saved;
+  };
+}
+
+/** Calls `see` with each Raft message before the endpoint sends it. */
+export function watchEndpoint(endpoint: Endpoint, see: (message: RaftMessage) => void): void {
+  const look = (message: Uint8Array): void => {
+    if (message[0] !== MESSAGE_FAMILIES.raft) return;
+    const decoded = decodeRaftMessage(message);
+    if (decoded.ok) see(decoded.value);
+  };
+  const send = endpoint.send.bind(endpoint);
+  const reply = endpoint.reply.bind(endpoint);
+  endpoint.send = (to, message, onOver) => {
+    look(message);
+    return send(to, message, onOver);
+  };
+  endpoint.reply = (to, message) => {
+    look(message);
+    return reply(to, message);
+  };
+}

@@ -1,0 +1,67 @@
+// The checker judges a large history. If a history is too hard, it says so within its limits of time and memory.
+
+import test from 'ava';
+import { checkHistory } from '#checker/index.ts';
+import { scale } from '../support/scale.ts';
+import { historyOf, line } from './history-kit.ts';
+import { crowdedHistory, largeHistory } from './large-histories.ts';
+
+test('checkHistory: judges a large history', (t) => {
+  const history = largeHistory(scale(100_000));
+  const startedAt = performance.now();
+  const { verdict, operations } = checkHistory(history);
+  t.log(`${operations} operations in ${Math.round(performance.now() - startedAt)} ms`);
+  t.is(verdict, 'linearizable');
+});
+
+test('checkHistory: finds the one wrong answer in a large history', (t) => {
+  const { operations } = largeHistory(scale(100_000));
+  const lines = operations.map(({ source }) => source);
+  const gets = operations.filter(({ action }) => action.type === 'get' && action.value !== null);
+  const late = gets[Math.floor(gets.length * 0.9)];
+  const wrong = lines.map((each) => (each === late?.source ? { ...each, result: 'nobody’s' } : each));
+  const { verdict, finding } = checkHistory(historyOf(wrong));
+  t.is(verdict, 'not-linearizable');
+  t.deepEqual(
+    finding?.operations.map(({ source }) => source),
+    [{ ...late?.source, result: 'nobody’s' }],
+  );
+});
+
+test('checkHistory: says unknown when there are more orders than it may hold', (t) => {
+  const { verdict, why, finding } = checkHistory(crowdedHistory(2_000), { statesMax: 500 });
+  t.is(verdict, 'unknown');
+  t.regex(why.join(), /memory/);
+  t.is(finding, null);
+});
+
+test('checkHistory: says unknown when its time is over', (t) => {
+  let nowMs = 0;
+  const { verdict, why, partition } = checkHistory(crowdedHistory(2_000), {
+    clock: { now: () => nowMs++ },
+    timeoutMs: 20,
+  });
+  t.is(verdict, 'unknown');
+  t.regex(why.join(), /time was over/);
+  t.is(partition, 'register r0');
+});
+
+test('checkHistory: a certain error decides the verdict, even if another part could not be judged', (t) => {
+  const hard = crowdedHistory(2_000).operations.map(({ source }) => source);
+  const wrong = line(9_999, ['get', 'other', null], [1, 2], { result: 'x' });
+  t.is(checkHistory(historyOf([...hard, wrong]), { statesMax: 500 }).verdict, 'not-linearizable');
+});
+
+test('checkHistory: writes of unknown outcome whose values are never read count as one', (t) => {
+  const unknown = Array.from({ length: 1_100 }, (_, at) =>
+    line(10 + at, ['put', 'x', `unseen ${at}`], [0, null]),
+  );
+  const history = historyOf([
+    ...unknown,
+    line(1, ['put', 'x', 'a'], [1, 2]),
+    line(2, ['cas', 'x', { expect: 'a', value: 'b' }], [3, null]),
+    line(3, ['cas', 'x', { expect: 'a', value: 'c' }], [4, 5], { code: 6 }),
+    line(1, ['get', 'x', null], [6, 7], { result: 'b' }),
+  ]);
+  t.is(checkHistory(history, { statesMax: 500 }).verdict, 'linearizable');
+});

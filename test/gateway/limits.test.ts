@@ -1,0 +1,56 @@
+// What the gateway decides from time and from sizes.
+
+import test from 'ava';
+import { LeaseAcquires } from '../../gateway/lease-acquires.ts';
+import { LeaseStreams } from '../../gateway/lease-streams.ts';
+import { Listings } from '../../gateway/listings.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+
+test('LeaseStreams: a connection that is seen closed after a stall may have broken at its start', (t) => {
+  const clock = new ManualClock();
+  let stalledMs = 0;
+  const now = (): number => clock.now() + stalledMs;
+  const streams = new LeaseStreams({
+    now,
+    after: (ms, run) => clock.after(ms, run),
+    soon: (run) => clock.soon(run),
+  });
+  clock.advance(5_000);
+  const start = now();
+  t.is(streams.brokeAt(), start);
+  stalledMs = 8_000;
+  clock.advance(200);
+  t.is(streams.brokeAt(), start);
+  clock.advance(1_000);
+  t.is(streams.brokeAt(), now());
+});
+
+test('LeaseStreams: only the newest stream of a lease may release it', (t) => {
+  const streams = new LeaseStreams(new ManualClock());
+  const [older, newer] = [streams.attach('a'), streams.attach('a')];
+  t.deepEqual([older(), newer()], [false, true]);
+});
+
+test('Listings: over the budget, only the oldest listing and small ones continue', (t) => {
+  const listings = new Listings();
+  const [oldest, newer] = [new AbortController(), new AbortController()];
+  listings.count(oldest.signal, 200e6);
+  listings.count(newer.signal, 1e3);
+  t.throws(() => listings.count(newer.signal, 1e6), { message: /Too many large listings/ });
+  oldest.abort();
+  t.notThrows(() => listings.count(newer.signal, 200e6));
+});
+
+test('LeaseAcquires: a release waits for an abandoned acquire, and not for one whose client waits', async (t) => {
+  const acquires = new LeaseAcquires();
+  const abandoned = Promise.withResolvers<void>();
+  const order: string[] = [];
+  void acquires.track('a', () => false, new Promise(() => {}));
+  void acquires.track('a', () => true, abandoned.promise);
+  const released = acquires.abandoned('a').then(() => order.push('release'));
+  await new Promise(setImmediate);
+  order.push('acquire');
+  abandoned.resolve();
+  await released;
+  t.deepEqual(order, ['acquire', 'release']);
+});

@@ -1,0 +1,51 @@
+// How the gateway reads a request's headers.
+
+import test from 'ava';
+import { Call, type Parts } from '../../gateway/call.ts';
+import type { Request } from '../../gateway/messages.ts';
+import { negotiate } from '../../gateway/negotiation.ts';
+import { CLIENT, holderOf } from '../../gateway/parameters.ts';
+import type { Form, Route } from '../../gateway/route.ts';
+import { ANYBODY, type Holder } from '../../gateway/tokens.ts';
+
+test('holderOf: names the holder by its token and its client header, or else by its user agent', (t) => {
+  const thermostat: Holder = { ...ANYBODY, name: 'thermostat', isNamed: true };
+  const curl = { 'user-agent': 'curl/8.5.0 (x86_64)' };
+  const firefox = { 'user-agent': 'Mozilla/5.0 (X11; Linux aarch64) Firefox/140.0' };
+  const zoe = { 'bramble-client': Buffer.from('Zoë').toString('latin1') };
+  const cases: [Record<string, string>, Holder, string | undefined][] = [
+    [{}, ANYBODY, undefined],
+    [curl, ANYBODY, 'curl/8.5.0'],
+    [firefox, ANYBODY, 'a browser'],
+    [{ ...curl, ...zoe }, ANYBODY, 'Zoë'],
+    [{ 'bramble-client': 'Zo\xeb' }, ANYBODY, 'Zoë'],
+    [curl, thermostat, 'thermostat'],
+    [zoe, thermostat, 'Zoë (thermostat)'],
+    [{ 'bramble-client': 'x'.repeat(100) }, thermostat, `${'x'.repeat(51)} (thermostat)`],
+  ];
+  for (const [headers, holder, name] of cases) {
+    const request = { headers, query: '', repeated: [] } as unknown as Request;
+    const route = { parameters: [CLIENT] } as unknown as Route;
+    const call = new Call({ route, request, names: {}, parts: {} as Parts, holder });
+    t.is(holderOf(call).holder, name, JSON.stringify(headers));
+  }
+});
+
+test('negotiate: the most specific range gives a form its quality', (t) => {
+  const forms: Form[] = [
+    { word: 'text', type: 'text/plain', help: '' },
+    { word: 'events', type: 'text/event-stream', help: '' },
+    { word: 'json', type: 'application/json', help: '', losesTies: true },
+  ];
+  const cases: [string | undefined, string | undefined][] = [
+    [undefined, 'text'],
+    ['text/event-stream, */*', 'events'],
+    ['text/*, text/plain;q=0', 'events'],
+    ['Application/JSON; charset=utf-8', 'json'],
+    ['application/json, */*', 'text'],
+    ['application/json, */*;q=0.5', 'json'],
+    ['text/html, image/gif, *; q=.2, */*; q=.2', 'text'],
+    ['image/png', undefined],
+  ];
+  for (const [accept, word] of cases) t.is(negotiate(forms, accept)?.word, word, accept);
+});

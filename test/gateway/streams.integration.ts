@@ -1,0 +1,171 @@
+// Streams of events and of leases through reconnects, outages and stalls.
+
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import test from 'ava';
+import { jsonOf, Reading, sharedGateway, startGateway, type TestGateway } from '../support/gateways.ts';
+import { eventually, startServer, temporaryFolder } from '../support/processes.ts';
+import { startPython } from '../support/python.ts';
+import { connectTo } from './raw.ts';
+
+const gateway = sharedGateway(test);
+
+const events = async (through: TestGateway, path: string, id?: string): Promise<Reading> => {
+  const headers = { accept: 'text/event-stream', ...(id && { 'last-event-id': id }) };
+  return new Reading(await through.ask(path, { headers }));
+};
+
+async function tokensOf(through: TestGateway, name: string): Promise<number[]> {
+  const locks = await jsonOf<{ lock: string; holders: { token: number }[] }[]>(through.ask('/locks'));
+  return locks.find(({ lock }) => lock === name)?.holders.map(({ token }) => token) ?? [];
+}
+
+/** Opens a stream on a connection that the test can close, and waits for the lock. */
+async function hold(through: TestGateway, lock: string, lease: string): Promise<Socket> {
+  const socket = connectTo(through).setEncoding('utf8');
+  socket.write(`POST /v1/locks/${lock}?lease=${lease}&ttl=1h HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+  for await (const part of socket.iterator({ destroyOnReturn: false })) if (part.includes('"token"')) break;
+  return socket;
+}
+
+const streamsEnded = (through: TestGateway): Promise<unknown> =>
+  eventually(async () => /"streams":0/.test(await (await through.ask('/status')).text()), 'the stream ends');
+
+test('a follower of new records that reconnects before its first record misses none', async (t) => {
+  await gateway().ask('/logs/door', { method: 'PUT' });
+  for (const record of ['in an empty log', 'behind a record']) {
+    const first = await events(gateway(), '/logs/door?last=0');
+    const id = /^id: (.*)$/m.exec(await first.until(/^id: .*\n\n/m))?.[1];
+    await first.leave();
+    await gateway().ask('/logs/door', { method: 'POST', body: record });
+    const second = await events(gateway(), '/logs/door?last=0', id);
+    t.is(JSON.parse(/^data: (.*)$/m.exec(await second.until(/^data: .*\n/m))?.[1] ?? '').data, record);
+    await second.leave();
+  }
+});
+
+test('a client that is ahead of the cluster gets a reset for keys, and 404 for a log', async (t) => {
+  await gateway().ask('/kv/ahead', { method: 'PUT', body: '1' });
+  const watcher = await events(gateway(), '/kv?prefix=ahead', '5000');
+  t.regex(await watcher.until(/"value"/), /event: reset\nid: 0\n.*"key":"ahead"/s);
+  await watcher.leave();
+  t.is((await gateway().ask('/logs/file_1?as=events', { headers: { 'last-event-id': '5000' } })).status, 404);
+});
+
+test('events begin while no server responds, and continue when one does', async (t) => {
+  const server = await startServer(t);
+  const own = await startGateway(t, [server.address], { flags: ['--insecure', '--timeout', '500ms'] });
+  await eventually(async () => (await own.ask('/ready')).ok, 'the gateway is ready');
+  await eventually(async () => (await own.ask('/logs/door', { method: 'PUT' })).ok, 'the log is created');
+  server.running.kill('SIGSTOP');
+  const responses = await Promise.all(
+    ['/logs/door?as=events', '/logs/door?as=events&last=1', '/kv?as=events', '/ready'].map((path) =>
+      own.ask(path),
+    ),
+  );
+  server.running.kill('SIGCONT');
+  t.is(responses.pop()?.status, 503);
+  const body = '[{"put":"k","value":"open"},{"append":"door","data":"open"}]';
+  await eventually(async () => (await own.ask('/writes', { method: 'POST', body })).ok, 'a write succeeds');
+  for (const response of responses) {
+    t.is(response.headers.get('content-type'), 'text/event-stream; charset=utf-8');
+    t.regex(await new Reading(response).until(/"open"/), /^retry/);
+  }
+});
+
+test('a refused stream leaves its lease alone, and a lost lock is not taken again', async (t) => {
+  const lease = '1a'.repeat(16);
+  const socket = await hold(gateway(), 'mine', lease);
+  const [token] = await tokensOf(gateway(), 'mine');
+  const post = (path: string) => jsonOf(gateway().ask(path, { method: 'POST' }));
+  t.like(await post(`/locks/other?lease=${lease}`), { status: 400, reason: 'lease-of-another-lock' });
+  t.like(await post(`/locks/mine?lease=${'2b'.repeat(16)}&wait=0s`), { status: 409 });
+  t.like(await post(`/leases/${lease}?token=${token}`), { token });
+  t.like(await post(`/leases/${lease}?token=999999`), { status: 409, reason: 'lease-ended' });
+  socket.destroy();
+  await eventually(async () => (await tokensOf(gateway(), 'mine')).length === 0, 'the lease is released');
+  t.like(await post(`/locks/mine?lease=${lease}`), { status: 409, reason: 'lease-ended' });
+});
+
+test('a closed connection releases its lease, unless the client has moved to another gateway', async (t) => {
+  const server = await startServer(t);
+  const [one, two] = await Promise.all([
+    startGateway(t, [server.address]),
+    startGateway(t, [server.address]),
+  ]);
+  const renew = (lease: string) => two.ask(`/leases/${lease}`, { method: 'POST' });
+  const [stalled, moved, left] = ['3c'.repeat(16), '4d'.repeat(16), '5e'.repeat(16)];
+
+  const old = await hold(one, 'moved', moved);
+  await hold(two, 'moved', moved);
+  old.destroy();
+  await streamsEnded(one);
+
+  const socket = await hold(one, 'stalled', stalled);
+  one.running.kill('SIGSTOP');
+  socket.destroy();
+  // A stream's second line comes after a second, which makes this a stall.
+  await new Reading(await two.ask('/locks/clock', { method: 'POST' })).until(/"held"\}/);
+  await renew(stalled);
+  one.running.kill('SIGCONT');
+  await streamsEnded(one);
+
+  const last = await hold(two, 'left', left);
+  await renew(left);
+  last.destroy();
+  await eventually(async () => (await tokensOf(two, 'left')).length === 0, 'the lease is released');
+  t.deepEqual([(await renew(moved)).status, (await renew(stalled)).status], [200, 200]);
+});
+
+test('bramble.py of release f2b6ee89 learns that a broken connection has cost it the lock', async (t) => {
+  const folder = temporaryFolder(t);
+  const source = execFileSync('git', ['show', 'f2b6ee89:agent/gateway/bramble.py'], {
+    cwd: import.meta.dirname,
+  });
+  writeFileSync(join(folder, 'bramble.py'), source);
+  let hasRoom: Promise<unknown> = Promise.resolve();
+  const sockets: Socket[] = [];
+  const proxy = createServer(async (near) => {
+    near.on('error', () => {});
+    await hasRoom;
+    const far = connectTo(gateway());
+    sockets.push(near, far);
+    near.pipe(far).pipe(near);
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => void proxy.close());
+  await once(proxy, 'listening');
+  // The lease lasts for an hour, so only the gateway can report the loss.
+  const program = `
+lock = client.lock("oven", ttl=3600).__enter__()
+print("held")
+while not lock.lost:
+    time.sleep(0.01)
+print(lock._loss["reason"])
+`;
+  const urls = [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`];
+  const python = startPython(t, folder, program, { urls });
+  await python.line(/held/);
+  hasRoom = eventually(async () => (await tokensOf(gateway(), 'oven')).length === 0, 'the lease is released');
+  for (const socket of sockets) socket.destroy();
+  t.is((await python.ended).stdout.toString(), 'held\nlease-ended\n');
+});
+
+test('watchers that stay connected while the cluster is replaced get a reset', async (t) => {
+  const server = await startServer(t);
+  const own = await startGateway(t, [server.address]);
+  const put = (key: string) => own.ask(`/kv/${key}`, { method: 'PUT', body: '1' });
+  await put('old/1');
+  const watchers = await Promise.all([events(own, '/kv'), events(own, '/kv')]);
+  for (const key of ['old/2', 'old/3']) {
+    await put(key);
+    await Promise.all(watchers.map((watcher) => watcher.until(new RegExp(key))));
+  }
+  await server.kill();
+  await startServer(t, { listen: server.address });
+  await eventually(async () => (await put('new')).ok, 'the new cluster takes a write');
+  for (const watcher of watchers)
+    t.regex(await watcher.until(/"new"/), /old\/3.*event: reset\nid: 0\n.*"new"/s);
+});

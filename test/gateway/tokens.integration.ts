@@ -1,0 +1,89 @@
+// API tokens over their life: what they reveal, and what their revocation ends.
+
+import { chmodSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { jsonOf, Reading, startGateway } from '../support/gateways.ts';
+import { bramble, eventually, startServer, temporaryFolder } from '../support/processes.ts';
+
+async function withTokens(t: ExecutionContext, made: readonly (readonly string[])[], flags: string[] = []) {
+  const file = join(temporaryFolder(t), 'tokens.json');
+  const command = (...args: string[]) => bramble(t, ['gateway', 'token', ...args, '--tokens', file]);
+  const [server, ...printed] = await Promise.all([startServer(t), ...made.map((args) => command(...args))]);
+  const gateway = await startGateway(t, [server.address], {
+    flags: ['--insecure', '--tokens', file, ...flags],
+  });
+  const secrets = printed.map(({ stdout }) => stdout.toString().trim());
+  const as =
+    (at: number) =>
+    (method: string, path: string, body: string | null = null, headers = {}) =>
+      gateway.ask(path, { method, body, headers: { authorization: `Bearer ${secrets[at]}`, ...headers } });
+  return { file, command, gateway, secrets, as };
+}
+
+test('revoking a token ends its streams and renewals, also if it is the last one', async (t) => {
+  const { file, command, secrets, as } = await withTokens(t, [['guest', '--prefixes', 'g'], ['owner']]);
+  const [guest, owner] = [as(0), as(1)];
+  const listed = (await command('list')).stdout.toString();
+  t.regex(listed, /^guest +read,write +g$/m);
+  t.false(secrets.some((secret) => listed.includes(secret)));
+  const lease = 'a'.repeat(32);
+  const open = async (response: Promise<Response>, pattern: RegExp): Promise<Reading> => {
+    const reading = new Reading(await response);
+    await reading.until(pattern);
+    return reading;
+  };
+  const watcher = await open(guest('GET', '/kv?prefix=g&as=events'), /reset/);
+  const held = await open(guest('POST', '/locks/g1'), /token/);
+  const leased = await open(guest('POST', `/locks/g2?lease=${lease}&ttl=3s`), /token/);
+  const others = await open(owner('GET', '/kv?as=events'), /reset/);
+
+  chmodSync(file, 0o640);
+  t.is((await command('revoke', 'guest')).code, 0);
+  t.is(statSync(file).mode & 0o777, 0o640);
+  await t.throwsAsync(watcher.until(/never/));
+  t.regex(await held.until(/"problem".*\n/), /"state":"lost".*"token-unknown"/);
+  t.regex(await leased.until(/"problem".*\n/), /"state":"refused".*"token-unknown"/);
+  t.is((await guest('POST', `/leases/${lease}`)).status, 401);
+  await eventually(
+    async () => (await jsonOf<[]>(owner('GET', '/locks'))).length === 0,
+    'both locks are free',
+  );
+  await owner('PUT', '/kv/later', '1');
+  await others.until(/later/);
+
+  t.is((await command('revoke', 'guest')).code, 1);
+  await command('revoke', 'owner');
+  await t.throwsAsync(others.until(/never/));
+  t.is((await owner('GET', '/kv')).status, 401);
+});
+
+test('a token that may only write reads no values, and an allowed origin sees every response', async (t) => {
+  const origin = 'https://app.example';
+  const { gateway, as } = await withTokens(
+    t,
+    [['sensor', '--may', 'write']],
+    ['--allow-origin', `${origin}/`],
+  );
+  const sensor = as(0);
+  await sensor('PUT', '/kv/pin', '4711');
+  t.like(await jsonOf(sensor('POST', '/kv/pin?add=0')), { value: null });
+  t.deepEqual(await jsonOf(sensor('POST', '/writes', '[{"add":"pin","by":0}]')), { results: [null] });
+  t.is((await sensor('POST', '/writes', '[{"cas":"pin","expect":"4711","value":"4711"}]')).status, 403);
+  t.is((await sensor('POST', `/kv/pin?add=${2 ** 52}`)).status, 403);
+  t.is((await sensor('PUT', '/kv/a', '1', { 'idempotency-key': 'k'.repeat(255) })).status, 200);
+
+  const asked = {
+    origin,
+    'access-control-request-method': 'PUT',
+    'access-control-request-headers': 'if-match',
+  };
+  const preflight = await gateway.ask('/kv/a', { method: 'OPTIONS', headers: asked });
+  t.deepEqual([preflight.status, preflight.headers.get('access-control-allow-headers')], [204, 'if-match']);
+  const refused = await gateway.ask('/kv/a', { headers: { origin } });
+  t.regex(refused.headers.get('www-authenticate') ?? '', /^Basic realm=.*Bearer/);
+  for (const { headers } of [preflight, refused, await sensor('PUT', '/kv/a', '1', { origin })])
+    t.is(headers.get('access-control-allow-origin'), origin);
+  const foreign = await sensor('PUT', '/kv/a', '1', { origin: `${origin}.org` });
+  t.deepEqual([foreign.status, foreign.headers.get('access-control-allow-origin')], [403, null]);
+});

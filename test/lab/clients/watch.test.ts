@@ -1,0 +1,58 @@
+// How the watcher learns from each server's own status which server leads and which is silent.
+
+import test from 'ava';
+import type { ServerStatus } from '#core/index.ts';
+import { Watcher } from '../../../lab/clients/watch.ts';
+
+function status(node: string, leader: string | null, term: number): ServerStatus {
+  return {
+    node,
+    leader,
+    term,
+    version: '',
+    cluster: 'bramble',
+    clusterId: '',
+    members: [],
+    health: 'ok',
+    insecure: false,
+    uptimeMs: 0,
+    metrics: [],
+  };
+}
+
+function watched(): { watcher: Watcher; told: string[] } {
+  const told: string[] = [];
+  return { told, watcher: new Watcher((_event, text) => told.push(text)) };
+}
+
+test('Watcher: the newest term decides, whatever a cut-off leader still believes', (t) => {
+  const { watcher, told } = watched();
+  watcher.see('a', status('n1', 'n1', 2), 0);
+  watcher.see('b', status('n2', 'n2', 3), 0);
+  watcher.see('a', status('n1', 'n1', 2), 1);
+  t.is(watcher.leader, 'n2');
+  t.deepEqual(told, ['n1 leads, term 2', 'n2 leads, term 3']);
+});
+
+test('Watcher: reports once that a server is silent, and once that it is back', (t) => {
+  const { watcher, told } = watched();
+  watcher.see('a', null, 0);
+  watcher.see('a', status('n1', null, 1), 1);
+  watcher.see('a', null, 2);
+  watcher.see('a', null, 3);
+  watcher.see('a', status('n1', null, 1), 4);
+  t.deepEqual(told, ['n1 is silent', 'n1 is back']);
+});
+
+test('Watcher: waits for a server until it answers a recent request and follows the leader', (t) => {
+  const { watcher } = watched();
+  watcher.see('a', status('n1', 'n1', 2), 10);
+  watcher.see('b', status('n2', 'n1', 2), 10);
+  t.deepEqual(watcher.awaited(10), []);
+  t.deepEqual(watcher.awaited(11), ['n1', 'n2']);
+  watcher.see('b', status('n2', null, 2), 20);
+  watcher.see('a', status('n1', 'n1', 2), 20);
+  t.deepEqual(watcher.awaited(11), ['n2']);
+  watcher.see('b', null, 30);
+  t.deepEqual(watcher.awaited(11), ['n2']);
+});

@@ -1,0 +1,171 @@
+// The lab's verdict: when it is due, what it says, and how the history stays complete while clients work.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import test from 'ava';
+import { HistoryReader, judge } from '#sim/index.ts';
+import type { NodeView } from '../../../agent/api.ts';
+import { History } from '../../../lab/clients/history.ts';
+import { Audit, type Judgement, judgeSoFar } from '../../../lab/interactive/audit.ts';
+import { clusterView, faultView } from '../../support/cluster-view.ts';
+import { temporaryFolder } from '../../support/processes.ts';
+
+const CALM = clusterView();
+const HURT = clusterView({ faults: [faultView()] });
+
+function audited(...verdicts: readonly Judgement['verdict'][]): { audit: Audit; said: string[] } {
+  const left = [...verdicts];
+  const said: string[] = [];
+  const next = async (): Promise<Judgement> => ({ verdict: left.shift()!, operations: 7, why: ['Why.'] });
+  return { said, audit: new Audit(next, ({ verdict }) => void said.push(verdict)) };
+}
+
+test('Audit: judges once, shortly after the last fault ends, and never before the first fault', async (t) => {
+  const { audit, said } = audited('linearizable');
+  audit.see(CALM, false, 60_000);
+  await audit.turn();
+  t.deepEqual(said, []);
+  audit.see(HURT, false, 61_000);
+  t.like(audit.report('clients'), { state: 'running' });
+  await audit.turn();
+  t.deepEqual(said, [], 'however late it is, nobody has seen its end');
+  audit.see(clusterView({ leader: null }), false, 62_000);
+  audit.see(CALM, false, 63_000);
+  await audit.turn();
+  t.deepEqual(said, [], 'nobody led a moment ago');
+  audit.see(CALM, false, 65_000);
+  await audit.turn();
+  await audit.turn();
+  t.deepEqual(said, ['linearizable']);
+  t.like(audit.report('clients'), { state: 'passed', violations: 0 });
+  audit.see(HURT, false, 66_000);
+  t.like(audit.report('clients'), { state: 'running' }, 'of this one nothing is known yet');
+});
+
+test('Audit: also judges once after a server was killed by hand', async (t) => {
+  const { audit, said } = audited('linearizable', 'linearizable');
+  const [n1, n2, n3] = CALM.nodes as [NodeView, NodeView, NodeView];
+  const nodes = [n1, n2, { ...n3, role: 'unknown' } as const];
+  audit.see(clusterView({ leader: null, nodes }), false, 0);
+  audit.see(clusterView({ nodes }), false, 500);
+  audit.see(CALM, false, 1_000);
+  audit.see(CALM, false, 10_000);
+  await audit.turn();
+  t.deepEqual(said, [], 'a cluster that begins is no news');
+  for (const atMs of [11_000, 12_000, 13_000, 14_000]) {
+    audit.see(clusterView({ nodes }), false, atMs);
+    await audit.turn();
+  }
+  t.deepEqual(said, ['linearizable'], 'it need not come back');
+  audit.see(clusterView({ nodes, leader: 'n2' }), false, 20_000);
+  audit.see(clusterView({ nodes, leader: 'n2' }), false, 22_000);
+  await audit.turn();
+  t.is(said.length, 2);
+});
+
+test('Audit: reports a violation only if a second check finds it too, and then stays failed', async (t) => {
+  const doubt = audited('not-linearizable', 'linearizable');
+  const harm = audited('not-linearizable', 'not-linearizable');
+  for (const { audit } of [doubt, harm]) {
+    audit.see(HURT, false, 0);
+    audit.see(CALM, false, 2_000);
+    await audit.turn();
+    audit.see(HURT, false, 3_000);
+  }
+  t.deepEqual([doubt.said, harm.said], [['linearizable'], ['not-linearizable']]);
+  t.like(harm.audit.report('clients'), { state: 'failed', violations: 1 });
+});
+
+test('Audit: waits while there is no leader and while a scenario runs', async (t) => {
+  const leaderless = clusterView({ leader: null });
+  for (const [view, isElsewhere] of [[leaderless, false] as const, [CALM, true] as const]) {
+    const { audit, said } = audited('linearizable');
+    audit.see(HURT, false, 0);
+    for (const atMs of [1_000, 9_000]) audit.see(view, isElsewhere, atMs);
+    await audit.turn();
+    t.deepEqual(said, []);
+    for (const atMs of [10_000, 12_000]) audit.see(CALM, false, atMs);
+    await audit.turn();
+    t.deepEqual(said, ['linearizable']);
+  }
+});
+
+test('Audit: runs one check at a time; a new leader during a check needs no new one, and a failure is final', async (t) => {
+  const calm = audited('linearizable');
+  const harm = audited('not-linearizable', 'not-linearizable');
+  for (const { audit } of [calm, harm]) {
+    audit.see(HURT, false, 0);
+    audit.see(CALM, false, 2_000);
+  }
+  const judging = [calm.audit.turn(), harm.audit.turn()];
+  calm.audit.see(clusterView({ leader: 'n2' }), false, 3_000);
+  harm.audit.see(HURT, false, 3_000);
+  harm.audit.see(CALM, false, 5_000);
+  judging.push(harm.audit.turn());
+  await Promise.all(judging);
+  t.is(calm.audit.standing, 'settled');
+  t.is(harm.audit.standing, 'failed');
+  await harm.audit.turn();
+  t.deepEqual(harm.said, ['not-linearizable'], 'nothing that comes later takes it back');
+});
+
+test('judgeSoFar: the verdict is unknown if the checker dies, and there is none if it was stopped', async (t) => {
+  const folder = temporaryFolder(t);
+  const history = new History(join(folder, 'history.jsonl'));
+  const missing = join(folder, 'missing.js');
+  t.like(await judgeSoFar(history, missing, new AbortController().signal), { verdict: 'unknown' });
+  t.is(await judgeSoFar(history, missing, AbortSignal.abort()), null);
+  await history.close();
+});
+
+test('History: soFar includes an unfinished write, so that a read of its value is linearizable', async (t) => {
+  const history = new History(join(temporaryFolder(t), 'history.jsonl'));
+  let answer = (): void => {};
+  const answered = new Promise<void>((resolve) => {
+    answer = resolve;
+  });
+  const put = history.record(
+    { client: 1, op: 'put', key: 'k', arg: 'new' },
+    () => answered,
+    () => null,
+  );
+  await history.record(
+    { client: 2, op: 'get', key: 'k', arg: null },
+    async () => 'new',
+    (value) => value,
+  );
+  const reader = new HistoryReader();
+  for (const line of (await text(history.soFar())).trim().split('\n')) reader.add(line);
+  const steps = judge(reader.finish(), {});
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  t.like(step.value, { verdict: 'linearizable', operations: 2 });
+  const { path } = history;
+  const lines = () =>
+    readFileSync(path, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+  t.like(lines(), [{ op: 'get' }], 'and for those who read the file');
+  t.is(typeof lines()[0].underWaySinceNs, 'string');
+  answer();
+  await put;
+  await history.close();
+  t.deepEqual(
+    lines().map((line) => 'underWaySinceNs' in line),
+    [true, false],
+  );
+});
+
+test('Audit: a lab that ends during a fault still gets a verdict, and a lab without faults gets none', async (t) => {
+  const { audit, said } = audited('linearizable');
+  audit.see(CALM, false, 0);
+  await audit.finish();
+  t.deepEqual(said, []);
+  audit.see(HURT, false, 1_000);
+  await audit.turn();
+  await audit.finish();
+  await audit.finish();
+  t.deepEqual(said, ['linearizable']);
+});

@@ -1,0 +1,68 @@
+// What a server notes about its part in Raft: every step of an election and samples of the rest, up to a limit.
+
+import test from 'ava';
+import type { Role } from '#core/raft/interface.ts';
+import type { RaftBody, RaftMessage } from '#core/raft/messages.ts';
+import { NOTE_GAP_MS, NOTES_MAX, Notebook } from '#core/server/replica/trace-buffer.ts';
+import type { RaftNote } from '#core/wire/raft-trace.ts';
+
+function notebook() {
+  const raft = {
+    role: 'follower' as Role,
+    term: 1,
+    leader: 'n2' as string | null,
+    votedFor: null as string | null,
+  };
+  const book = new Notebook(raft, 0);
+  const all = (): RaftNote[] => {
+    const notes: RaftNote[] = [];
+    for (let page = book.page(0, 0); ; page = book.page(page.next, 0)) {
+      notes.push(...page.notes);
+      if (!page.more) return notes;
+    }
+  };
+  return { raft, book, all };
+}
+
+const from = (node: string, body: RaftBody): RaftMessage => ({
+  from: { node, storageId: 'a' },
+  to: 'n1',
+  term: 1,
+  body,
+});
+const reply = (durableIndex: number): RaftBody => ({ type: 'append-reply', durableIndex });
+
+test('Notebook: notes each vote and each change of state, and nothing if the state stays', (t) => {
+  const { raft, book, all } = notebook();
+  book.look(1);
+  for (const now of [2, 3]) book.note('received', from('n3', { type: 'vote-reply', granted: true }), now);
+  Object.assign(raft, { term: 2, leader: null, votedFor: 'n3/disk' });
+  book.look(4);
+  const vote = { type: 'received', peer: 'n3', message: 'vote-reply', term: 1, first: 1, last: 1 } as const;
+  t.deepEqual(all(), [
+    { type: 'state', atMs: 0, term: 1, role: 'follower', leader: 'n2', votedFor: '' },
+    { ...vote, atMs: 2 },
+    { ...vote, atMs: 3 },
+    { type: 'state', atMs: 4, term: 2, role: 'follower', leader: '', votedFor: 'n3' },
+  ]);
+});
+
+test('Notebook: in a flood of messages it notes one per peer and interval, and the first after a change of state', (t) => {
+  const { raft, book, all } = notebook();
+  for (let now = 0; now < 2 * NOTE_GAP_MS; now += 0.25)
+    for (const peer of ['n2', 'n3']) book.note('received', from(peer, reply(now * 4)), now);
+  raft.term = 2;
+  book.look(2 * NOTE_GAP_MS - 0.1);
+  book.note('received', from('n2', reply(999)), 2 * NOTE_GAP_MS - 0.1);
+  const noted = all().flatMap((note) => (note.type === 'state' ? [] : [`${note.peer} ${note.first}`]));
+  t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
+});
+
+test('Notebook: stays within its limit, tells a late reader that it skipped notes, and keeps a note of the state', (t) => {
+  const { book, all } = notebook();
+  for (let now = 0; now < 3 * NOTES_MAX; now++) book.note('received', from(`n${now}`, reply(1)), now);
+  t.is(all().length, NOTES_MAX);
+  t.true(book.page(0, 0).skipped);
+  t.true(all().some(({ type }) => type === 'state'));
+  t.like(book.page(10 * NOTES_MAX, 7), { notes: [], more: false, nowMs: 7, startedAtMs: 0 });
+});

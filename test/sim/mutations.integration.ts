@@ -1,0 +1,38 @@
+// The quickest few of the planted mistakes; all of them are in mutations.sim.ts.
+
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import test from 'ava';
+import { MISTAKES } from '../../sim/mutations/index.ts';
+import { editsOf } from '../../sim/mutations/mutation.ts';
+import type { Planted } from './mutations/run-mutant.ts';
+
+const run = promisify(execFile);
+const PLANT = fileURLToPath(new URL('mutations/run-mutant.ts', import.meta.url));
+const QUICK = [
+  'no fsync before the acknowledgement',
+  "a deadline counted from the grant's answer",
+  'a token that repeats after a failover',
+];
+
+test('planted: what each mistake replaces stands in its file once', async (t) => {
+  for (const { title, file, from } of MISTAKES.flatMap((one) =>
+    editsOf(one).map((edit) => ({ ...one, ...edit })),
+  )) {
+    const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
+    t.is(source.split(from).length - 1, 1, `${title}: ${from}`);
+  }
+});
+
+for (const title of QUICK) {
+  test.serial(`planted: ${title}`, async (t) => {
+    const number = MISTAKES.findIndex((mistake) => mistake.title === title);
+    const { stdout } = await run(process.execPath, [PLANT, String(number)]);
+    const { found } = JSON.parse(stdout) as Planted;
+    t.truthy(found);
+    t.log(`after ${found?.seeds} seeds: ${found?.failure.slice(0, 200)}`);
+  });
+}

@@ -1,0 +1,11 @@
+// Runs one seed in the simulation that is to find a mistake.
+
+import { runApiSeed } from '#sim/cli/run-api-seed.ts';
+import { runSeed } from '#sim/cli/run-seed.ts';
+import type { Mistake } from '../../../sim/mutations/mutation.ts';
+
+/** Returns what the seed violates, or null. */
+export async function failureOf(seed: number, { isApi = false, kinds }: Mistake): Promise<string | null> {
+  const { failure } = await (isApi ? runApiSeed(seed) : runSeed(seed, { kinds: kinds ?? null }));
+  return failure;
+}

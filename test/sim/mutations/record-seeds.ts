@@ -1,0 +1,23 @@
+// Writes into last-seeds.json which seed finds each planted mistake today:
+//
+//   node test/sim/mutations/record-seeds.ts
+//
+// A change of core may change what a seed does. mutations.sim.ts still passes with an outdated file, but takes longer.
+
+import { writeFileSync } from 'node:fs';
+import process from 'node:process';
+import { MISTAKES } from '../../../sim/mutations/index.ts';
+import { search } from './search.ts';
+
+const seeds = await Promise.all(
+  MISTAKES.map(async (mistake) => {
+    const { title, within } = mistake;
+    const found = await search(mistake);
+    const outcome = found === null ? `none of ${within} seeds finds it` : `seed ${found.seed}`;
+    process.stdout.write(`${title}: ${outcome}\n`);
+    if (found === null) process.exitCode = 1;
+    return [title, found?.seed] as const;
+  }),
+);
+const text = `${JSON.stringify(Object.fromEntries(seeds), null, 2)}\n`;
+writeFileSync(new URL('last-seeds.json', import.meta.url), text);

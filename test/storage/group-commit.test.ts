@@ -1,0 +1,57 @@
+// When the log starts its next batch on a slow disk. The tests move the clock by hand.
+
+import test from 'ava';
+import { Gathering } from '#core/storage/wal/group-commit.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+
+function slowDisk() {
+  const clock = new ManualClock();
+  return { clock, gathering: new Gathering(clock) };
+}
+
+test('Gathering: after a slow sync, a batch waits for the clients just answered, for at most a fifth of the sync time', (t) => {
+  const { clock, gathering } = slowDisk();
+  t.true(gathering.isComplete(1), 'nothing was written before');
+  gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
+  t.false(gathering.isComplete(10));
+  t.true(gathering.isComplete(40));
+  gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
+  clock.advance(2.9);
+  t.false(gathering.isComplete(39));
+  clock.advance(0.1);
+  t.true(gathering.isComplete(39));
+});
+
+test('Gathering: a batch does not wait if there is only one client or the disk is fast', (t) => {
+  const { gathering } = slowDisk();
+  gathering.synced({ written: 1, waiting: 0, syncMs: 15 });
+  t.true(gathering.isComplete(1));
+  gathering.synced({ written: 30, waiting: 10, syncMs: 4 });
+  t.true(gathering.isComplete(10));
+});
+
+test('Gathering: if the clients keep asking too late, fewer and fewer batches wait for them', (t) => {
+  const { clock, gathering } = slowDisk();
+  let waited = 0;
+  for (let batch = 0; batch < 200; batch++) {
+    gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
+    if (gathering.isComplete(10)) continue;
+    waited++;
+    clock.advance(3);
+    t.true(gathering.isComplete(10));
+  }
+  t.true(waited < 10, `${waited} of 200 batches waited`);
+});
+
+test('Gathering.wait: ends when its time is up, or as soon as look is called', async (t) => {
+  const { clock, gathering } = slowDisk();
+  gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
+  const inTime = gathering.wait();
+  clock.advance(3);
+  await inTime;
+  gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
+  const looked = gathering.wait();
+  gathering.look();
+  await looked;
+  t.is(clock.timers, 0);
+});

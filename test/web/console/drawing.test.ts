@@ -1,0 +1,164 @@
+// Where the page places things in its pictures.
+
+import test from 'ava';
+import { inRows, windowFor } from '../../../web/console/lanes.ts';
+import { cellShare, placeOfIndex, stretchOf } from '../../../web/console/log-strip.ts';
+import {
+  dotsAt,
+  dotsFor,
+  LOST_AT,
+  leftOf,
+  ringOf,
+  travelMs,
+  type Words,
+  wayBetween,
+  withRoom,
+  wordsOf,
+} from '../../../web/console/ring.ts';
+import { pleasantStep } from '../../../web/console/scale.ts';
+import { nodeView } from '../../support/cluster-view.ts';
+
+test('leftOf: a line splits the servers into the same two groups, whichever way it was drawn', (t) => {
+  const { centers } = ringOf(600, 5);
+  const down = [
+    { x: 400, y: 0 },
+    { x: 300, y: 400 },
+  ] as const;
+  // The first server is at the top, and the others follow clockwise.
+  t.deepEqual(leftOf(down, centers), [false, true, true, false, false]);
+  t.deepEqual(leftOf([down[1], down[0]], centers), [true, false, false, true, true]);
+});
+
+test('ringOf: uses the given height, and keeps the servers inside it', (t) => {
+  for (const servers of [1, 2, 3, 5, 7, 9]) {
+    const { height, radius, centers } = ringOf(480, servers, 360);
+    t.is(height, 360);
+    t.true(centers.every(({ y }) => y - radius >= 0 && y + radius <= height));
+  }
+});
+
+test('ringOf: one to nine servers fit in the picture without touching, on a phone and on a large screen', (t) => {
+  for (const width of [300, 360, 640, 900]) {
+    for (let servers = 1; servers <= 9; servers += 1) {
+      const { centers, radius, height } = ringOf(width, servers);
+      t.is(centers.length, servers);
+      for (const [at, { x, y }] of centers.entries()) {
+        const where = `server ${at + 1} of ${servers} at ${width}`;
+        t.true(x >= radius && x <= width - radius, `${where}: x ${x}`);
+        t.true(y >= radius && y + radius + 20 <= height, `${where}: y ${y} of ${height}`);
+        for (const other of centers.slice(at + 1)) {
+          t.true(Math.hypot(other.x - x, other.y - y) > 2 * radius, `${where} touches another`);
+        }
+      }
+    }
+  }
+});
+
+test('wordsOf: a server’s label lies inside the picture, and not on a link', (t) => {
+  for (const width of [300, 360, 640, 900]) {
+    for (let servers = 1; servers <= 9; servers += 1) {
+      const ring = ringOf(width, servers);
+      for (const [at, { y }] of ring.centers.entries()) {
+        const baseline = y + wordsOf(ring, at);
+        t.true(baseline >= 10 && baseline <= ring.height, `server ${at + 1} of ${servers} at ${width}`);
+      }
+    }
+    const triangle = ringOf(width, 3);
+    t.true(wordsOf(triangle, 0) < -triangle.radius, 'from the top server links lead down');
+    t.true(wordsOf(triangle, 1) > triangle.radius, 'from the others they lead up');
+  }
+});
+
+test('wayBetween: the two directions of a link run side by side, each on its right', (t) => {
+  const [a, b] = [
+    { x: 0, y: 0 },
+    { x: 100, y: 0 },
+  ];
+  t.deepEqual(wayBetween(a, b, 10, 5), [
+    { x: 10, y: 5 },
+    { x: 90, y: 5 },
+  ]);
+  t.deepEqual(wayBetween(b, a, 10, 5), [
+    { x: 90, y: -5 },
+    { x: 10, y: -5 },
+  ]);
+});
+
+test('dotsAt: dots vanish in proportion to the loss, and a lost dot stays invisible', (t) => {
+  let arrived = 0;
+  let lost = 0;
+  for (let travel = 0; travel < 500; travel += 1) {
+    const [late] = dotsAt(travel + 0.6, 1, 0.2);
+    if (late!.opacity > 0) arrived += 1;
+    else lost += 1;
+  }
+  t.true(lost > 60 && lost < 140, `${lost} of ${arrived + lost} lost`);
+  for (let share = 0; share < 1; share += 0.01) {
+    const [dot] = dotsAt(share, 1, 1);
+    if (dot!.share >= LOST_AT) t.is(dot!.opacity, 0);
+  }
+});
+
+test('dotsFor, travelMs: silence has no dots, more traffic has more, and a slower link is slower', (t) => {
+  t.is(dotsFor(0), 0);
+  t.true(dotsFor(1) < dotsFor(50) && dotsFor(50) <= dotsFor(1e9));
+  t.true(travelMs(0.4) < travelMs(100));
+});
+
+test('stretchOf: shows the newest entries, and as many more as the slowest server lacks', (t) => {
+  const even = stretchOf([nodeView('n1'), nodeView('n2')]);
+  t.deepEqual(even, { from: 52, to: 102, step: 10 });
+  t.is(cellShare(even), 1 / 50);
+  t.is(placeOfIndex(even, 77), 0.5);
+  const young = stretchOf([nodeView('n1', { lastIndex: 4, commitIndex: 3 })]);
+  t.deepEqual([placeOfIndex(young, 0), placeOfIndex(young, 5)], [0, 0.1]);
+  const uneven = stretchOf([nodeView('n1', { lastIndex: 10_000 }), nodeView('n2')]);
+  t.true(uneven.from <= 100 && uneven.to > 10_000);
+  t.is(cellShare(uneven), null);
+});
+
+test('pleasantStep: returns a whole number between the minimum and twice the minimum', (t) => {
+  for (let least = 1; least < 5_000; least += 7) {
+    const step = pleasantStep(least);
+    t.true(Number.isInteger(step) && step >= least && step <= least * 2, `${least}: ${step}`);
+  }
+  t.deepEqual([1, 11, 65, 140].map(pleasantStep), [1, 15, 75, 150]);
+});
+
+test('inRows: overlapping bars get separate rows until the rows run out', (t) => {
+  const bar = (key: string, fromMs: number, toMs: number) => ({ key, text: key, fromMs, toMs });
+  const rows = (max: number): Record<string, number> =>
+    Object.fromEntries(
+      inRows([bar('c', 5, 9), bar('a', 0, 6), bar('b', 1, 4), bar('d', 6, 7)], max).map((one) => [
+        one.bar.key,
+        one.row,
+      ]),
+    );
+  t.deepEqual(rows(4), { a: 0, b: 1, c: 1, d: 0 });
+  t.deepEqual(rows(1), { a: 0, b: 0, c: 0, d: 0 });
+});
+
+test('inRows: bars with negative times, from before the page was opened, need no extra rows', (t) => {
+  const bars = [
+    { key: 'a', text: 'a', fromMs: -90, toMs: -40 },
+    { key: 'b', text: 'b', fromMs: -40, toMs: 10 },
+  ];
+  t.deepEqual(
+    inRows(bars, 4).map(({ row }) => row),
+    [0, 0],
+  );
+});
+
+test('windowFor: grows with the length of the history, up to two minutes', (t) => {
+  t.deepEqual([0, 30_001, 61_000, 9e9].map(windowFor), [30_000, 60_000, 120_000, 120_000]);
+});
+
+test('withRoom: drops a label that would cover an earlier label or a server', (t) => {
+  const words = (line: string, x: number): Words => ({ lines: [line], x, y: 50, anchor: 'middle' });
+  const all = [words('one', 50), words('two', 60), words('three', 200), words('four', 300)];
+  const server = { left: 280, right: 320, top: 30, bottom: 70 };
+  t.deepEqual(
+    withRoom(all, [server]).map(({ lines }) => lines[0]),
+    ['one', 'three'],
+  );
+});

@@ -1,0 +1,132 @@
+// The replay shows only what the servers have noted, in the order in which it happened, and slowly enough to follow.
+
+import test from 'ava';
+import type { Recording } from '../../../../agent/api.ts';
+import { advanced, partOf, shareOf, timeAt } from '../../../../web/console/replay/pace.ts';
+import { type Film, filmOf, flightsWithin, picturedAt } from '../../../../web/console/replay/recording.ts';
+import { faultView } from '../../../support/cluster-view.ts';
+import {
+  FLIGHT_MS,
+  heartbeat,
+  recordedElection,
+  Script,
+  SERVERS,
+  TIMES,
+} from '../../../support/recorded-election.ts';
+
+const film = (recording: Recording = recordedElection()): Film => filmOf(recording, SERVERS)!;
+/** Converts a time on the servers' clock to a time in the film. */
+const filmed = (ms: number): number => ms - TIMES.frozenMs;
+const ASKED_MS = filmed(TIMES.askedMs);
+
+const STORY = [
+  'n2 killed.',
+  'n1 hears no leader, and asks whether the others would vote for it.',
+  'n1 begins term 3, votes for itself, and asks for votes.',
+  'n3 votes for n1 in term 3.',
+  'n4 votes for n1 in term 3.',
+  'n5 learns that term 3 has begun.',
+  'n1 has a majority of the votes, and leads term 3.',
+  ...['n3', 'n4', 'n5'].map((node) => `${node} follows n1 in term 3.`),
+];
+
+test('filmOf: finds the election, tells it in order, and knows each server’s term and vote at any moment', (t) => {
+  const shown = film();
+  t.like(shown.elections, [{ term: 3, leader: 'n1', askedMs: ASKED_MS }]);
+  t.deepEqual(
+    shown.moments.map(({ words }) => words),
+    STORY,
+  );
+  const servers = (ms: number) =>
+    Array.from(
+      picturedAt(shown, ms).servers.values(),
+      ({ state, term, votedFor }) => `${state} ${term} ${votedFor}`,
+    );
+  t.deepEqual(servers(ASKED_MS + 3), ['up 3 n1', 'down 2 n2', 'up 3 n1', 'up 3 n1', 'up 3 ']);
+  t.is(
+    servers(filmed(TIMES.killedMs - 100))[1],
+    'up 2 n2',
+    'its last notes are lost, but the others still heard it',
+  );
+  const flying = flightsWithin(shown.flights, ASKED_MS + 2.1).map(
+    ({ to, words, isLost }) => `${to} ${words} ${isLost}`,
+  );
+  t.deepEqual(
+    flying.sort(),
+    ['n2', 'n3', 'n4', 'n5'].map((to) => `${to} vote for me in term 3! ${to === 'n2'}`),
+  );
+  t.true(shown.flights.every(({ at, until }) => Math.abs(until - at - FLIGHT_MS) < 0.01));
+  t.true(shown.flights.every(({ isLost, at }) => !isLost || at > filmed(TIMES.killedMs)));
+});
+
+test('filmOf: if clocks differ by more than a message takes, an answer still follows its question', (t) => {
+  const errorsMs = [0, 14, -9, 3, -20];
+  const servers = recordedElection().servers.map((server, at) => ({
+    ...server,
+    clockMs: server.clockMs + errorsMs[at]!,
+  }));
+  const shown = film({ servers });
+  const place = (words: string): number => shown.moments.findIndex((moment) => moment.words === words);
+  t.true(place(STORY[2]!) < place(STORY[3]!));
+  t.true(place(STORY[3]!) < place(STORY[6]!));
+  t.true(place(STORY[6]!) < place(STORY[9]!));
+  t.is(shown.flights.length, film().flights.length);
+  t.true(shown.flights.every(({ at, until }) => until > at && until - at < 1));
+});
+
+test('filmOf: a server of an earlier release has no state, but its messages and its victory are known', (t) => {
+  const shown = film({ servers: recordedElection().servers.filter(({ node }) => node !== 'n1') });
+  t.deepEqual(shown.unrecorded, ['n1']);
+  t.is(picturedAt(shown, ASKED_MS).servers.get('n1')?.state, 'unknown');
+  t.like(shown.elections, [{ term: 3, leader: 'n1' }]);
+  t.true(shown.flights.some(({ from, kind }) => from === 'n1' && kind === 'vote'));
+  t.false(
+    shown.flights.some(({ to, isLost }) => to === 'n1' && isLost),
+    'no server knows that',
+  );
+  t.is(filmOf({ servers: [] }, SERVERS), null);
+});
+
+test('filmOf: a message is lost only if its receiver would have noted it', (t) => {
+  const script = new Script();
+  script.send(100, 'n2>n1', 2, heartbeat(1), 45);
+  // The next heartbeat arrives during the gap in the notes that follows the first one.
+  script.send(150, 'n2>n1', 2, heartbeat(2));
+  script.tape('n1').observe([faultView({ direction: 'in' })], 190);
+  script.send(200, 'n2>n1', 2, heartbeat(3), null);
+  script.tape('n1').observe([], 240);
+  script.send(250, 'n2>n1', 2, heartbeat(4));
+  const shown = film(script.recording());
+  t.deepEqual(
+    shown.flights.map(({ at, isLost }) => [at, isLost]),
+    [
+      [filmed(100), false],
+      [filmed(200), true],
+      [filmed(250), false],
+    ],
+  );
+  t.deepEqual(
+    [180, 200, 250].map((ms) => [...picturedAt(shown, filmed(ms)).cuts]),
+    [[], ['n2>n1'], []],
+  );
+});
+
+test('advanced: slow play shows each vote for more than a second, and still comes to an end', (t) => {
+  const shown = film();
+  const { steps } = partOf(shown, shown.elections[0]!);
+  const seenMs = new Map(shown.flights.filter(({ kind }) => kind === 'vote').map((flight) => [flight, 0]));
+  let watchedMs = 0;
+  for (let ms = steps[0]!; ms < steps.at(-1)!; ms = advanced(shown.flights, ms, 20), watchedMs += 20)
+    for (const flight of flightsWithin([...seenMs.keys()], ms)) seenMs.set(flight, seenMs.get(flight)! + 20);
+  t.true(Math.min(...seenMs.values()) > 1_000);
+  t.true(watchedMs < 30_000, `${watchedMs} ms`);
+});
+
+test('partOf: stepping through an election shows each vote in flight, and the slider can reach each step', (t) => {
+  const shown = film();
+  const part = partOf(shown, shown.elections[0]!);
+  const seen = new Set(part.steps.flatMap((ms) => flightsWithin(shown.flights, ms)));
+  t.true(shown.flights.every((flight) => flight.kind !== 'vote' || seen.has(flight)));
+  t.true(part.steps.every((ms) => Math.abs(timeAt(part, shareOf(part, ms)) - ms) < 1e-6));
+  t.true(part.steps[0]! < filmed(TIMES.killedMs));
+});

@@ -1,0 +1,108 @@
+// Serves the console's page from a fake agent, for states that a real cluster rarely shows.
+
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { ClusterView, Happening, Recording } from '../../../agent/api.ts';
+import { consolePage } from '../../../agent/pages/console.ts';
+import type { Teardown } from '../../support/processes.ts';
+
+export interface Stand {
+  readonly address: string;
+  /** What the page asked the agent to change: `POST /api/faults {…}`. */
+  readonly asked: readonly string[];
+  show(view: ClusterView): void;
+  tell(...happenings: readonly Happening[]): void;
+  /** Stops listening at the address. */
+  stop(): void;
+  /** Listens there again. */
+  again(): Promise<void>;
+}
+
+export interface StandOptions {
+  readonly view: ClusterView;
+  readonly happenings?: readonly Happening[];
+  readonly recording?: Recording;
+  /** The command that starts the lab again. */
+  readonly lab?: string;
+  /** Answers a request for a change. By default every change succeeds. */
+  readonly answer?: (method: string, path: string, body: unknown) => { status: number; body: unknown };
+}
+
+const done: NonNullable<StandOptions['answer']> = (_, __, body) => ({ status: 201, body: body ?? {} });
+
+export async function standConsole(t: Teardown, options: StandOptions): Promise<Stand> {
+  const { lab, answer = done } = options;
+  const readers = new Set<ServerResponse>();
+  const asked: string[] = [];
+  const told = [...(options.happenings ?? [])];
+  let { view } = options;
+  const began = performance.now();
+  const viewEvent = (): string => {
+    const clockMs = Math.round(performance.now() - began);
+    return `event: view\ndata: ${JSON.stringify({ clockMs, ...view })}\n\n`;
+  };
+  const happeningEvent = (one: Happening): string =>
+    `event: happening\nid: ${one.id}\ndata: ${JSON.stringify(one)}\n\n`;
+  const follow = (response: ServerResponse): void => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' });
+    response.write('retry: 200\n\n');
+    if (lab !== undefined) response.write(`event: lab\ndata: ${JSON.stringify({ again: lab })}\n\n`);
+    response.write(viewEvent() + told.map(happeningEvent).join(''));
+    readers.add(response);
+    response.on('close', () => readers.delete(response));
+  };
+  const change = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    if (request.headers.authorization === undefined) {
+      response.writeHead(401, { 'www-authenticate': 'Bearer, Bramble nonce="once"' }).end();
+      return;
+    }
+    const text = Buffer.concat(await request.toArray()).toString();
+    asked.push(`${request.method} ${request.url} ${text}`.trim());
+    const { status, body } = answer(request.method!, request.url!, text === '' ? null : JSON.parse(text));
+    response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+  };
+  const server = createServer((request, response) => {
+    if (request.method !== 'GET') return void change(request, response);
+    if (request.url === '/api/recording')
+      return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
+    if (request.url !== '/') return follow(response);
+    const page = consolePage();
+    response.writeHead(200, page.headers).end(page.body);
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const sendView = (): void => readers.forEach((reader) => void reader.write(viewEvent()));
+  const beat = setInterval(sendView, 1_000);
+  const stop = (): void => {
+    server.close();
+    server.closeAllConnections();
+  };
+  t.teardown(() => {
+    clearInterval(beat);
+    stop();
+  });
+  return {
+    address: `http://127.0.0.1:${port}/`,
+    asked,
+    show(next) {
+      view = next;
+      sendView();
+    },
+    tell(...happenings) {
+      told.push(...happenings);
+      for (const reader of readers) reader.write(happenings.map(happeningEvent).join(''));
+    },
+    stop,
+    async again() {
+      server.listen(port, '127.0.0.1');
+      await once(server, 'listening');
+    },
+  };
+}
+
+/** Resolves to the page's address. */
+export async function serveConsole(t: Teardown, view: ClusterView): Promise<string> {
+  return (await standConsole(t, { view })).address;
+}

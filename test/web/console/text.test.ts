@@ -1,0 +1,162 @@
+// The page's wording for figures, faults and the state of the cluster.
+
+import test from 'ava';
+import type { FaultKind } from '../../../agent/api.ts';
+import { faultWords } from '../../../agent/faults/describe.ts';
+import { conflict } from '../../../agent/faults/plan/combine.ts';
+import { detailsOf } from '../../../web/console/details.ts';
+import {
+  actsOn,
+  gravestFirst,
+  LINK_FAULTS,
+  orderOf,
+  SERVER_FAULTS,
+  withoutIds,
+} from '../../../web/console/fault-kinds.ts';
+import { ago, count, countdown, counted, percent, span, unbroken } from '../../../web/console/format.ts';
+import { summarize, withoutLocks } from '../../../web/console/summary.ts';
+import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
+
+/** Replaces non-breaking spaces with plain ones. */
+const plain = (text: string): string => text.replaceAll('\u00a0', ' ');
+
+test('format: picks the unit that keeps a figure short, and joins the two with a non-breaking space', (t) => {
+  t.is(span(42), '42\u00a0ms');
+  t.is(unbroken('n1 → n2 delayed by 40 ± 5 ms'), 'n1 → n2 delayed by 40 ± 5\u00a0ms');
+  t.deepEqual(
+    [0.38, 9.99, 42.4, 999.6, 1_900, 12_300, 130_000, 7_200_000].map((ms) => plain(span(ms))),
+    ['0.4 ms', '10 ms', '42 ms', '1.0 s', '1.9 s', '12 s', '2 min', '2 h'],
+  );
+  t.deepEqual(
+    [0, 0.004, 0.2, 1].map((share) => plain(percent(share))),
+    ['0 %', '< 1 %', '20 %', '100 %'],
+  );
+  t.deepEqual(
+    [count(12_345), counted(1, 'server'), counted(3, 'server')],
+    ['12,345', '1 server', '3 servers'],
+  );
+  t.deepEqual([ago(200), plain(ago(4_000))], ['just now', '4 s ago']);
+});
+
+test('countdown: shows 0 only when the time is over', (t) => {
+  t.deepEqual(
+    [61_000, 1, 0, -500, 125_000].map((ms) => plain(countdown(ms))),
+    ['61 s', '1 s', '0 s', '0 s', '2:05 min'],
+  );
+});
+
+test('faultWords, orderOf: every kind of fault has words of its own', (t) => {
+  const faults = [
+    ...LINK_FAULTS.map(({ kind, amount }) =>
+      faultView({ kind, ...(amount && { [amount.field]: amount.preset }) }),
+    ),
+    ...SERVER_FAULTS.map(({ kind, amount }) =>
+      faultView({ kind, peer: null, ...(amount && { [amount.field]: amount.preset }) }),
+    ),
+  ];
+  t.is(new Set(faults.map(faultWords)).size, faults.length);
+  t.is(new Set(faults.map(orderOf)).size, faults.length);
+  t.is(orderOf(faultView({ direction: 'out' })), 'Cut n1 → n2');
+  t.is(orderOf(faultView({ peer: null })), 'Cut n1 off');
+  t.is(orderOf(faultView({ peer: null, direction: 'in' })), 'Cut all → n1');
+  t.is(plain(orderOf(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Lose 20 % on n2 → n1');
+});
+
+test('actsOn: a fault’s direction is relative to its node, and a fault without a peer affects all its links', (t) => {
+  const ways = (fault: Parameters<typeof faultView>[0]): string[] =>
+    ['n1 n2', 'n2 n1', 'n1 n3', 'n2 n3'].filter((way) => {
+      const [from, to] = way.split(' ') as [string, string];
+      return actsOn(faultView(fault), from, to);
+    });
+  t.deepEqual(ways({ direction: 'both' }), ['n1 n2', 'n2 n1']);
+  t.deepEqual(ways({ direction: 'out' }), ['n1 n2']);
+  t.deepEqual(ways({ direction: 'in' }), ['n2 n1']);
+  t.deepEqual(ways({ direction: 'out', peer: null }), ['n1 n2', 'n1 n3']);
+  t.deepEqual(ways({ kind: 'pause' }), []);
+});
+
+test('summarize: names the leader, or says why there is none', (t) => {
+  const told = (...changes: Parameters<typeof clusterView>): string => {
+    const { tone, headline, details } = summarize(clusterView(...changes));
+    return plain(`${tone}: ${headline}. ${details}`);
+  };
+  t.is(told(), 'good: n1 leads. all 3 servers are well · term 3 · 100 entries committed');
+  const silent = nodeView('n3', { heardMsAgo: 12_000 });
+  t.is(
+    told({ nodes: [nodeView('n1'), nodeView('n2'), silent] }),
+    'warning: n1 leads. n3: last heard 12 s ago · term 3 · 100 entries committed',
+  );
+  t.is(told({ leader: null }), 'bad: No leader. The servers are choosing one');
+  t.is(
+    told({ leader: null, nodes: [nodeView('n1'), { ...silent, id: 'n2' }, silent] }),
+    'bad: No majority. 1 of 3 servers answers; it takes 2 to go on',
+  );
+  const cutOff = (node: string) => faultView({ id: node, node, peer: null });
+  t.is(
+    told({ leader: null, faults: [cutOff('n2'), cutOff('n3')] }),
+    'bad: No majority. No 2 of 3 servers hear each other; it takes 2 to go on',
+    'though all of them answer',
+  );
+  t.regex(told({ leader: null, faults: [cutOff('n2')] }), /^bad: No leader/);
+  const unknown = { agent: null, role: 'unknown', heardMsAgo: null } as const;
+  t.is(
+    told({ leader: null, nodes: [nodeView('n1'), nodeView('n2', unknown), nodeView('n3', unknown)] }),
+    'bad: No leader. The servers are choosing one, or too few of them answer',
+    'one agent alone cannot tell',
+  );
+  const stranger = nodeView('n1', { voter: false, role: 'unknown', heardMsAgo: null });
+  t.regex(told({ leader: null, nodes: [stranger] }), /^bad: No server answers/);
+  t.regex(told({ faults: [faultView({ kind: 'pause', node: 'n2', peer: null })] }), /n2: paused/);
+  const killed = faultView({ kind: 'kill', node: 'n1', peer: null });
+  t.regex(told({ faults: [killed] }), /^bad: No leader/, 'though the others have not noticed yet');
+  const others = [nodeView('n2'), nodeView('n3')];
+  t.regex(told({ nodes: [nodeView('n1', { role: 'follower' }), ...others] }), /^bad: No leader/);
+  const full = nodeView('n1', { health: 'disk full: nothing can be written; make room' });
+  t.regex(
+    told({ nodes: [full, ...others], faults: [faultView({ kind: 'full-disk', node: 'n1', peer: null })] }),
+    /n1: disk full ·/,
+  );
+  t.regex(told({ faults: [faultView()] }), /all 3 servers answer · 1 fault in force · term 3/);
+});
+
+test('summarize: a server that is cut off hears no leader, though there is one', (t) => {
+  const nodes = [nodeView('n1'), nodeView('n2', { role: 'candidate', health: 'no leader' }), nodeView('n3')];
+  const { headline, details } = summarize(clusterView({ nodes }));
+  t.is(headline, 'n1 leads');
+  t.regex(details, /^n2: hears no leader · /);
+});
+
+test('detailsOf: describes each direction of a link in its own sentence', (t) => {
+  const link = { from: 'n1', to: 'n2', roundTripMs: 0.4, loss: 0.2, sentPerSecond: 60, reachable: true };
+  const back = { ...link, from: 'n2', to: 'n1', roundTripMs: null, loss: 0, sentPerSecond: 0 };
+  t.is(
+    plain(detailsOf(clusterView({ links: [link, back] }), { type: 'link', from: 'n1', to: 'n2' })),
+    'n1 → n2: 60 datagrams a second, 20 % lost, round trip 0.4 ms. n2 → n1: hardly anything.',
+  );
+});
+
+test('gravestFirst: puts a cut or a pause before milder faults, even if those came first', (t) => {
+  const kinds = (...all: readonly FaultKind[]) =>
+    gravestFirst(all.map((kind) => faultView({ kind }))).map(({ kind }) => kind);
+  t.deepEqual(kinds('duplicate', 'reorder', 'partition'), ['partition', 'duplicate', 'reorder']);
+  t.deepEqual(kinds('slow-disk', 'pause'), ['pause', 'slow-disk']);
+});
+
+test('withoutIds: a refusal names the conflicting fault in the page’s words instead of by its id', (t) => {
+  const cut = faultView({ id: 'n1-8k2vq' });
+  const refusal = conflict({ ...faultView({ peer: null }), ttlSeconds: 20 }, [cut]) ?? '';
+  t.is(
+    withoutIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
+    'Cannot add partition to n1: there is one already (n1 cut off from n2) on the same way; end it first',
+  );
+});
+
+test('withoutLocks: says that no lock is held only if the leader says so', (t) => {
+  t.is(withoutLocks(clusterView()), 'No lock is held.');
+  t.regex(withoutLocks(clusterView({ leader: null })), /^There is no leader/);
+  const killed = { nodes: [nodeView('n1', { role: 'unknown' })], faults: [faultView({ kind: 'kill' })] };
+  t.regex(withoutLocks(clusterView(killed)), /^There is no leader/, 'as the headline says');
+  for (const changes of [{ agent: null }, { role: 'unknown' }] as const) {
+    t.regex(withoutLocks(clusterView({ nodes: [nodeView('n1', changes)] })), /^Only the agent of n1/);
+  }
+});

@@ -1,0 +1,77 @@
+// The documentation's pictures of the playground: `node test/web/playground/pictures.ts` writes
+// web/playground/screenshots. Look at them before you commit them.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { Browser } from 'playwright-core';
+import { openBrowser, webpOf } from '../../support/browser.ts';
+import { makePlayground, Visitor } from '../../support/playground-page.ts';
+
+const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'playground', 'screenshots');
+const SIZE = { width: 1_280, height: 800 };
+
+interface Picture {
+  readonly name: string;
+  readonly scene: string;
+  readonly colorScheme?: 'light' | 'dark';
+  readonly width?: number;
+  /** How many tasks are done before the picture, if not all. */
+  readonly tasks?: number;
+  /** The moment to show: so long after the newest line of “What happened” that has these words. */
+  readonly after?: readonly [words: string, ms: number];
+  /** An entry to choose in the logs. */
+  readonly entry?: string;
+}
+
+const VOTES: Omit<Picture, 'name'> = {
+  scene: 'election',
+  tasks: 2,
+  after: ['asks for votes', 14],
+};
+const PICTURES: readonly Picture[] = [
+  { name: 'light', ...VOTES },
+  { name: 'dark', ...VOTES, colorScheme: 'dark' },
+  { name: 'late-holder', scene: 'late-holder' },
+  {
+    name: 'no-fsync',
+    scene: 'no-fsync',
+    tasks: 1,
+    after: ['x is A1', 0.1],
+    entry: 'write x = A1',
+  },
+  {
+    name: 'tablet',
+    scene: 'partition',
+    width: 800,
+    tasks: 2,
+    after: ['asks for votes', 10],
+  },
+];
+
+async function take(browser: Browser, address: string, picture: Picture): Promise<void> {
+  const { name, scene, tasks, after, entry, width = SIZE.width, colorScheme = 'light' } = picture;
+  const height = width < SIZE.width ? SIZE.width : SIZE.height;
+  const visitor = await Visitor.open(browser, `${address}#scene=${scene}`, { width, height, colorScheme });
+  const { page } = visitor;
+  await visitor.playScene(scene, tasks);
+  if (after !== undefined) {
+    const words = JSON.stringify(after[0]);
+    const moment = `playground.player.record.moments.findLast(({ words }) => words.includes(${words}))`;
+    await page.evaluate(`playground.seek(${moment}.at + ${after[1]})`);
+  }
+  if (entry !== undefined) await page.getByRole('button', { name: entry }).first().click();
+  await page.locator('#speed').selectOption('1/20');
+  await page.waitForTimeout(200);
+  writeFileSync(join(FOLDER, `${name}.webp`), await webpOf(page, { width, height }));
+  await visitor.close();
+}
+
+const undos: (() => Promise<void> | void)[] = [];
+mkdirSync(FOLDER, { recursive: true });
+const browser = await openBrowser({ teardown: (undo) => void undos.push(undo) });
+const address = makePlayground();
+const wanted = process.argv.slice(2);
+for (const picture of PICTURES)
+  if (wanted.length === 0 || wanted.includes(picture.name)) await take(browser, address, picture);
+for (const undo of undos.reverse()) await undo();

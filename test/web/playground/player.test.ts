@@ -1,0 +1,92 @@
+// How the page keeps the time that it shows in step with the time of the worker's cluster.
+
+import test, { type ExecutionContext } from 'ava';
+import { Player, type WorkerPort } from '../../../web/playground/page/player.ts';
+import type { FromWorker, ToWorker } from '../../../web/playground/protocol.ts';
+import type { Intervention } from '../../../web/playground/world/interventions.ts';
+
+/** A worker that answers when the test says so. */
+class Played implements WorkerPort {
+  readonly heard: ToWorker[] = [];
+  onmessage: ((event: { readonly data: FromWorker }) => void) | null = null;
+
+  postMessage(message: ToWorker): void {
+    this.heard.push(message);
+  }
+
+  terminate(): void {}
+
+  /** Answers the first `orders` orders, by default all that it has received. */
+  tell(nowMs: number, interventions: readonly Intervention[] = [], orders = this.heard.length - 1): void {
+    const data = { isThere: true, orders, nowMs, trace: '', end: null, interventions, news: [] };
+    this.onmessage?.({ data });
+  }
+
+  get verbs(): string[] {
+    return this.heard.flatMap((order) => (order.type === 'act' ? order.acts.map(({ verb }) => verb) : []));
+  }
+}
+
+/** A player in real time that shows 1,000 ms, and the workers that it makes. */
+function open(t: ExecutionContext): { player: Player; workers: [Played, ...Played[]] } {
+  const workers: Played[] = [];
+  const setting = { seed: 1, servers: 3, clients: ['A'] };
+  const makeWorker = (): Played => {
+    const worker = new Played();
+    workers.push(worker);
+    return worker;
+  };
+  const player = new Player(makeWorker, { type: 'stage', setting, interventions: [] }, 1_000);
+  t.teardown(() => player.close());
+  workers[0]?.tell(1_000);
+  player.speed = 1;
+  return { player, workers: workers as [Played] };
+}
+
+const KILL = { verb: 'kill', at: 'n1', to: '' } as const;
+const START = { verb: 'start', at: 'n1', to: '' } as const;
+
+test('Player: if the cluster carries out an action later than the page showed, the next action does not undo it', (t) => {
+  const { player, workers } = open(t);
+  player.act(KILL);
+  workers[0].tell(1_200, [{ ...KILL, taken: 9, nowMs: 1_150 }]);
+  t.is(player.timeMs, 1_150);
+  player.act(START);
+  t.is(workers.length, 1, 'no other run takes the place of this one');
+  t.deepEqual(workers[0].verbs, ['kill', 'start']);
+});
+
+test('Player: after a slow frame, a second action does not undo the first', (t) => {
+  const { player, workers } = open(t);
+  player.isPlaying = true;
+  player.frame(100);
+  player.isPlaying = false;
+  player.act(KILL);
+  workers[0].tell(1_160, [], 1);
+  t.false(player.isIdle, 'the kill has no answer yet');
+  player.act(START);
+  t.is(workers.length, 1);
+  t.deepEqual(workers[0].verbs, ['kill', 'start']);
+});
+
+test('Player: actions that a person takes during a replay are carried out after it', (t) => {
+  const { player, workers } = open(t);
+  player.seek(990);
+  player.act(KILL);
+  player.act(START);
+  workers[1]?.tell(990);
+  t.deepEqual(
+    workers.map(({ verbs }) => verbs),
+    [[], ['kill', 'start']],
+  );
+});
+
+test('Player: “Next event” works even while the worker is busy', (t) => {
+  const { player, workers } = open(t);
+  player.act(KILL);
+  player.seekNext('moment');
+  workers[0].tell(1_000.001, [{ ...KILL, taken: 9, nowMs: 1_000.001 }]);
+  t.is(workers[0].heard.at(-1)?.type, 'seek');
+  workers[0].tell(1_300, player.interventions);
+  t.is(player.timeMs, 1_300);
+});

@@ -1,0 +1,51 @@
+// The playground's scenes without a browser: each can be played to its end as its words say, however fast or slow the
+// student and the machine are, and a replay from the seed repeats the run.
+
+import { execFile } from 'node:child_process';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import test from 'ava';
+import { Prng } from '#core/base/prng.ts';
+import { settle } from '#sim/cli/run-seed.ts';
+import { SCENES } from '../../../web/playground/scenes/scenes.ts';
+import { STORIES } from '../../../web/playground/scenes/stories.ts';
+import { formatInterventions, parseInterventions } from '../../../web/playground/world/interventions.ts';
+import { StagePlay } from '../../../web/playground/world/play.ts';
+import { Progress } from '../../../web/playground/world/progress.ts';
+import { Record } from '../../../web/playground/world/record.ts';
+import { simulated } from '../../sim/cluster.ts';
+import { Student } from '../../support/playground.ts';
+import { scale } from '../../support/scale.ts';
+
+const STUDENTS = fileURLToPath(new URL('students.ts', import.meta.url));
+
+for (const scene of STORIES) {
+  test.serial(`${scene.name}: its link repeats the run, with all tasks done`, async (t) => {
+    await simulated(() => {
+      const student = new Student(scene, new Prng(1));
+      student.leapToEnd();
+      student.player.close();
+      const { timeMs, interventions } = student.player;
+
+      const repeated = parseInterventions(formatInterventions(interventions));
+      t.deepEqual(repeated, interventions);
+      const again = new StagePlay(scene.setting, repeated ?? [], settle);
+      while (again.step(timeMs));
+      const record = new Record();
+      record.add(again.take());
+      t.deepEqual(record.glance(timeMs).clients, student.glance.clients);
+      t.deepEqual(record.moments, student.player.record.moments);
+      const progress = new Progress(scene.tasks, record, scene.beginsAtMs);
+      progress.follow();
+      t.is(progress.doneAt.length, scene.tasks.length);
+    });
+  });
+}
+
+for (const { name } of SCENES) {
+  test.serial(`${name}: students can finish it with varied delays, servers and seeds`, async (t) => {
+    const { stdout } = await promisify(execFile)(process.execPath, [STUDENTS, name, `${scale(100)}`]);
+    t.is(stdout, '');
+  });
+}

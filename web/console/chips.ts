@@ -1,0 +1,48 @@
+// Fields of a form whose few options are all visible at once, as chips.
+
+import { html } from '../shared/dom.ts';
+
+export interface Option<Value> {
+  readonly value: Value;
+  readonly label: string;
+}
+
+/** A chip for each server; the pressed ones are on one side. */
+export function sideChoice(
+  ids: readonly string[],
+  together: readonly string[],
+  onChange: (together: readonly string[]) => void,
+): HTMLFieldSetElement {
+  const chips = html('div', { class: 'chips' });
+  for (const id of ids) {
+    const input = html('input', {
+      type: 'checkbox',
+      name: 'side',
+      value: id,
+      checked: together.includes(id),
+    });
+    chips.append(html('label', {}, input, html('span', {}, id)));
+  }
+  chips.addEventListener('change', () => {
+    const pressed = chips.querySelectorAll<HTMLInputElement>('input:checked');
+    onChange([...pressed].map(({ value }) => value));
+  });
+  return html('fieldset', {}, html('legend', {}, 'One side'), chips);
+}
+
+/** Radio buttons for a few options: all are visible at once, and the arrow keys move among them. */
+export function choice<Value extends string | number>(
+  name: string,
+  legend: string,
+  options: readonly Option<Value>[],
+  chosen: Value,
+  onChange: (value: Value) => void,
+): HTMLFieldSetElement {
+  const chips = html('div', { class: 'chips' });
+  for (const { value, label } of options) {
+    const input = html('input', { type: 'radio', name, value, checked: value === chosen });
+    input.addEventListener('change', () => onChange(value));
+    chips.append(html('label', {}, input, html('span', {}, label)));
+  }
+  return html('fieldset', {}, html('legend', {}, legend), chips);
+}

@@ -1,0 +1,117 @@
+// What happened, newest first, in a box of its own that scrolls. Only the rows in sight are in the document, however
+// many there are.
+
+import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
+import { isRepeated, type Row } from './event-rows.ts';
+import { eventWords } from './event-text.ts';
+import { ago, count, longSpan } from './format.ts';
+import type { Frame } from './frame.ts';
+import { type Slice, sliceOf } from './slice.ts';
+
+/** A row's height until it was measured. */
+const ROW_PIXELS = 32;
+
+/** What a person may look for. */
+const CHOICES: Readonly<Record<string, (row: Row) => boolean>> = {
+  Everything: () => true,
+  'Leaders, faults, verdicts': ({ happening }) => !isRepeated(happening),
+  'Refused writes, lost locks': ({ happening: { kind } }) =>
+    kind === 'append-refused' || kind === 'lease-expired',
+};
+
+function timeWords({ firstMs, lastMs, times }: Row, nowMs: number): string {
+  if (times === 1) return ago(nowMs - lastMs);
+  const since = lastMs - firstMs < 2_000 ? '' : ` in ${longSpan(lastMs - firstMs)}`;
+  return `${count(times)} times${since}, ${ago(nowMs - lastMs)}`;
+}
+
+function createChoice(onChange: () => void): () => (row: Row) => boolean {
+  const select = byId<HTMLSelectElement>('which');
+  select.append(...Object.keys(CHOICES).map((name) => html('option', {}, name)));
+  select.addEventListener('change', onChange);
+  return () => CHOICES[select.value]!;
+}
+
+/** The lecture view has room for three rows, and shows the verdict in a place of its own. */
+const isForLecture = ({ happening: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
+
+export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
+  const box = byId('events');
+  const list = byId('happenings');
+  const [above, below] = [html('div'), html('div')];
+  list.before(above);
+  list.after(below);
+  const nothing = html('p', { class: 'note' }, 'Nothing yet.');
+  box.after(nothing);
+  const heights = new Map<string, number>();
+  const keys = new WeakMap<Element, string>();
+  let all: readonly Row[] = [];
+  let rows: readonly Row[] = [];
+  let nowMs = 0;
+  let wasLecture = false;
+  /** The row at the top edge, and how much of it is out of sight. It stays there when newer rows come. */
+  let held: { readonly key: string; readonly hiddenPixels: number } | null = null;
+
+  const measured = new ResizeObserver((entries) => {
+    for (const { target, borderBoxSize } of entries) {
+      const height = borderBoxSize[0]?.blockSize ?? 0;
+      if (height > 0) heights.set(keys.get(target)!, height);
+    }
+  });
+  const show = keyedList<Row, HTMLLIElement>(
+    list,
+    ({ key }) => key,
+    ({ key, happening }) => {
+      const row = html('li', { class: happening.kind }, html('span'), html('time'));
+      keys.set(row, key);
+      measured.observe(row);
+      return row;
+    },
+    (element, row) => {
+      setText(element.firstElementChild!, eventWords(row.happening));
+      setText(element.lastElementChild!, timeWords(row, nowMs));
+    },
+  );
+  const heightOf = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
+  const draw = (): void => {
+    const slice = sliceOf(rows.map(heightOf), box.scrollTop, box.clientHeight);
+    above.style.height = `${slice.above}px`;
+    below.style.height = `${slice.below}px`;
+    show(rows.slice(slice.from, slice.to));
+  };
+  const hold = (): void => {
+    const { top, hidden }: Slice = sliceOf(rows.map(heightOf), box.scrollTop, 0);
+    held = box.scrollTop === 0 ? null : { key: rows[top]?.key ?? '', hiddenPixels: hidden };
+  };
+  box.addEventListener('scroll', () => {
+    hold();
+    draw();
+  });
+  const chosen = createChoice(() => {
+    rows = all.filter(chosen());
+    box.scrollTop = 0;
+    draw();
+  });
+  return ({ history, nowMs: at }) => {
+    nowMs = at;
+    if (isLecture() !== wasLecture) {
+      box.scrollTop = 0;
+      held = null;
+    }
+    if (history.events.rows !== all || isLecture() !== wasLecture) {
+      all = history.events.rows;
+      wasLecture = isLecture();
+      rows = all.filter(wasLecture ? isForLecture : chosen());
+      for (const key of heights.keys()) if (heights.size > 2 * all.length + 100) heights.delete(key);
+      nothing.hidden = (wasLecture ? rows : all).length > 0;
+      const place = rows.findIndex(({ key }) => key === held?.key);
+      if (held !== null && place !== -1) {
+        const before = rows.slice(0, place).reduce((sum, row) => sum + heightOf(row), 0);
+        above.style.height = `${before}px`;
+        box.scrollTop = before + held.hiddenPixels;
+      }
+    }
+    setAttributes(box, { tabindex: box.scrollHeight > box.clientHeight ? 0 : null });
+    draw();
+  };
+}

@@ -1,0 +1,74 @@
+// What a person has chosen so far in the form for faults, the request that follows from it, and its words.
+
+import type { FaultRequest } from '../../agent/api.ts';
+import { faultWords } from '../../agent/faults/describe.ts';
+import { type KindOfFault, LINK_FAULTS, orderOf } from './fault-kinds.ts';
+import { unbroken } from './format.ts';
+import type { Place } from './frame.ts';
+
+export const DURATIONS = [
+  { value: 10, label: '10 s' },
+  { value: 20, label: '20 s' },
+  { value: 60, label: '1 min' },
+  { value: 300, label: '5 min' },
+];
+
+export type Way = 'both' | 'forth' | 'back';
+
+export class FaultDraft {
+  /** All servers of the cluster. */
+  ids: readonly string[] = [];
+  place: Place | null = null;
+  kind: KindOfFault = LINK_FAULTS[0]!;
+  way: Way = 'both';
+  amount = 0;
+  seconds = 20;
+
+  /** Null while no place is chosen. */
+  get request(): FaultRequest | null {
+    const { ids, place: at, kind, way, amount, seconds } = this;
+    if (at === null) return null;
+    if (at.type === 'sides') {
+      const others = ids.filter((id) => !at.together.includes(id));
+      return { kind: 'partition', sides: [at.together, others], ttlSeconds: seconds };
+    }
+    const common = {
+      kind: kind.kind,
+      ttlSeconds: seconds,
+      ...(kind.amount && { [kind.amount.field]: amount }),
+    };
+    if (at.type === 'server') {
+      const direction = way === 'both' ? 'both' : way === 'forth' ? 'out' : 'in';
+      return kind.kind === 'partition'
+        ? { ...common, node: at.node, peer: null, direction }
+        : { ...common, node: at.node };
+    }
+    // The node that sends carries out a fault in one direction.
+    return way === 'back'
+      ? { ...common, node: at.to, peer: at.from, direction: 'out' }
+      : { ...common, node: at.from, peer: at.to, direction: way === 'both' ? 'both' : 'out' };
+  }
+
+  /** What the person must still choose; null if the request is complete. */
+  get lack(): string | null {
+    const { request } = this;
+    if (request === null) return 'Choose where';
+    return request.sides?.some((side) => side.length === 0) ? 'Choose servers for both sides' : null;
+  }
+
+  /** The words of the button: what it will do, or what is still missing. */
+  get words(): string {
+    return this.lack ?? `${orderOf(this.request!)} for ${durationWords(this.seconds)}`;
+  }
+}
+
+function durationWords(seconds: number | undefined): string {
+  return DURATIONS.find(({ value }) => value === seconds)!.label;
+}
+
+/** Stays true for as long as the fault lasts: "n1 killed, for 10 s." */
+export function begunWords(asked: FaultRequest): string {
+  const { sides, node = '' } = asked;
+  const split = sides === undefined ? {} : { split: { id: '', sides } };
+  return `${unbroken(faultWords({ ...asked, node, ...split }))}, for ${durationWords(asked.ttlSeconds)}.`;
+}

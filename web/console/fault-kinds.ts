@@ -1,0 +1,96 @@
+// The faults that a person can inject on this page: their names, their settings, and sentences about them.
+
+import type { FaultKind, FaultRequest, FaultView } from '../../agent/api.ts';
+import { faultWords } from '../../agent/faults/describe.ts';
+import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from '../../core/base/fault-kinds.ts';
+import { measure } from './format.ts';
+
+/** A fault as the page offers it. */
+export interface KindOfFault extends Pick<KindRow, 'label' | 'hint' | 'amount' | 'secondsMax'> {
+  readonly kind: FaultKind;
+}
+
+/** The faults of a link between two servers, the cut first. */
+export const LINK_FAULTS: readonly KindOfFault[] = [
+  { kind: 'partition', ...FAULT_KINDS.partition },
+  ...offers(kindsWhere(({ place }) => place === 'network').filter((kind) => kind !== 'partition')),
+];
+
+/** The faults of one server. To cut it off is one of them. */
+export const SERVER_FAULTS: readonly KindOfFault[] = offers(
+  kindsWhere(({ place }) => place !== 'network'),
+).toSpliced(2, 0, {
+  kind: 'partition',
+  ...FAULT_KINDS.partition,
+  ...FAULT_KINDS.partition.offerForServer,
+});
+
+function offers(kinds: readonly FaultKind[]): KindOfFault[] {
+  return kinds.map((kind) => ({ kind, ...FAULT_KINDS[kind] }));
+}
+
+const UNITS = { delayMs: 'ms', percent: '%', kilobitsPerSecond: 'kbit/s' } as const;
+
+/** A choice on its button: "40 ms", "1 s", "1 Mbit/s". */
+export function choiceWords(field: Amount['field'], value: number): string {
+  if (value < 1_000 || field === 'percent') return `${value} ${UNITS[field]}`;
+  return `${value / 1_000} ${field === 'delayMs' ? 's' : 'Mbit/s'}`;
+}
+
+/** "40 ms", "20 %"; empty if the kind has no amount. */
+export function amountOf(fault: FaultRequest): string {
+  const field = FAULT_KINDS[fault.kind].amount?.field;
+  return field === undefined ? '' : measure(fault[field] ?? 0, UNITS[field]);
+}
+
+/** Whether the fault acts on the way between servers, and not on a server itself. */
+export function isOfNetwork(kind: FaultKind): boolean {
+  return FAULT_KINDS[kind].place === 'network';
+}
+
+/** "n1 → n2" or "n1 ↔ n2"; the second is "all" if the fault acts on the ways to all other servers. */
+function placeOf({ node, peer, direction }: Pick<FaultView, 'node' | 'peer' | 'direction'>): string {
+  const other = peer ?? 'all';
+  if (direction === 'both') return `${node} ↔ ${other}`;
+  return direction === 'out' ? `${node} → ${other}` : `${other} → ${node}`;
+}
+
+/** What a fault does, in two or three words, for a label beside its place. */
+export function effectOf(fault: FaultRequest): string {
+  return FAULT_KINDS[fault.kind].effect(amountOf(fault));
+}
+
+/** The words on a button that injects this fault: "Cut n1 ↔ n2", "Pause n2", "Split n1, n2 from n3". */
+export function orderOf(request: FaultRequest): string {
+  const { sides } = request;
+  if (sides !== undefined) return `Split ${sides.map((side) => side.join(', ')).join(' from ')}`;
+  const fault = { peer: null, direction: 'both', ...request } as FaultView;
+  const isOneWay = fault.direction !== 'both';
+  const place = isOfNetwork(fault.kind) && (fault.peer !== null || isOneWay) ? placeOf(fault) : fault.node;
+  return FAULT_KINDS[fault.kind].order(place, amountOf(fault));
+}
+
+/**
+ * Replaces the ids of faults in an agent's message by the words that stand beside their buttons. The page shows no
+ * ids.
+ */
+export function withoutIds(message: string, faults: readonly FaultView[]): string {
+  return faults.reduce((text, fault) => text.replaceAll(fault.id, faultWords(fault)), message);
+}
+
+/**
+ * Puts cuts, pauses and kills first, for places with room for one fault. While nothing gets through or a server
+ * stands still, the other faults there have no visible effect.
+ */
+export function gravestFirst(faults: readonly FaultView[]): readonly FaultView[] {
+  const stops = ({ kind }: FaultView): boolean => FAULT_KINDS[kind].stopsAll === true;
+  return [...faults.filter(stops), ...faults.filter((fault) => !stops(fault))];
+}
+
+/** Whether a fault acts on what travels from one server to another. */
+export function actsOn(fault: FaultView, from: string, to: string): boolean {
+  if (!isOfNetwork(fault.kind)) return false;
+  const out = fault.node === from && (fault.peer === null || fault.peer === to);
+  const into = fault.node === to && (fault.peer === null || fault.peer === from);
+  return (out && fault.direction !== 'in') || (into && fault.direction !== 'out');
+}

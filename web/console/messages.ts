@@ -1,0 +1,139 @@
+// Dots that move along the links as datagrams do, but slowly enough to be seen. They stop if the user has asked the
+// system for less motion or has pressed the button. While they are out of sight, they cost nothing.
+
+import type { ClusterView } from '../../agent/api.ts';
+import { setText } from '../shared/dom.ts';
+import { actsOn } from './fault-kinds.ts';
+import {
+  type Dot,
+  dotsAt,
+  dotsFor,
+  type Point,
+  pointOn,
+  type Ring,
+  travelMs,
+  WAY_ASIDE,
+  wayBetween,
+} from './ring.ts';
+
+/** About half the frame rate of most screens: smooth enough for dots, at half the cost. */
+const FRAME_MS = 30;
+const DOT_RADIUS = 2.75;
+
+interface Way {
+  readonly ends: [Point, Point];
+  readonly dots: number;
+  readonly loss: number;
+  readonly travelMs: number;
+}
+
+/** Each direction of each link, with the dots that travel on it. */
+function waysOf(ring: Ring, view: ClusterView): Map<string, Way> {
+  const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
+  const ways = new Map<string, Way>();
+  for (const link of view.links) {
+    const from = centers.get(link.from);
+    const to = centers.get(link.to);
+    if (from === undefined || to === undefined || link.from === link.to) continue;
+    const cut = view.faults.some((fault) => fault.kind === 'partition' && actsOn(fault, link.from, link.to));
+    ways.set(`${link.from} ${link.to}`, {
+      ends: wayBetween(from, to, ring.radius, WAY_ASIDE),
+      dots: dotsFor(link.sentPerSecond),
+      loss: cut ? 1 : (link.loss ?? 0),
+      travelMs: travelMs(link.roundTripMs),
+    });
+  }
+  return ways;
+}
+
+export class Messages {
+  readonly #canvas: HTMLCanvasElement;
+  readonly #context: CanvasRenderingContext2D;
+  readonly #button: HTMLButtonElement;
+  readonly #phases = new Map<string, number>();
+  #ways = new Map<string, Way>();
+  #isVisible = true;
+  #isStopped = false;
+  #isScheduled = false;
+  #drawnAtMs = 0;
+  #colour = '';
+  #zoom = 1;
+
+  constructor(canvas: HTMLCanvasElement, button: HTMLButtonElement) {
+    this.#canvas = canvas;
+    this.#context = canvas.getContext('2d')!;
+    this.#button = button;
+    // On a busy machine the browser reports several changes at once, the newest last.
+    new IntersectionObserver((changes) => {
+      this.#isVisible = changes.at(-1)?.isIntersecting ?? true;
+      this.#schedule();
+    }).observe(canvas);
+    const calm = matchMedia('(prefers-reduced-motion: reduce)');
+    calm.addEventListener('change', () => this.#setStopped(calm.matches));
+    button.addEventListener('click', () => this.#setStopped(!this.#isStopped));
+    this.#setStopped(calm.matches);
+  }
+
+  /** `zoom`: the size of the picture's unit on the page, in pixels. */
+  show(ring: Ring, view: ClusterView, zoom: number): void {
+    const canvas = this.#canvas;
+    this.#zoom = zoom;
+    const width = Math.round(ring.width * zoom * devicePixelRatio);
+    const height = Math.round(ring.height * zoom * devicePixelRatio);
+    if (canvas.width !== width || canvas.height !== height) {
+      canvas.width = width;
+      canvas.height = height;
+      canvas.style.width = `${ring.width * zoom}px`;
+      canvas.style.height = `${ring.height * zoom}px`;
+    }
+    this.#ways = waysOf(ring, view);
+    this.#colour = getComputedStyle(canvas).color;
+    this.#schedule();
+  }
+
+  #setStopped(isStopped: boolean): void {
+    this.#isStopped = isStopped;
+    setText(this.#button, isStopped ? 'Show motion' : 'Stop motion');
+    if (isStopped) this.#clear();
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const isStale = document.body.classList.contains('stale');
+    if (this.#isScheduled || !this.#isVisible || this.#isStopped || isStale) return;
+    this.#isScheduled = true;
+    requestAnimationFrame((atMs) => {
+      this.#isScheduled = false;
+      if (!this.#isStopped && atMs - this.#drawnAtMs >= FRAME_MS) this.#draw(atMs);
+      this.#schedule();
+    });
+  }
+
+  #clear(): void {
+    this.#context.clearRect(0, 0, this.#canvas.width, this.#canvas.height);
+  }
+
+  #draw(atMs: number): void {
+    const passedMs = Math.min(atMs - this.#drawnAtMs, 100);
+    this.#drawnAtMs = atMs;
+    const scale = devicePixelRatio * this.#zoom;
+    this.#context.setTransform(scale, 0, 0, scale, 0, 0);
+    this.#clear();
+    this.#context.fillStyle = this.#colour;
+    for (const [key, way] of this.#ways) {
+      const phase = (this.#phases.get(key) ?? 0) + passedMs / way.travelMs;
+      this.#phases.set(key, phase);
+      for (const dot of dotsAt(phase, way.dots, way.loss)) this.#drawDot(way.ends, dot);
+    }
+  }
+
+  #drawDot(ends: [Point, Point], { share, opacity }: Dot): void {
+    if (opacity === 0) return;
+    const context = this.#context;
+    const { x, y } = pointOn(ends, share);
+    context.globalAlpha = opacity;
+    context.beginPath();
+    context.arc(x, y, DOT_RADIUS, 0, 2 * Math.PI);
+    context.fill();
+  }
+}

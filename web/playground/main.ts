@@ -1,0 +1,70 @@
+/**
+ * `npm run playground` makes the page, says where it is, and opens it: a whole cluster in one file, which needs no
+ * server. `--help` has the options.
+ */
+
+import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
+import { parseArgs } from 'node:util';
+import { buildPage } from './build.ts';
+
+const HELP = `Usage: npm run playground -- [--seed S [--faults 2,5]] [--out FILE] [--no-open]
+
+Makes the playground, one file of HTML with a whole cluster in it, prints its address and opens it in the browser.
+
+  --seed S       show this seed of \`npm run sim\` at its end, or at its failure
+  --faults 2,5   only these faults of the seed's schedule
+  --out FILE     write the page there (.artifacts/playground/bramble-playground.html); - writes it to the terminal
+  --no-open      only print the address
+`;
+
+const FOLDER = join(import.meta.dirname, '..', '..', '.artifacts', 'playground');
+
+/** Opens an address in the machine's browser, if it has one. */
+function openBrowser(address: string): void {
+  const command = process.platform === 'darwin' ? 'open' : 'xdg-open';
+  // Without a browser the printed address is all that is needed.
+  spawn(command, [address], { stdio: 'ignore', detached: true })
+    .on('error', () => {})
+    .unref();
+}
+
+async function main(): Promise<void> {
+  const { values } = parseArgs({
+    options: {
+      seed: { type: 'string' },
+      faults: { type: 'string' },
+      out: { type: 'string' },
+      'no-open': { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
+  });
+  if (values.help === true) {
+    process.stdout.write(HELP);
+    return;
+  }
+  const { seed, faults, out = join(FOLDER, 'bramble-playground.html') } = values;
+  if (seed !== undefined && !/^\d{1,15}$/.test(seed))
+    throw new Error(`--seed is ${seed}, not a whole number`);
+  if (faults !== undefined && !/^(none|\d+(,\d+)*)$/.test(faults))
+    throw new Error(`--faults is ${faults}, not a list of whole numbers such as 2,5, or none`);
+  if (out === '-') {
+    process.stdout.write(await buildPage());
+    return;
+  }
+  if (out.startsWith(FOLDER)) mkdirSync(FOLDER, { recursive: true });
+  writeFileSync(out, await buildPage());
+  const address = pathToFileURL(out);
+  if (seed !== undefined)
+    address.hash = `seed=${seed}${faults === undefined ? '' : `&faults=${faults.replaceAll(',', '.')}`}`;
+  process.stdout.write(`${address.href}\n`);
+  if (values['no-open'] !== true) openBrowser(address.href);
+}
+
+main().catch((error: unknown) => {
+  process.stderr.write(`${(error as Error).message}\n`);
+  process.exitCode = 2;
+});

@@ -1,0 +1,89 @@
+/** Each server's log as a row of cells: what an entry does, its term, and how far it has come. */
+
+import { html, setAttributes, setText } from '../../shared/dom.ts';
+import type { Choice } from '../world/offers.ts';
+import type { Glance, Record } from '../world/record.ts';
+import type { ServerView } from '../world/view.ts';
+
+/** As many as fit the width of a tablet. */
+const CELLS = 10;
+/** Terms have colours in turn, so that two in a row differ. */
+const COLOURS = 4;
+
+export class Logs {
+  readonly #rows = new Map<string, readonly HTMLButtonElement[]>();
+  /** The entries that the cells show, by cell. */
+  readonly #shown = new Map<HTMLButtonElement, Choice>();
+
+  constructor(parent: Element, servers: readonly string[], choose: (choice: Choice) => void) {
+    parent.replaceChildren(
+      ...servers.map((node) => {
+        const cells = Array.from({ length: CELLS }, () => {
+          const cell = html('button', { type: 'button', class: 'cell' }, html('b'), html('small'));
+          cell.addEventListener('click', () => {
+            const choice = this.#shown.get(cell);
+            if (choice !== undefined) choose(choice);
+          });
+          return cell;
+        });
+        this.#rows.set(node, cells);
+        return html(
+          'div',
+          { class: 'strip', role: 'group', 'aria-label': `Log of ${node}` },
+          html('strong', {}, node),
+          ...cells,
+        );
+      }),
+    );
+  }
+
+  draw(glance: Glance, record: Record, chosen: Choice | null): void {
+    const last = Math.max(0, ...Array.from(glance.servers.values(), ({ lastIndex }) => lastIndex));
+    const from = Math.max(1, last - CELLS + 1);
+    for (const [node, view] of glance.servers) {
+      for (const [at, cell] of (this.#rows.get(node) ?? []).entries())
+        this.#drawCell({ glance, cell, view, index: from + at, record, chosen });
+    }
+  }
+
+  #drawCell(options: {
+    readonly glance: Glance;
+    readonly cell: HTMLButtonElement;
+    readonly view: ServerView;
+    readonly index: number;
+    readonly record: Record;
+    readonly chosen: Choice | null;
+  }): void {
+    const { cell, glance, view, index, record, chosen } = options;
+    const term = view.log.terms[index - view.log.from];
+    const entry = term === undefined ? null : record.entry(index, term);
+    if (term === undefined || entry === null) {
+      this.#shown.delete(cell);
+      setAttributes(cell, {
+        class: 'cell none',
+        disabled: true,
+        'aria-label': null,
+        title: null,
+        'aria-pressed': null,
+      });
+      for (const part of cell.children) setText(part, '');
+      return;
+    }
+    this.#shown.set(cell, { type: 'entry', index, term });
+    const isDurable = view.durableIndex >= index;
+    const isCommitted = view.commitIndex >= index;
+    const isChosen = chosen?.type === 'entry' && chosen.index === index && chosen.term === term;
+    const isRefused = entry.refusedAt !== null && entry.refusedAt <= glance.at && isCommitted;
+    const isApplied = view.appliedIndex >= index;
+    const state = `${isRefused ? 'refused when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
+    setAttributes(cell, {
+      class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
+      disabled: false,
+      'aria-pressed': String(isChosen),
+      title: `${entry.words} (${state})`,
+      'aria-label': `Entry ${index} of term ${term}: ${entry.words}; ${state}`,
+    });
+    setText(cell.children[0] as Element, entry.short);
+    setText(cell.children[1] as Element, `${index} · t${term}`);
+  }
+}

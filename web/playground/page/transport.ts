@@ -1,0 +1,130 @@
+/** The bar at the page's foot: play, steps, speed, and the slider over the whole run. */
+
+import { byId, html, setAttributes, setText } from '../../shared/dom.ts';
+import type { Player } from './player.ts';
+
+const SPEEDS: readonly (readonly [number, string])[] = [
+  [1 / 100, '1/100'],
+  [1 / 50, '1/50'],
+  [1 / 20, '1/20'],
+  [1 / 10, '1/10'],
+  [1 / 4, '1/4'],
+  [1, 'real time'],
+];
+const USUAL = 1 / 20;
+/** The slider covers at least this much, so that its handle does not race at the beginning. */
+const RANGE_MS_MIN = 1_000;
+const MARKED = new Set(['leader', 'fault', 'bad']);
+
+export interface TransportOptions {
+  readonly player: () => Player | null;
+  /** Called when the shown moment may have changed. */
+  readonly changed: () => void;
+  /** Called when the page rests at a moment that is worth an address. */
+  readonly settled: () => void;
+}
+
+export class Transport {
+  readonly #options: TransportOptions;
+  readonly #slider = byId<HTMLInputElement>('time');
+  readonly #speed = byId<HTMLSelectElement>('speed');
+  #beginMs = 0;
+  #marks = '';
+  #wasPlaying = false;
+
+  constructor(options: TransportOptions) {
+    this.#options = options;
+    this.#speed.append(...SPEEDS.map(([speed, words]) => html('option', { value: speed }, words)));
+    this.#speed.value = String(USUAL);
+    this.#speed.addEventListener('change', () => this.#with((player) => this.#setSpeed(player)));
+    byId('play').addEventListener('click', () => this.#toggle());
+    byId('step').addEventListener('click', () => this.#with((player) => player.seekNext('step')));
+    byId('skip').addEventListener('click', () => this.#with((player) => player.seekNext('moment')));
+    byId('back').addEventListener('click', () => this.#with((player) => player.stepBack()));
+    this.#slider.addEventListener('input', () =>
+      this.#with((player) => {
+        player.isPlaying = false;
+        player.seek(Number(this.#slider.value));
+      }),
+    );
+    this.#slider.addEventListener('change', () => options.settled());
+    addEventListener('keydown', (event) => this.#onKey(event));
+  }
+
+  #with(run: (player: Player) => void): void {
+    const player = this.#options.player();
+    if (player !== null) run(player);
+    this.#options.changed();
+  }
+
+  #setSpeed(player: Player): void {
+    player.speed = Number(this.#speed.value);
+  }
+
+  #toggle(): void {
+    this.#with((player) => {
+      player.isPlaying = !player.isPlaying;
+      // At once: a person may press it again before the next frame.
+      this.#nameButton(player);
+    });
+  }
+
+  #nameButton({ isPlaying }: Player): void {
+    setText(byId('play'), isPlaying ? 'Pause' : 'Play');
+  }
+
+  #onKey(event: KeyboardEvent): void {
+    const target = event.target as Element;
+    if (event.altKey || event.ctrlKey || event.metaKey || target.closest('input, select') !== null) return;
+    if (event.key === ' ' && target.closest('button, [role="button"]') === null) this.#toggle();
+    else if (event.key === 'ArrowRight')
+      this.#with((player) => player.seekNext(event.shiftKey ? 'moment' : 'step'));
+    else if (event.key === 'ArrowLeft') this.#with((player) => player.stepBack());
+    else return;
+    event.preventDefault();
+  }
+
+  /** A new run was opened, whose scene begins at this time. */
+  begin(beginMs: number): void {
+    this.#beginMs = beginMs;
+    this.#marks = '';
+  }
+
+  clockOf(timeMs: number): string {
+    return `${((timeMs - this.#beginMs) / 1_000).toFixed(3)} s`;
+  }
+
+  draw(): void {
+    const player = this.#options.player();
+    if (player === null) return;
+    this.#setSpeed(player);
+    const { timeMs, knownMs, isPlaying, replayed } = player;
+    const until = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
+    setAttributes(this.#slider, { min: this.#beginMs, max: until, 'aria-valuetext': this.clockOf(timeMs) });
+    this.#slider.value = String(timeMs);
+    this.#nameButton(player);
+    const note =
+      replayed !== null
+        ? `replays … ${Math.round(100 * replayed)} %`
+        : player.isPast
+          ? `${this.clockOf(timeMs)} of ${this.clockOf(knownMs)}`
+          : this.clockOf(timeMs);
+    setText(byId('clock'), note);
+    this.#drawMarks(player, until);
+    if (this.#wasPlaying && !isPlaying) this.#options.settled();
+    this.#wasPlaying = isPlaying;
+  }
+
+  /** Marks on the slider's way where something happened. SVG, since the page's policy allows no style in elements. */
+  #drawMarks({ record }: Player, until: number): void {
+    const moments = record.moments.filter(({ kind, at }) => MARKED.has(kind) && at >= this.#beginMs);
+    const key = `${moments.length} ${until.toFixed(0)}`;
+    if (key === this.#marks) return;
+    this.#marks = key;
+    const marks = moments.map(({ at, kind }) => {
+      const x = (1_000 * (at - this.#beginMs)) / (until - this.#beginMs);
+      return `<rect class="${kind}" x="${x.toFixed(1)}" width="3" height="8"/>`;
+    });
+    byId('marks').innerHTML = `<svg viewBox="0 0 1000 8" preserveAspectRatio="none">${marks.join('')}</svg>`;
+  }
+}

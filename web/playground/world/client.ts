@@ -1,0 +1,176 @@
+/**
+ * A client of the playground: a process of its own with the shipped library, which does what a person tells it.
+ *
+ * It appends with the newest token that it has, also after it has lost the lock. So a late append reaches the servers,
+ * and they have to refuse it.
+ */
+
+import { BrambleError } from '#core/base/errors.ts';
+import { SILENT_LOGGER } from '#core/base/ports.ts';
+import type { Prng } from '#core/base/prng.ts';
+import { Client } from '#core/client/client.ts';
+import type { LockHandle } from '#core/client/lock/lock-handle.ts';
+import { createEndpoint } from '#core/transport/endpoint.ts';
+import type { Endpoint } from '#core/transport/interface.ts';
+import { decodeRequest, MESSAGE_FAMILIES } from '#core/wire/client-codec.ts';
+import { clientKeyRing } from '#core/wire/keys.ts';
+import { DriftingClock } from '#sim/world/clock.ts';
+import { simulatedCrypto } from '#sim/world/crypto.ts';
+import { Life } from '#sim/world/events.ts';
+import type { World } from '#sim/world/server-process.ts';
+import type { ClientView } from './view.ts';
+
+export const LOCK = 'files';
+export const LOG = 'file_0';
+export const KEY = 'x';
+const TTL_MS = 2_000;
+/** A client asks for as long as a person looks. Had it given up, no later fault or repair would bring its answer. */
+const TIMEOUT_MS = 86_400_000;
+
+export interface PersonOptions {
+  readonly world: World;
+  readonly name: string;
+  readonly address: string;
+  readonly servers: readonly string[];
+  readonly prng: Prng;
+}
+
+export class Person {
+  readonly name: string;
+  readonly life: Life;
+  /** The numbers of the sessions that its requests named. */
+  readonly sessions = new Set<number>();
+  readonly #events: World['events'];
+  readonly #clock: DriftingClock;
+  readonly #client: Client;
+  readonly #asks = new Set<{ readonly words: string }>();
+  #handle: LockHandle | null = null;
+  #told: ClientView['told'] = null;
+  #records = 0;
+  #changes = 0;
+
+  constructor({ world, name, address, servers, prng }: PersonOptions) {
+    this.name = name;
+    this.#events = world.events;
+    const life = new Life(name);
+    this.life = life;
+    const clock = new DriftingClock(world.events, life, { rate: 1, origin: 0 });
+    this.#clock = clock;
+    const endpoint = createEndpoint({
+      clock,
+      entropy: prng,
+      logger: SILENT_LOGGER,
+      crypto: simulatedCrypto,
+      role: 'client' as const,
+      socket: world.network.bind(address, name, life),
+      keys: clientKeyRing(simulatedCrypto, world.key),
+    });
+    this.#listen(endpoint);
+    this.#client = new Client({ endpoint, clock, entropy: prng, servers, timeoutMs: TIMEOUT_MS });
+  }
+
+  /** Learns the client's sessions from what it sends. */
+  #listen(endpoint: Endpoint): void {
+    const send = endpoint.send.bind(endpoint);
+    endpoint.send = (to, message, onOver) => {
+      if (message[0] === MESSAGE_FAMILIES.clientRequest) {
+        const decoded = decodeRequest(message);
+        if (decoded.ok && decoded.value.session > 0) this.sessions.add(decoded.value.session);
+      }
+      return send(to, message, onOver);
+    };
+  }
+
+  get view(): ClientView {
+    const handle = this.#handle;
+    return {
+      isAsleep: this.life.isAsleep,
+      held:
+        handle === null
+          ? null
+          : {
+              lock: handle.name,
+              token: handle.token,
+              isHeld: !handle.signal.aborted && handle.depth > 0,
+              until: this.#clock.toWorld(handle.deadline),
+            },
+      asks: Array.from(this.#asks, ({ words }) => words),
+      told: this.#told,
+    };
+  }
+
+  lock(): void {
+    if (this.#handle?.held === true) return;
+    this.#ask(`lock ${LOCK}`, async () => {
+      this.#handle = await this.#client.lock(LOCK, { ttlMs: TTL_MS });
+      return `has lock ${LOCK}, token ${this.#handle.token}`;
+    });
+  }
+
+  release(): void {
+    const handle = this.#handle;
+    if (handle === null) return;
+    this.#ask(`release ${LOCK}`, async () => {
+      await handle.release();
+      return `released ${LOCK}`;
+    });
+  }
+
+  append(): void {
+    this.#records += 1;
+    const data = `${this.name}${this.#records}`;
+    const handle = this.#handle;
+    this.#ask(`append ${data}`, async () => {
+      const fence = handle === null ? {} : { token: { lock: handle.name, token: handle.token } };
+      const { offset } = await this.#client.append(LOG, `${data}\n`, fence);
+      return `${data} is record ${offset} of ${LOG}`;
+    });
+  }
+
+  write(): void {
+    this.#changes += 1;
+    const value = `${this.name}${this.#changes}`;
+    this.#ask(`write ${KEY} = ${value}`, async () => {
+      await this.#client.kv.put(KEY, value);
+      return `${KEY} is ${value}`;
+    });
+  }
+
+  read(): void {
+    this.#ask(`read ${KEY}`, async () => {
+      const entry = await this.#client.kv.get(KEY);
+      return entry === null ? `${KEY} has no value` : `read ${KEY} = ${entry.value}`;
+    });
+  }
+
+  sleep(): void {
+    if (!this.life.isAsleep) this.#events.sleep(this.life);
+  }
+
+  wake(): void {
+    if (this.life.isAsleep) this.#events.resume(this.life);
+  }
+
+  #tell(words: string, isGood: boolean | null): void {
+    this.#told = { number: (this.#told?.number ?? 0) + 1, words, isGood };
+  }
+
+  /** Asks as an event of the client's own process. */
+  #ask(words: string, ask: () => Promise<string>): void {
+    const asked = { words };
+    this.#asks.add(asked);
+    this.#events.soon(this.life, () => {
+      ask()
+        .then(
+          (answer) => {
+            this.#tell(answer, true);
+          },
+          (error: unknown) => {
+            if (!(error instanceof BrambleError)) throw error;
+            this.#tell(error.message, error.definite ? false : null);
+          },
+        )
+        .finally(() => this.#asks.delete(asked));
+    });
+  }
+}

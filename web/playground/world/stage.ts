@@ -1,0 +1,209 @@
+/**
+ * The playground's cluster: the shipped servers and clients on the simulator's network, disks and clocks. One seed and
+ * the same interventions give the same run, event by event.
+ *
+ * The network is slower than a real one, so that a message takes a while on the screen.
+ */
+
+import { SEGMENT_BYTES } from '#core/base/limits.ts';
+import { Prng } from '#core/base/prng.ts';
+import { newClusterKey } from '#core/wire/keys.ts';
+import { Events } from '#sim/world/events.ts';
+import { Network } from '#sim/world/network.ts';
+import { ServerProcess, type World } from '#sim/world/server-process.ts';
+import { Person } from './client.ts';
+import type { Act } from './interventions.ts';
+import type { Setting } from './setting.ts';
+
+const LATENCY_MS = [8, 14] as const;
+const SYNC_MS = [4, 9] as const;
+const EVEN_LATENCY_MS = [11, 11] as const;
+const EVEN_SYNC_MS = [6, 6] as const;
+/** As on a memory card that is busy with itself. */
+const SLOW_SYNC_MS = [280, 320] as const;
+/** Room for a few small writes, but not for the reserve that a server keeps. */
+const FULL_DISK_BYTES = 512;
+
+export class Stage {
+  readonly events: Events;
+  readonly network: Network;
+  readonly servers: readonly ServerProcess[];
+  readonly people: readonly Person[];
+  /** The cut ways as `from>to`. */
+  readonly cuts = new Set<string>();
+  /** Called when a server has died of an error of its own. */
+  onDeath: (node: string, error: Error) => void = () => {};
+  /** Called when the setting's script has done something. */
+  onScript: () => void = () => {};
+  readonly #syncMs: readonly [number, number];
+
+  /** `settle`: see `Events`. */
+  constructor(setting: Setting, settle: (() => void) | null) {
+    const prng = new Prng(setting.seed);
+    this.events = new Events(settle);
+    this.network = new Network(this.events, prng.fork());
+    this.network.latencyMs = setting.isEven ? EVEN_LATENCY_MS : LATENCY_MS;
+    this.#syncMs = setting.isEven ? EVEN_SYNC_MS : SYNC_MS;
+    const world: World = {
+      events: this.events,
+      network: this.network,
+      key: newClusterKey(prng.fork()),
+      files: 1,
+      segmentBytes: SEGMENT_BYTES,
+      snapshotAfterEntries: 100_000,
+      log: () => {},
+    };
+    const peers = Array.from({ length: setting.servers }, (_, index) => ({
+      id: `n${index + 1}`,
+      address: `10.0.0.${index + 1}:7700`,
+    }));
+    this.servers = peers.map(({ id, address }) => this.#server({ id, address, peers, world, prng }));
+    this.people = setting.clients.map(
+      (name, index) =>
+        new Person({
+          world,
+          name,
+          address: `10.1.0.${index + 1}:10000`,
+          prng: prng.fork(),
+          servers: peers.map((peer) => peer.address),
+        }),
+    );
+    for (const { atMs, ...act } of setting.script ?? [])
+      this.events.at(atMs, null, () => {
+        for (const at of this.#named(act.at)) {
+          for (const to of this.#named(act.to)) this.act({ verb: act.verb, at, to });
+        }
+        this.onScript();
+      });
+  }
+
+  #named(name: string): readonly string[] {
+    if (name !== 'leader' && name !== 'followers') return [name];
+    return this.servers
+      .filter(({ server }) => (server?.inside.raft.role === 'leader') === (name === 'leader'))
+      .map(({ node }) => node);
+  }
+
+  #server(options: {
+    readonly id: string;
+    readonly address: string;
+    readonly peers: readonly { readonly id: string; readonly address: string }[];
+    readonly world: World;
+    readonly prng: Prng;
+  }): ServerProcess {
+    const { id, address, peers, world, prng } = options;
+    const ignore = (): void => {};
+    const die = (error: unknown): void => this.#die(server, error as Error);
+    const server: ServerProcess = new ServerProcess({
+      world,
+      node: id,
+      address,
+      peers,
+      join: [],
+      prng: prng.fork(),
+      rate: 1,
+      onRecovered: ignore,
+      afterEvent: ignore,
+      onEndpoint: ignore,
+      onServer: ignore,
+      onDamage: die,
+      onFailure: die,
+    });
+    server.disk.syncMs = this.#syncMs;
+    server.start();
+    return server;
+  }
+
+  /** A failed assertion ends a server's process, as it does for real. */
+  #die(server: ServerProcess, error: Error): void {
+    if (!server.isUp) return;
+    server.kill();
+    this.onDeath(server.node, error);
+  }
+
+  /** Takes the next event. Returns false if none is due by `untilMs`. */
+  step(untilMs: number): boolean {
+    try {
+      return this.events.step(untilMs);
+    } catch (error) {
+      const server = this.servers.find(({ life }) => life !== null && life === this.events.latest);
+      if (server === undefined) throw error;
+      this.#die(server, error as Error);
+      return true;
+    }
+  }
+
+  /** Does what a person asks for. Returns false if it makes no sense now, such as to kill a dead server. */
+  act({ verb, at, to }: Act): boolean {
+    if (verb === 'cut' || verb === 'mend') return this.#link(`${at}>${to}`, verb === 'cut');
+    const person = this.people.find(({ name }) => name === at);
+    if (person !== undefined) return actOnClient(person, verb);
+    const server = this.servers.find(({ node }) => node === at);
+    return server !== undefined && this.#actOnServer(server, verb);
+  }
+
+  #link(way: string, isCut: boolean): boolean {
+    if (this.cuts.has(way) === isCut) return false;
+    const [from, to] = way.split('>') as [string, string];
+    this.network.cut(from, to, isCut ? 1 : -1);
+    if (isCut) this.cuts.add(way);
+    else this.cuts.delete(way);
+    return true;
+  }
+
+  #actOnServer(server: ServerProcess, verb: Act['verb']): boolean {
+    const { life, disk } = server;
+    switch (verb) {
+      case 'start':
+        if (life !== null) return false;
+        server.start();
+        return true;
+      case 'kill':
+        if (life === null) return false;
+        server.kill();
+        return true;
+      case 'cut-power':
+        if (life === null) return false;
+        server.powerCut('synced');
+        return true;
+      case 'pause':
+        if (life === null || life.paused) return false;
+        life.paused = true;
+        return true;
+      case 'resume':
+        if (life?.paused !== true) return false;
+        this.events.resume(life);
+        return true;
+      case 'fill-disk':
+        disk.capacityBytes = disk.usedBytes + FULL_DISK_BYTES;
+        return true;
+      case 'slow-disk':
+        disk.syncMs = SLOW_SYNC_MS;
+        return true;
+      case 'empty-disk':
+        disk.capacityBytes = Number.POSITIVE_INFINITY;
+        return true;
+      case 'fast-disk':
+        disk.syncMs = this.#syncMs;
+        return true;
+      default:
+        return false;
+    }
+  }
+}
+
+function actOnClient(person: Person, verb: Act['verb']): boolean {
+  switch (verb) {
+    case 'lock':
+    case 'release':
+    case 'append':
+    case 'write':
+    case 'read':
+    case 'sleep':
+    case 'wake':
+      person[verb]();
+      return true;
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,422 @@
+/**
+ * The picture of Raft at work, for the playground and for the console's replay: servers with their terms and votes,
+ * clients, and the messages on their way. Its style is in style/raft-picture.css.
+ */
+
+import { shortName } from '../console/format.ts';
+import { areApart, type Box, boxOf, type Point, pointOn, type Words } from '../console/ring.ts';
+import { html, setAttributes, setText, svg } from './dom.ts';
+import {
+  type Chosen,
+  type Flight,
+  type MessageKind,
+  type Pictured,
+  type PicturedClient,
+  type PicturedServer,
+  type Placed,
+  SERVER_RADIUS,
+  wayFrom,
+} from './raft-view.ts';
+
+export interface PictureOptions {
+  /** The picture's size in its own units. The browser scales it to the page. */
+  readonly width: number;
+  readonly height: number;
+  /** Servers first. */
+  readonly places: ReadonlyMap<string, Placed>;
+  /** Absent: nothing in the picture can be chosen. */
+  readonly choose?: (choice: Chosen) => void;
+  /** Called when a link was pulled until it tore. */
+  readonly pull?: (from: string, to: string) => void;
+  /** Whether a server's vote stays beside it when the election is over. */
+  readonly keepsVotes?: boolean;
+}
+
+const TIMER_RADIUS = SERVER_RADIUS + 8;
+const TIMER_LENGTH = 2 * Math.PI * TIMER_RADIUS;
+const ASIDE = 8;
+/** A lost message vanishes here. */
+const LOST_AT = 0.5;
+/** A link that is pulled this far tears. */
+const TEARS_AT = 40;
+const LABELS_MAX = 8;
+/** From a server's centre to the line below it, and from a label above a message to one below it. */
+const NOTE_BELOW = SERVER_RADIUS + 24;
+const LABEL_FLIP = 35;
+const BOLD_LETTER_WIDTH = 8.4;
+
+const boldBoxOf = (words: Words): Box => boxOf(words, BOLD_LETTER_WIDTH);
+
+const disc = (radius: number): string =>
+  `M${-radius} 0a1 1 0 0 0 ${2 * radius} 0a1 1 0 0 0 ${-2 * radius} 0Z`;
+const PARCEL = 'M-7 -6H3L8 0L3 6H-7Z';
+/** Each points to the right. A shape tells the kind without its colour, and the direction in a picture that stands still. */
+const SHAPES: Readonly<Record<MessageKind, string>> = {
+  vote: 'M9 0L-8 -7L-4 0L-8 7Z',
+  entries: PARCEL,
+  snapshot: PARCEL,
+  client: disc(7),
+  heartbeat: disc(4.5),
+  hello: disc(4.5),
+};
+
+const ROLES = {
+  leader: 'leads',
+  follower: 'follows',
+  learner: 'learns',
+  'pre-candidate': 'may I?',
+  candidate: 'elect me!',
+} as const;
+const STATES = {
+  down: 'down',
+  paused: 'stands still',
+  starting: 'starts',
+  silent: 'no answer',
+  unknown: 'no record',
+} as const;
+
+interface Drawn {
+  readonly group: SVGGElement;
+  readonly lines: readonly SVGTextElement[];
+  readonly timer: SVGCircleElement | null;
+}
+
+interface Link {
+  readonly from: Placed;
+  readonly to: Placed;
+  readonly group: SVGGElement;
+  readonly wire: SVGPathElement;
+  readonly bars: readonly [SVGLineElement, SVGLineElement];
+}
+
+export class Picture {
+  readonly element: SVGSVGElement;
+  readonly #options: PictureOptions;
+  readonly #places: ReadonlyMap<string, Placed>;
+  readonly #links: Link[] = [];
+  readonly #hosts = new Map<string, Drawn>();
+  readonly #flights = svg('g', { class: 'flights' });
+  readonly #labels = svg('g', { class: 'labels' });
+
+  constructor(options: PictureOptions) {
+    const { places, width, height } = options;
+    const names = [...places.keys()];
+    this.#options = options;
+    this.#places = places;
+    this.element = svg('svg', {
+      viewBox: `0 0 ${width} ${height}`,
+      role: 'group',
+      'aria-label': 'Servers, clients and links',
+    });
+    const links = svg('g');
+    for (const [at, from] of names.entries()) {
+      if (places.get(from)?.isClient) continue;
+      for (const to of names.slice(at + 1)) links.append(this.#link(from, to));
+    }
+    const hosts = names.map((name) => this.#host(name));
+    this.element.append(links, this.#flights, ...hosts, this.#labels);
+  }
+
+  // --- links ---------------------------------------------------------------------------------------------------------
+
+  #link(fromName: string, toName: string): SVGGElement {
+    const from = this.#places.get(fromName) as Placed;
+    const to = this.#places.get(toName) as Placed;
+    const [start, end] = wayFrom(from, to, 0);
+    const straight = `M${start.x} ${start.y}L${end.x} ${end.y}`;
+    const wire = svg('path', { class: 'wire', d: straight });
+    const bars = [svg('line', { class: 'bar' }), svg('line', { class: 'bar' })] as const;
+    const group = svg(
+      'g',
+      { class: `link ${to.isClient ? 'outer' : ''}`, role: 'img' },
+      svg('path', { class: 'reach', d: straight }),
+      wire,
+      ...bars,
+    );
+    const link = { from, to, group, wire, bars };
+    this.#links.push(link);
+    this.#placeBars(link);
+    this.#offer(group, { type: 'link', from: fromName, to: toName }, to.isClient ? -1 : 0);
+    if (this.#options.pull !== undefined) this.#listenToPull(link, straight);
+    return group;
+  }
+
+  /** Makes a part of the picture a button, if anything can be chosen. */
+  #offer(group: SVGGElement, choice: Chosen, tabindex: number): void {
+    const { choose } = this.#options;
+    if (choose === undefined) return;
+    setAttributes(group, { role: 'button', tabindex });
+    onPress(group, () => choose(choice));
+  }
+
+  #pressed(isPressed: boolean): string | null {
+    return this.#options.choose === undefined ? null : String(isPressed);
+  }
+
+  /** A bar for each direction, on the side where its messages travel. */
+  #placeBars({ from, to, bars }: Link): void {
+    for (const [bar, one, other] of [
+      [bars[0], from, to],
+      [bars[1], to, from],
+    ] as const) {
+      const inner = pointOn(wayFrom(one, other, ASIDE - 9) as [Point, Point], LOST_AT);
+      const outer = pointOn(wayFrom(one, other, ASIDE + 9) as [Point, Point], LOST_AT);
+      setAttributes(bar, { x1: inner.x, y1: inner.y, x2: outer.x, y2: outer.y });
+    }
+  }
+
+  /** A link can be pulled aside like a string. If it is pulled far enough, it tears. */
+  #listenToPull({ from, to, group, wire }: Link, straight: string): void {
+    let begin: Point | null = null;
+    let pulled = 0;
+    const [start, end] = wayFrom(from, to, 0);
+    const middle = pointOn([start, end], 0.5);
+    group.addEventListener('pointerdown', (event) => {
+      begin = this.#pointOf(event);
+      pulled = 0;
+      group.setPointerCapture(event.pointerId);
+    });
+    group.addEventListener('pointermove', (event) => {
+      if (begin === null) return;
+      const point = this.#pointOf(event);
+      const [dx, dy] = [point.x - begin.x, point.y - begin.y];
+      pulled = Math.hypot(dx, dy);
+      const control = { x: middle.x + 2 * dx, y: middle.y + 2 * dy };
+      setAttributes(wire, { d: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}` });
+      group.classList.toggle('tearing', pulled > TEARS_AT);
+    });
+    const letGo = (): void => {
+      if (begin === null) return;
+      begin = null;
+      setAttributes(wire, { d: straight });
+      group.classList.remove('tearing');
+      if (pulled > TEARS_AT) this.#options.pull?.(from.name, to.name);
+    };
+    group.addEventListener('pointerup', letGo);
+    group.addEventListener('pointercancel', letGo);
+  }
+
+  #pointOf({ clientX, clientY }: PointerEvent): Point {
+    const box = this.element.getBoundingClientRect();
+    const { width, height } = this.#options;
+    return { x: ((clientX - box.x) / box.width) * width, y: ((clientY - box.y) / box.height) * height };
+  }
+
+  // --- servers and clients -------------------------------------------------------------------------------------------
+
+  #host(name: string): SVGGElement {
+    const { center, radius, isClient } = this.#places.get(name) as Placed;
+    const { x, y } = center;
+    const timer = isClient
+      ? null
+      : svg('circle', {
+          class: 'timer',
+          cx: x,
+          cy: y,
+          r: TIMER_RADIUS,
+          'stroke-dasharray': `0 ${TIMER_LENGTH}`,
+          transform: `rotate(-90 ${x} ${y})`,
+        });
+    const lines = (isClient ? ['name', 'asks'] : ['name', 'role', 'term', 'vote']).map((kind) =>
+      svg('text', { class: kind }),
+    );
+    const heights = isClient ? [6, 7] : [-6, 13, 30, NOTE_BELOW];
+    for (const [at, line] of lines.entries()) setAttributes(line, { x, y: y + (heights[at] as number) });
+    if (isClient) setAttributes(lines[1]!, { x: x + radius + 12, 'text-anchor': 'start' });
+    const body = isClient
+      ? svg('rect', {
+          class: 'body',
+          x: x - radius,
+          y: y - radius,
+          width: 2 * radius,
+          height: 2 * radius,
+          rx: 10,
+        })
+      : svg('circle', { class: 'body', cx: x, cy: y, r: radius });
+    const group = svg(
+      'g',
+      { class: isClient ? 'client' : 'server', role: 'img' },
+      ...(timer === null ? [] : [svg('circle', { class: 'track', cx: x, cy: y, r: TIMER_RADIUS }), timer]),
+      body,
+      ...lines,
+    );
+    setText(lines[0] as SVGTextElement, name);
+    this.#offer(group, { type: 'host', name }, 0);
+    this.#hosts.set(name, { group, lines, timer });
+    return group;
+  }
+
+  draw(glance: Pictured, flights: readonly Flight[], chosen: Chosen | null): void {
+    const isChosen = (name: string): boolean => chosen?.type === 'host' && chosen.name === name;
+    for (const [name, view] of glance.servers) this.#drawServer(name, view, glance.at, isChosen(name));
+    for (const [name, view] of glance.clients) {
+      const lock = glance.locks?.locks.find((one) => one.lock === view.held?.lock);
+      const isTrue = lock?.holders.some(({ token }) => token === view.held?.token) === true;
+      this.#drawClient(name, view, { isChosen: isChosen(name), isTrue });
+    }
+    for (const { from, to, group, bars } of this.#links) {
+      const there = glance.cuts.has(`${from.name}>${to.name}`);
+      const back = glance.cuts.has(`${to.name}>${from.name}`);
+      const isPressed = chosen?.type === 'link' && chosen.from === from.name && chosen.to === to.name;
+      setAttributes(bars[0], { visibility: there ? 'visible' : 'hidden' });
+      setAttributes(bars[1], { visibility: back ? 'visible' : 'hidden' });
+      group.classList.toggle('cut', there && back);
+      const state =
+        there && back ? 'cut' : there ? `cut from ${from.name}` : back ? `cut from ${to.name}` : 'open';
+      setAttributes(group, {
+        'aria-pressed': this.#pressed(isPressed),
+        'aria-label': `Link between ${from.name} and ${to.name}: ${state}`,
+      });
+    }
+    this.#drawFlights(glance.at, flights);
+  }
+
+  #drawServer(name: string, view: PicturedServer, at: number, isChosen: boolean): void {
+    const drawn = this.#hosts.get(name);
+    if (drawn === undefined) return;
+    const { state, timerFrom = 0, timerUntil = 0 } = view;
+    const role = state === 'up' ? ROLES[view.role] : STATES[state];
+    const term = state === 'unknown' ? '' : `term ${view.term}`;
+    const note = this.#noteOf(view);
+    for (const [index, words] of [shortName(name), role, term, note].entries())
+      setText(drawn.lines[index] as SVGTextElement, words);
+    setAttributes(drawn.group, {
+      class: `server ${state} ${state === 'up' ? view.role : ''} ${view.isDiskFull ? 'full' : ''} ${name.length > 5 ? 'long' : ''}`,
+      'aria-pressed': this.#pressed(isChosen),
+      'aria-label': `${name}: ${[role, term, note].filter((words) => words !== '').join(', ')}`,
+    });
+    const whole = timerUntil - timerFrom;
+    const left = whole <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (timerUntil - at) / whole));
+    setAttributes(drawn.timer as SVGCircleElement, {
+      'stroke-dasharray': `${(left * TIMER_LENGTH).toFixed(1)} ${TIMER_LENGTH}`,
+    });
+    drawn.timer?.classList.toggle('short', left < 0.35);
+  }
+
+  /** The line below a server. */
+  #noteOf({ state, role, leader, votedFor, isDiskFull }: PicturedServer): string {
+    const isVoting = state === 'up' && votedFor !== '' && role !== 'leader' && leader === '';
+    if (isVoting) return `votes for ${shortName(votedFor)}`;
+    if (isDiskFull) return 'disk full';
+    if (this.#options.keepsVotes !== true || state === 'unknown') return '';
+    return votedFor === '' ? 'has not voted' : `voted for ${shortName(votedFor)}`;
+  }
+
+  /** `isTrue`: the client holds the lock that it believes to hold. */
+  #drawClient(
+    name: string,
+    view: PicturedClient,
+    { isChosen, isTrue }: { readonly isChosen: boolean; readonly isTrue: boolean },
+  ): void {
+    const drawn = this.#hosts.get(name);
+    if (drawn === undefined) return;
+    const believes = view.held?.isHeld === true;
+    const holds = believes ? `${isTrue ? 'token' : 'old token'} ${view.held?.token}` : '';
+    const asks = view.isAsleep ? 'asleep' : (view.asks[0] ?? '');
+    const words = [holds, asks === '' ? '' : view.isAsleep ? asks : `${asks} …`]
+      .filter((one) => one !== '')
+      .join(' · ');
+    setText(drawn.lines[0] as SVGTextElement, name);
+    setText(drawn.lines[1] as SVGTextElement, words);
+    setAttributes(drawn.group, {
+      class: `client ${view.isAsleep ? 'asleep' : ''} ${believes ? (isTrue ? 'holder' : 'believer') : ''}`,
+      'aria-pressed': String(isChosen),
+      'aria-label': `Client ${name}${words === '' ? '' : `: ${words}`}`,
+    });
+  }
+
+  // --- messages ------------------------------------------------------------------------------------------------------
+
+  #drawFlights(time: number, flights: readonly Flight[]): void {
+    const placed: (Words & { readonly kind: MessageKind })[] = [];
+    let count = 0;
+    for (const flight of flights) {
+      const from = this.#places.get(flight.from);
+      const to = this.#places.get(flight.to);
+      if (from === undefined || to === undefined || from === to) continue;
+      const share = (time - flight.at) / (flight.until - flight.at);
+      if (flight.isLost && share > LOST_AT) continue;
+      const [start, end] = wayFrom(from, to, ASIDE);
+      const { x, y } = pointOn([start, end], share);
+      const degrees = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
+      const dot = this.#flights.children[count] ?? this.#flights.appendChild(svg('path'));
+      count += 1;
+      const isQuiet = flight.kind === 'heartbeat' || flight.kind === 'hello';
+      setAttributes(dot, {
+        class: `${flight.kind} ${flight.isReply ? 'reply' : ''}`,
+        d: SHAPES[flight.kind],
+        transform: `translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${degrees.toFixed(0)})`,
+      });
+      if (!isQuiet && placed.length < LABELS_MAX)
+        placed.push({ kind: flight.kind, lines: [flight.words], x, y: y - 12, anchor: 'middle' });
+    }
+    while (this.#flights.children.length > count) this.#flights.lastChild?.remove();
+    this.#drawLabels(placed);
+  }
+
+  #drawLabels(placed: readonly (Words & { readonly kind: MessageKind })[]): void {
+    const taken = [...this.#places.values()].flatMap(({ name, center: { x, y }, radius }) => {
+      const note = this.#hosts.get(name)?.lines[3]?.textContent ?? '';
+      const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
+      return note === ''
+        ? [body]
+        : [body, boldBoxOf({ lines: [note], x, y: y + NOTE_BELOW, anchor: 'middle' })];
+    });
+    const isFree = (words: Words): boolean => {
+      const box = boldBoxOf(words);
+      return box.left > 0 && box.right < this.#options.width && taken.every((other) => areApart(box, other));
+    };
+    // Words stand above their message, or else below it.
+    const shown = placed.flatMap((above) => {
+      const words = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
+      if (words === undefined) return [];
+      taken.push(boldBoxOf(words));
+      return [words];
+    });
+    for (const [at, { lines, x, y, kind }] of shown.entries()) {
+      const label = (this.#labels.children[at] ?? this.#labels.appendChild(svg('text'))) as SVGTextElement;
+      setAttributes(label, { class: kind, x: x.toFixed(1), y: y.toFixed(1) });
+      setText(label, lines[0] as string);
+    }
+    while (this.#labels.children.length > shown.length) this.#labels.lastChild?.remove();
+  }
+}
+
+/** Calls `press` when an element that acts as a button is clicked, or when Enter or the space bar is pressed on it. */
+function onPress(element: SVGElement, press: () => void): void {
+  element.addEventListener('click', press);
+  element.addEventListener('keydown', (event) => {
+    if (event.key !== 'Enter' && event.key !== ' ') return;
+    event.preventDefault();
+    event.stopPropagation();
+    press();
+  });
+}
+
+const KIND_WORDS: readonly (readonly [MessageKind, string])[] = [
+  ['vote', 'votes'],
+  ['entries', 'entries'],
+  ['client', 'clients'],
+  ['heartbeat', 'heartbeats'],
+  ['hello', 'hellos'],
+];
+
+/** The legend of the messages. Each kind can be hidden. */
+export function makeLegend(
+  parent: Element,
+  changed: () => void,
+  offered: readonly MessageKind[] = KIND_WORDS.map(([kind]) => kind),
+): ReadonlySet<MessageKind> {
+  const shown = new Set<MessageKind>(['vote', 'entries', 'client', 'heartbeat', 'snapshot']);
+  for (const [kind, words] of KIND_WORDS) {
+    if (!offered.includes(kind)) continue;
+    const box = html('input', { type: 'checkbox', checked: shown.has(kind) });
+    box.addEventListener('change', () => {
+      if (box.checked) shown.add(kind);
+      else shown.delete(kind);
+      changed();
+    });
+    parent.append(html('label', { class: kind }, box, html('i'), html('span', {}, words)));
+  }
+  return shown;
+}
