@@ -1,19 +1,21 @@
 /**
- * The playground's page as a single binary carries it. Every server and every command loads this file, so it is small,
- * and the page stays unread in the program's text until the agent is asked for it.
+ * The web pages that are embedded in the npm package and the single binary. Every server and command loads this file,
+ * so a page stays an unevaluated string literal until an agent serves it.
  */
 
-/** Returns the page, zipped and in base64. */
-type Carried = () => string;
+export type PageName = 'console' | 'playground';
 
-let carried: Carried | null = null;
+/** Each function returns its page, gzipped and base64-encoded. */
+type EmbeddedPages = Readonly<Record<PageName, () => string>>;
 
-/** Called at the start of a program that carries the page. */
-export function carryPlayground(page: Carried): void {
-  carried = page;
+let embedded: EmbeddedPages | null = null;
+
+/** Called by the entry point that deploy/build/bundle.ts generates. */
+export function embedPages(pages: EmbeddedPages): void {
+  embedded = pages;
 }
 
-/** The zipped page; null in a checkout. */
-export function carriedPlayground(): Uint8Array | null {
-  return carried === null ? null : Buffer.from(carried(), 'base64');
+/** Returns the gzipped page, or null in a checkout. */
+export function embeddedPage(name: PageName): Uint8Array | null {
+  return embedded === null ? null : Buffer.from(embedded[name](), 'base64');
 }

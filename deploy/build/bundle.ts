@@ -1,11 +1,12 @@
-// The whole program as one CommonJS file. A single binary can hold only one, unless it has a file system of its
-// own. The npm package needs no more either.
+// Bundles the whole program, with its web pages, into one CommonJS file for the single binary and the npm package. A
+// single binary can embed only one script.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build, type OutputFile } from 'esbuild';
-import { buildPage } from '../../web/playground/build.ts';
+import { buildConsole } from '../../web/console/build.ts';
+import { buildPlayground } from '../../web/playground/build.ts';
 import { ROOT } from './places.ts';
 
 /** What `bramble version` prints. */
@@ -14,14 +15,15 @@ export interface Identity {
   readonly commit: string;
 }
 
-/** The playground is made from the same sources, so one is enough for all bundles of this process. */
-let playground: Promise<string> | null = null;
+/** The pages are built once and shared by all bundles that this process creates. */
+let pages: Promise<[string, string]> | null = null;
 
-async function mainOf(identity: Identity): Promise<string> {
-  playground ??= buildPage();
-  return `import { start } from './agent/commands/program.ts';
-import { carryPlayground } from './agent/pages/embedded.ts';
-carryPlayground(() => '${gzipSync(await playground).toString('base64')}');
+async function entrySource(identity: Identity): Promise<string> {
+  pages ??= Promise.all([buildConsole(), buildPlayground()]);
+  const [consolePage, playgroundPage] = (await pages).map((html) => gzipSync(html).toString('base64'));
+  return `import { start } from './bin/commands.ts';
+import { embedPages } from './agent/pages/embedded.ts';
+embedPages({ console: () => '${consolePage}', playground: () => '${playgroundPage}' });
 void start(${JSON.stringify(identity)});`;
 }
 
@@ -29,8 +31,8 @@ void start(${JSON.stringify(identity)});`;
 const OWN_URL = 'bundleUrl';
 
 /**
- * `environment`: variables that the program finds set, whatever the machine's own environment says. `isFile`: the
- * machine's own Node runs the bundle, from a file called main.js.
+ * `environment`: variables that the bundle sets at startup, overriding the host's. `isFile`: the host's Node runs the
+ * bundle from a file called main.js.
  */
 export async function bundleProgram(
   identity: Identity,
@@ -43,7 +45,7 @@ export async function bundleProgram(
   if (isFile) fixed.push(`const ${OWN_URL} = require('node:url').pathToFileURL(__filename).href;`);
   const result = await build({
     stdin: {
-      contents: await mainOf(identity),
+      contents: await entrySource(identity),
       resolveDir: ROOT,
       sourcefile: 'bramble.ts',
     },
@@ -54,7 +56,7 @@ export async function bundleProgram(
     conditions: ['bramble-sources'],
     format: 'cjs',
     target: isFile ? 'node20' : 'node24',
-    // Node keeps the whole text in memory: a byte for each character, or two if a single one is not ASCII.
+    // Node keeps the source in memory at one byte per character, or two if any character is not ASCII.
     charset: 'ascii',
     minifyWhitespace: true,
     lineLimit: 120,

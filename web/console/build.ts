@@ -1,40 +1,45 @@
-// Builds the console's page into bundle.json: `npm run console`. A test compares the committed file with this
-// output.
+// Builds the console as one HTML document. `npm run console` fills the cache that a checkout's agents serve the page
+// from; `--out FILE` writes the page to a file instead, and `--out -` to stdout.
 
-import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
+import { parseArgs } from 'node:util';
+import { build } from 'esbuild';
+import { checkoutPage } from '../../agent/pages/checkout.ts';
 
-const browser = import.meta.dirname;
-const packages = join(import.meta.dirname, '..', '..', 'node_modules');
-const esbuild = join(packages, '.bin', 'esbuild');
+const NODE_MODULES = join(import.meta.dirname, '..', '..', 'node_modules');
 
-function bundled(file: string): string {
-  const options = [
-    '--bundle',
-    '--minify',
-    '--target=es2022,chrome109,firefox115,safari16',
-    '--log-level=warning',
-  ];
-  // The legal comments of bundled packages stay.
-  const output = execFileSync(esbuild, [join(browser, file), ...options, '--legal-comments=inline'], {
-    encoding: 'utf8',
+async function bundle(file: string): Promise<string> {
+  const result = await build({
+    entryPoints: [join(import.meta.dirname, file)],
+    bundle: true,
+    write: false,
+    minify: true,
+    target: ['es2022', 'chrome109', 'firefox115', 'safari16'],
+    legalComments: 'inline',
+    logLevel: 'warning',
   });
-  return output.trim();
+  return result.outputFiles[0]!.text.trim();
 }
 
-/** The content that bundle.json should have. */
-export function buildBundle(): string {
-  const html = readFileSync(join(browser, 'index.html'), 'utf8')
+export async function buildConsole(): Promise<string> {
+  const [style, script] = await Promise.all([bundle('style.css'), bundle('main.ts')]);
+  const html = readFileSync(join(import.meta.dirname, 'index.html'), 'utf8')
     .replace(/\n\s*/g, '\n')
-    .replace('<style></style>', () => `<style>${bundled('style.css')}</style>`)
-    .replace('<script></script>', () => `<script>${bundled('main.ts')}</script>`);
+    .replace('<style></style>', () => `<style>${style}</style>`)
+    .replace('<script></script>', () => `<script>${script}</script>`);
   // The page contains copies of these packages, so it must contain their licences too.
   const licences = Object.entries({ uPlot: 'uplot', 'noble-hashes': '@noble/hashes' }).map(
     ([name, folder]) =>
-      `<!-- ${name}: ${readFileSync(join(packages, folder, 'LICENSE'), 'utf8').trim()} -->\n`,
+      `<!-- ${name}: ${readFileSync(join(NODE_MODULES, folder, 'LICENSE'), 'utf8').trim()} -->\n`,
   );
-  return `${JSON.stringify({ html: `${html.trim()}\n${licences.join('')}` }, null, 2)}\n`;
+  return `${html.trim()}\n${licences.join('')}`;
 }
 
-if (import.meta.main) writeFileSync(join(import.meta.dirname, 'bundle.json'), buildBundle());
+if (import.meta.main) {
+  const { out } = parseArgs({ options: { out: { type: 'string' } } }).values;
+  if (out === undefined) await checkoutPage('console');
+  else if (out === '-') process.stdout.write(await buildConsole());
+  else writeFileSync(out, await buildConsole());
+}

@@ -89,7 +89,7 @@ function kept(text: string): string {
   return text;
 }
 
-export async function buildPage(): Promise<string> {
+export async function buildPlayground(): Promise<string> {
   const [worker, script, style] = await Promise.all([
     bundle('worker.ts', [], false),
     bundle('page/main.ts'),

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { buildPage } from './build.ts';
+import { buildPlayground } from './build.ts';
 
 const HELP = `Usage: npm run playground -- [--seed S [--faults 2,5]] [--out FILE] [--no-open]
 
@@ -52,11 +52,11 @@ async function main(): Promise<void> {
   if (faults !== undefined && !/^(none|\d+(,\d+)*)$/.test(faults))
     throw new Error(`--faults is ${faults}, not a list of whole numbers such as 2,5, or none`);
   if (out === '-') {
-    process.stdout.write(await buildPage());
+    process.stdout.write(await buildPlayground());
     return;
   }
   if (out.startsWith(FOLDER)) mkdirSync(FOLDER, { recursive: true });
-  writeFileSync(out, await buildPage());
+  writeFileSync(out, await buildPlayground());
   const address = pathToFileURL(out);
   if (seed !== undefined)
     address.hash = `seed=${seed}${faults === undefined ? '' : `&faults=${faults.replaceAll(',', '.')}`}`;

@@ -1,21 +1,59 @@
-// The committed page matches its sources, and the agent lets no other code run in it.
+// The console's Content Security Policy, and the cache of pages that a checkout builds.
 
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import test from 'ava';
-import { consolePage } from '../../../agent/pages/console.ts';
-import { buildBundle } from '../../../web/console/build.ts';
+import { gunzipSync } from 'node:zlib';
+import test, { type ExecutionContext } from 'ava';
+import { checkoutPage } from '../../../agent/pages/checkout.ts';
+import { consolePage } from '../../../agent/pages/pages.ts';
 
-test('bundle.json: matches its sources; `npm run console` rebuilds it', (t) => {
-  const committed = readFileSync(join(import.meta.dirname, '../../../web/console/bundle.json'), 'utf8');
-  t.true(committed === buildBundle(), 'run npm run console and commit bundle.json');
+/** A checkout whose build script prints index.html and counts its runs. */
+function fakeCheckout(t: ExecutionContext) {
+  const root = mkdtempSync(join(tmpdir(), 'bramble-pages-'));
+  t.teardown(() => rmSync(root, { recursive: true }));
+  const sources = join(root, 'web', 'console');
+  mkdirSync(sources, { recursive: true });
+  writeFileSync(
+    join(sources, 'build.ts'),
+    `const fs = require('node:fs');
+    fs.appendFileSync(__dirname + '/runs', '.');
+    process.stdout.write(fs.readFileSync(__dirname + '/index.html'));`,
+  );
+  const edit = (html: string): void => writeFileSync(join(sources, 'index.html'), html);
+  edit('first');
+  return {
+    root,
+    edit,
+    load: async (): Promise<string> => gunzipSync(await checkoutPage('console', root)).toString(),
+    builds: (): number => readFileSync(join(sources, 'runs')).length,
+  };
+}
+
+test('checkoutPage: rebuilds only if a source has changed or the cached file is corrupt', async (t) => {
+  const { root, edit, load, builds } = fakeCheckout(t);
+  t.deepEqual([await load(), await load(), builds()], ['first', 'first', 1]);
+  edit('second');
+  t.deepEqual([await load(), builds()], ['second', 2]);
+  const cache = join(root, '.artifacts', 'pages');
+  const files = readdirSync(cache);
+  t.is(files.length, 1, 'the outdated build is deleted');
+  writeFileSync(join(cache, files[0]!), '');
+  t.deepEqual([await load(), builds()], ['second', 3]);
 });
 
-test('consolePage: its policy allows exactly its own script and style, and no other host', (t) => {
-  const { headers, body } = consolePage();
+test('checkoutPage: returns the page if the cache cannot be written', async (t) => {
+  const { root, load } = fakeCheckout(t);
+  // Unlike a read-only directory, a file in place of the directory also stops root.
+  writeFileSync(join(root, '.artifacts'), '');
+  t.is(await load(), 'first');
+});
+
+test('consolePage: its policy allows exactly its own script and style, and no other host', async (t) => {
+  const { headers, body } = await consolePage();
   const policy = headers['content-security-policy']!;
-  const page = body.toString();
+  const page = Buffer.from(body).toString();
   for (const element of ['script', 'style']) {
     const parts = [...page.matchAll(new RegExp(`<${element}>([\\s\\S]*?)</${element}>`, 'g'))];
     t.is(parts.length, 1, element);
@@ -23,7 +61,6 @@ test('consolePage: its policy allows exactly its own script and style, and no ot
     t.true(policy.includes(`${element}-src 'sha256-${hash}'`), element);
   }
   t.regex(policy, /^default-src 'none'/);
-  t.notRegex(page, /(?:src|href)="(?!data:|playground")/, 'everything is inside');
-  t.notRegex(page, /\sstyle="/, 'the policy would drop it');
-  t.is(headers['content-length'], String(body.length));
+  t.notRegex(page, /(?:src|href)="(?!data:|playground")/, 'no external resources');
+  t.notRegex(page, /\sstyle="/, 'the policy blocks style attributes');
 });

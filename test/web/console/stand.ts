@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ClusterView, Happening, Recording } from '../../../agent/api.ts';
-import { consolePage } from '../../../agent/pages/console.ts';
+import { consolePage } from '../../../agent/pages/pages.ts';
 import type { Teardown } from '../../support/processes.ts';
 
 export interface Stand {
@@ -62,12 +62,12 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
     const { status, body } = answer(request.method!, request.url!, text === '' ? null : JSON.parse(text));
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   };
+  const page = await consolePage();
   const server = createServer((request, response) => {
     if (request.method !== 'GET') return void change(request, response);
     if (request.url === '/api/recording')
       return void response.end(JSON.stringify(options.recording ?? { servers: [] }));
     if (request.url !== '/') return follow(response);
-    const page = consolePage();
     response.writeHead(200, page.headers).end(page.body);
   });
   server.listen(0, '127.0.0.1');
