@@ -38,7 +38,7 @@ test('selectFiles: takes the given kinds in an area at any depth, and a named fi
   t.deepEqual(selectFiles(PATHS, ['soak'], []), ['test/storage/wal.soak.ts']);
   t.deepEqual(selectFiles(PATHS, ALL_KINDS, ['storage', './test/storage/']), PATHS.slice(2));
   t.deepEqual(selectFiles(PATHS, ['test'], ['gateway', 'wal.soak.ts']), [PATHS[0], PATHS[3]]);
-  t.throws(() => selectFiles(PATHS, ['test'], ['stor']), { message: /"stor"; the areas are agent, storage/ });
+  t.throws(() => selectFiles(PATHS, ['test'], ['stor']), { message: /"stor"; the areas are .*storage/ });
 });
 
 test('groupFiles: quick files of an area share a process, unless they have hooks', (t) => {

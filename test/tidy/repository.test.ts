@@ -2,14 +2,14 @@
 
 import test from 'ava';
 import {
-  coreBreaches,
+  coreViolations,
   dependenciesOf,
   isText,
-  lockBreaches,
+  lockViolations,
   type Manifest,
-  machineBreaches,
-  packageBreaches,
-  reasonBreaches,
+  machineViolations,
+  packageViolations,
+  reasonViolations,
 } from './repository.ts';
 import { readSource, repositoryPaths } from './source.ts';
 
@@ -20,7 +20,7 @@ function manifest(path: string): Manifest {
 test('repository: no file names a path of one machine or a registry', (t) => {
   const sources = repositoryPaths().map(readSource).filter(isText);
   t.true(sources.length > 10, 'git lists the files');
-  t.deepEqual(sources.flatMap(machineBreaches), []);
+  t.deepEqual(sources.flatMap(machineViolations), []);
 });
 
 test('repository: every file has a name that Windows allows, and none differs from another by capitals alone', (t) => {
@@ -33,12 +33,12 @@ test('repository: every file has a name that Windows allows, and none differs fr
 });
 
 test('package-lock.json: no package says from where it was fetched', (t) => {
-  t.deepEqual(lockBreaches(readSource('package-lock.json').text), []);
+  t.deepEqual(lockViolations(readSource('package-lock.json').text), []);
 });
 
 test('package.json, core/package.json: installing the packages installs no other package', (t) => {
-  t.deepEqual(coreBreaches(manifest('core/package.json')), []);
-  t.deepEqual(packageBreaches(manifest('package.json')), []);
+  t.deepEqual(coreViolations(manifest('core/package.json')), []);
+  t.deepEqual(packageViolations(manifest('package.json')), []);
 });
 
 for (const entry of ['index', 'rpc']) {
@@ -53,11 +53,11 @@ test('CONTRIBUTING.md: every dependency of root and agent has its reason', (t) =
   const dependencies = ['package.json', 'agent/package.json'].flatMap((path) =>
     dependenciesOf(manifest(path)),
   );
-  t.deepEqual(reasonBreaches(readSource('CONTRIBUTING.md').text, dependencies), []);
+  t.deepEqual(reasonViolations(readSource('CONTRIBUTING.md').text, dependencies), []);
 });
 
-test('machineBreaches: finds absolute paths of machines, and only those', (t) => {
-  const count = (text: string): number => machineBreaches({ path: 'a.md', text }).length;
+test('machineViolations: finds absolute paths of machines, and only those', (t) => {
+  const count = (text: string): number => machineViolations({ path: 'a.md', text }).length;
   for (const folder of ['work', 'root', 'home']) {
     t.is(count(`see /${folder}/main`), 1);
     t.is(count(`cd "/${folder}/x"`), 1);
@@ -65,8 +65,8 @@ test('machineBreaches: finds absolute paths of machines, and only those', (t) =>
   }
 });
 
-test('machineBreaches: finds hosts of registries and settings that name one', (t) => {
-  const count = (path: string, text: string): number => machineBreaches({ path, text }).length;
+test('machineViolations: finds hosts of registries and settings that name one', (t) => {
+  const count = (path: string, text: string): number => machineViolations({ path, text }).length;
   for (const host of [
     `registry${'.'}example.org`,
     `www.npm${'js'}.com`,
@@ -85,32 +85,32 @@ test('isText: a zero byte makes a file binary', (t) => {
   t.false(isText({ path: 'a', text: 'a\0' }));
 });
 
-test('lockBreaches: a host is refused, a workspace is not', (t) => {
+test('lockViolations: a host is refused, a workspace is not', (t) => {
   const lock = (resolved?: string): string =>
     JSON.stringify({ packages: { 'node_modules/a': { resolved } } });
-  t.is(lockBreaches(lock('https://host.example/a.tgz')).length, 1);
-  t.is(lockBreaches(lock('git+ssh://host.example/a')).length, 1);
-  t.is(lockBreaches(lock('core')).length, 0);
-  t.is(lockBreaches(lock()).length, 0);
+  t.is(lockViolations(lock('https://host.example/a.tgz')).length, 1);
+  t.is(lockViolations(lock('git+ssh://host.example/a')).length, 1);
+  t.is(lockViolations(lock('core')).length, 0);
+  t.is(lockViolations(lock()).length, 0);
 });
 
-test('coreBreaches, packageBreaches: dependencies and postinstall scripts are refused', (t) => {
-  t.deepEqual(coreBreaches({ name: 'bramble' }), []);
-  t.is(coreBreaches({ name: 'bramble', dependencies: { a: '1' } }).length, 1);
-  t.is(coreBreaches({ name: 'bramble', peerDependencies: { a: '1' } }).length, 1);
+test('coreViolations, packageViolations: dependencies and postinstall scripts are refused', (t) => {
+  t.deepEqual(coreViolations({ name: 'bramble' }), []);
+  t.is(coreViolations({ name: 'bramble', dependencies: { a: '1' } }).length, 1);
+  t.is(coreViolations({ name: 'bramble', peerDependencies: { a: '1' } }).length, 1);
   t.deepEqual(
-    packageBreaches({ name: 'bramble', devDependencies: { a: '1' }, scripts: { prepare: '' } }),
+    packageViolations({ name: 'bramble', devDependencies: { a: '1' }, scripts: { prepare: '' } }),
     [],
   );
-  t.is(packageBreaches({ name: 'bramble', optionalDependencies: { a: '1' } }).length, 1);
-  t.is(packageBreaches({ name: 'bramble', scripts: { postinstall: '' } }).length, 1);
+  t.is(packageViolations({ name: 'bramble', optionalDependencies: { a: '1' } }).length, 1);
+  t.is(packageViolations({ name: 'bramble', scripts: { postinstall: '' } }).length, 1);
 });
 
-test('reasonBreaches: a dependency without a line and a line without a dependency are named', (t) => {
+test('reasonViolations: a dependency without a line and a line without a dependency are named', (t) => {
   const text =
     '# A\n\n## Dependencies\n\n- `a`: runs the tests.\n- `b` and `@c/d`: the same.\n\n## More\n\n- `e`: no.\n';
-  t.deepEqual(reasonBreaches(text, ['a', 'b', '@c/d']), []);
-  t.is(reasonBreaches(text, ['a', 'b', '@c/d', 'e']).length, 1);
-  t.is(reasonBreaches(text, ['a', 'b']).length, 1);
-  t.is(reasonBreaches('# A\n', ['a']).length, 1);
+  t.deepEqual(reasonViolations(text, ['a', 'b', '@c/d']), []);
+  t.is(reasonViolations(text, ['a', 'b', '@c/d', 'e']).length, 1);
+  t.is(reasonViolations(text, ['a', 'b']).length, 1);
+  t.is(reasonViolations('# A\n', ['a']).length, 1);
 });

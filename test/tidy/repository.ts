@@ -1,6 +1,6 @@
 // Rules for all files of the repository and for its packages.
 
-import { type Breach, lineAt, type Source } from './source.ts';
+import { lineAt, type Source, type Violation } from './source.ts';
 
 /** The fields of a package.json that these rules read. */
 export type Manifest = {
@@ -32,7 +32,7 @@ export function isText({ text }: Source): boolean {
 
 /** Names of one machine's folders, or of the place that packages come from: neither is the same for
  * the next reader. */
-export function machineBreaches(source: Source): Breach[] {
+export function machineViolations(source: Source): Violation[] {
   const rules: [RegExp, string][] = [
     [machinePath, 'a path of one machine: make it relative, or take it as an argument'],
     [registryHost, "a package registry's host: leave it to the machine's settings"],
@@ -47,7 +47,7 @@ export function machineBreaches(source: Source): Breach[] {
 }
 
 /** Packages in package-lock.json that say from where they were fetched. */
-export function lockBreaches(text: string): Breach[] {
+export function lockViolations(text: string): Violation[] {
   const packages: Record<string, { resolved?: string }> = JSON.parse(text).packages;
   return Object.entries(packages)
     .filter(([, { resolved }]) => resolved !== undefined && /^[a-z+]+:/i.test(resolved))
@@ -71,14 +71,14 @@ export function dependenciesOf(manifest: Manifest): string[] {
 }
 
 /** Finds what would make an install of core bring in other packages. */
-export function coreBreaches(manifest: Manifest): Breach[] {
+export function coreViolations(manifest: Manifest): Violation[] {
   return dependenciesOf(manifest).map(
     (name) => `core/package.json: depends on ${name}, but core takes no package`,
   );
 }
 
 /** Installing the root brings no other package, and runs no script. */
-export function packageBreaches(manifest: Manifest): Breach[] {
+export function packageViolations(manifest: Manifest): Violation[] {
   const { devDependencies: _, ...installed } = manifest;
   const scripts = ['preinstall', 'install', 'postinstall'].filter((name) => name in (manifest.scripts ?? {}));
   return [...dependenciesOf(installed), ...scripts].map(
@@ -88,7 +88,7 @@ export function packageBreaches(manifest: Manifest): Breach[] {
 
 /** Dependencies without a line in the section "Dependencies" of CONTRIBUTING.md that says why, and
  * lines for what is no dependency any more. */
-export function reasonBreaches(contributing: string, dependencies: string[]): Breach[] {
+export function reasonViolations(contributing: string, dependencies: string[]): Violation[] {
   const section = /^## Dependencies\n([\s\S]*?)(?=^## |(?![\s\S]))/m.exec(contributing)?.[1] ?? '';
   const lines = new Map<string, string>();
   for (const match of section.matchAll(/^- (?<names>`[^`]+`(?:, `[^`]+`| and `[^`]+`)*): (?<why>.+)$/gm)) {

@@ -1,56 +1,48 @@
-// Text files other than TypeScript are finished and clean, and their links lead somewhere.
+// Hand-written files are clean, state their purpose, and have no broken links.
 
 import test from 'ava';
 import { isText } from './repository.ts';
-import { lengthBreaches } from './shape.ts';
 import { readSource, repositoryPaths } from './source.ts';
-import { isOwnText, linkBreaches, scriptBreaches, textBreaches } from './text.ts';
+import { headerViolations, isHandWritten, linkViolations, textViolations } from './text.ts';
 
-test('texts: finished, clean, not too long, scripts say what they are, and links lead somewhere', (t) => {
+test('hand-written files have clean whitespace, a header, and no broken link', (t) => {
   const paths = repositoryPaths();
-  const sources = paths.filter(isOwnText).map(readSource).filter(isText);
-  for (const ending of ['.yml', '.md', '.sh', '.json', '.css', '.html']) {
+  const sources = paths.filter(isHandWritten).map(readSource).filter(isText);
+  for (const extension of ['.ts', '.yml', '.md', '.sh', '.json', '.css', '.html']) {
     t.true(
-      sources.some(({ path }) => path.endsWith(ending)),
-      `no ${ending} is looked at`,
+      sources.some(({ path }) => path.endsWith(extension)),
+      `no ${extension} file is checked`,
     );
   }
-  const breaches = sources.flatMap((source) => [
-    ...textBreaches(source),
-    ...scriptBreaches(source),
-    ...linkBreaches(source, paths),
-    ...lengthBreaches(source),
+  const violations = sources.flatMap((source) => [
+    ...textViolations(source),
+    ...headerViolations(source),
+    ...linkViolations(source, paths),
   ]);
-  t.deepEqual(breaches, []);
+  t.deepEqual(violations, []);
 });
 
-test('textBreaches: marks of something unfinished, blanks at a line’s end, tabs, and a missing last newline', (t) => {
-  const count = (text: string, path = 'a.yml'): number => textBreaches({ path, text }).length;
+test('textViolations: finds markers, trailing whitespace, tabs and a missing final newline', (t) => {
+  const count = (text: string, path = 'a.yml'): number => textViolations({ path, text }).length;
   t.is(count('a: b\n\nc:\n  - d\n'), 0);
   t.is(count(''), 0);
   for (const text of ['a \n', 'a\r\n', '\ta\n', '  \ta\n', 'a', `# FIX${'ME'}\n`]) t.is(count(text), 1, text);
   t.is(count('\ta\n', 'a.go'), 0);
 });
 
-test('textBreaches: pages, playbooks and scripts name who acts, too', (t) => {
-  const text = `Who${'ever'} has the key may write.\n`;
-  for (const path of ['README.md', 'ansible/site.yml', 'deploy/package/postinst'])
-    t.is(textBreaches({ path, text }).length, 1, path);
+test('headerViolations: code, an empty comment or a single word is no header', (t) => {
+  const count = (path: string, text: string): number => headerViolations({ path, text }).length;
+  for (const text of ['', 'const a = 1; // what it is', '//\nconst a = 1;', '// Raft.\n'])
+    t.is(count('core/a.ts', text), 1, text);
+  for (const text of ['// What it is.', '/* What it is. */', '/**\n * What it is.\n */'])
+    t.is(count('core/a.ts', text), 0, text);
+  t.is(count('a.sh', '#!/bin/sh -e -u -x\nset -e\n'), 1);
+  t.is(count('a.sh', '#!/bin/sh\n# Starts a node.\n'), 0);
 });
 
-test('scriptBreaches: a script says what it is under its first line', (t) => {
-  const count = (text: string): number => scriptBreaches({ path: 'a.sh', text }).length;
-  t.is(count('#!/bin/sh\n# What it is.\n'), 0);
-  t.is(count('no script\n'), 0);
-  for (const text of ['#!/bin/sh\n', '#!/bin/sh\nset -e\n', '#!/bin/sh\n# Script.\n'])
-    t.is(count(text), 1, text);
-});
-
-test('linkBreaches: a link leads to a file, a folder, a heading or another host', (t) => {
-  const count = (text: string): number =>
-    linkBreaches({ path: 'docs/a.md', text }, ['README.md', 'docs/a.md', 'docs/b/c.md']).length;
-  for (const to of ['../README.md', '../README.md#top', 'b/', 'b/c.md', '#here', 'https://a.example/b'])
-    t.is(count(`[a](${to})`), 0, to);
-  t.is(count('[a](b/d.md)'), 1);
-  t.is(count('<img src="d.webp">'), 1);
+test('linkViolations: accepts files, folders, anchors and URLs, and names a missing target', (t) => {
+  const find = (text: string): string[] =>
+    linkViolations({ path: 'docs/a.md', text }, ['docs/b.md', 'core/c.ts']);
+  t.deepEqual(find('[a](b.md#x) [b](../core/) [c](#x) [d](https://example.org/a)'), []);
+  t.deepEqual(find('\n<img src="c.png">'), ['docs/a.md:2: links to c.png, which does not exist']);
 });

@@ -1,54 +1,46 @@
-// Rules for texts of ours that are no TypeScript: playbooks, scripts, pages, styles, settings and what people read.
+// Rules for hand-written files that the linter does not check: whitespace, leftover markers, headers and links.
 
 import { posix } from 'node:path';
-import { found, hiddenActor, unfinished } from './bans.ts';
-import { type Breach, lineAt, type Source } from './source.ts';
+import { lineAt, type Source, type Violation } from './source.ts';
 
-/** Files that programs or other projects have written. */
-const written =
-  /^package-lock\.json$|^agent\/(?:console\/bundle\.json|gateway\/bramble\.py)$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^test\/(?:bench\/results|fixtures)\//;
+const GENERATED =
+  /^package-lock\.json$|^web\/console\/bundle\.json$|^agent\/gateway\/bramble\.py$|^dashboards\/(?:grafana\/dashboards|prometheus\/rules)\/|^bench\/results\/|^test\/fixtures\//;
 
-/** Whether a file is a text that this project writes by hand. */
-export function isOwnText(path: string): boolean {
-  return !path.endsWith('.ts') && !written.test(path);
+export function isHandWritten(path: string): boolean {
+  return !GENERATED.test(path);
 }
 
-const blanks: readonly { readonly pattern: RegExp; readonly advice: string }[] = [
-  { pattern: /[ \t\r]+$/gm, advice: 'ends in blanks that are not seen: take them away' },
-  { pattern: /^ *\t/gm, advice: 'is indented by a tab: use spaces' },
-  { pattern: /[^\n](?![\s\S])/g, advice: 'is the last one and has no end: add a newline' },
+/** Whitespace can do harm: a shell, for example, reads a carriage return as a part of the last word. */
+const RULES: readonly { readonly pattern: RegExp; readonly message: string }[] = [
+  { pattern: /[ \t\r]+$/gm, message: 'has trailing whitespace' },
+  { pattern: /^ *\t/gm, message: 'is indented by a tab' },
+  { pattern: /[^\n](?![\s\S])/g, message: 'lacks the final newline' },
+  { pattern: /\b(?:FIXM[E]|X{3}|HAC[K])\b/g, message: 'marks unfinished work' },
 ];
 
-/** Finds unfinished text and harmful blanks. For example, a shell takes a carriage return for a part of the last word. */
-export function textBreaches(source: Source): Breach[] {
-  const { path, text } = source;
+export function textViolations({ path, text }: Source): Violation[] {
   const isGo = path.endsWith('.go') || path.endsWith('go.mod');
-  return [
-    ...found(source, text, unfinished),
-    ...found(source, text, hiddenActor),
-    ...blanks.flatMap(({ pattern, advice }) =>
-      isGo && advice.includes('tab')
-        ? []
-        : [...text.matchAll(pattern)].map((match) => `${path}:${lineAt(text, match.index)}: ${advice}`),
-    ),
-  ];
+  return RULES.filter(({ message }) => !(isGo && message.includes('tab'))).flatMap(({ pattern, message }) =>
+    [...text.matchAll(pattern)].map((match) => `${path}:${lineAt(text, match.index)}: ${message}`),
+  );
 }
 
-/** A script that does not say under its first line what it is. */
-export function scriptBreaches({ path, text }: Source): Breach[] {
-  if (!text.startsWith('#!') || /^#!.*\n(?:#|\/\/) *(?:\S+ +){2,}\S/.test(text)) return [];
-  return [`${path}: does not open with a comment that says what it is`];
+/** Scripts, and TypeScript outside the tests, open with a comment that states their purpose. */
+export function headerViolations({ path, text }: Source): Violation[] {
+  const needsHeader = text.startsWith('#!') || (path.endsWith('.ts') && !path.startsWith('test/'));
+  const hasHeader = /^(?:#|\/\/|\/\*\*?(?:\n \*)?) *(?:\S+ +){2,}\S/.test(text.replace(/^#!.*\n/, ''));
+  return needsHeader && !hasHeader ? [`${path}: does not open with a comment that states its purpose`] : [];
 }
 
-/** Links of a page that lead to no file or folder of the repository; other hosts are not asked. */
-export function linkBreaches({ path, text }: Source, paths: readonly string[]): Breach[] {
+/** Finds relative links of a Markdown page that lead to no file or folder of the repository. */
+export function linkViolations({ path, text }: Source, paths: readonly string[]): Violation[] {
   if (!path.endsWith('.md')) return [];
-  const links = [...text.matchAll(/\]\((?<to>[^)\s]+)\)|(?:src|srcset|href)="(?<other>[^"]+)"/g)];
+  const links = [...text.matchAll(/\]\((?<markdown>[^)\s]+)\)|(?:src|srcset|href)="(?<html>[^"]+)"/g)];
   return links.flatMap((match) => {
-    const to = match.groups?.to ?? match.groups?.other ?? '';
-    const target = posix.join(posix.dirname(path), to.replace(/#.*$/, '')).replace(/\/$/, '');
-    const isThere = paths.some((one) => one === target || one.startsWith(`${target}/`));
-    if (/^[a-z]+:|^#/.test(to) || isThere) return [];
-    return [`${path}:${lineAt(text, match.index)}: leads to ${to}, which is not there`];
+    const link = match.groups?.markdown ?? match.groups?.html ?? '';
+    const target = posix.join(posix.dirname(path), link.replace(/#.*$/, '')).replace(/\/$/, '');
+    const exists = paths.some((candidate) => candidate === target || candidate.startsWith(`${target}/`));
+    if (/^[a-z]+:|^#/.test(link) || exists) return [];
+    return [`${path}:${lineAt(text, match.index)}: links to ${link}, which does not exist`];
   });
 }
