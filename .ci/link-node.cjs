@@ -26,12 +26,11 @@ const oldest = { major: 24, minor: 12 };
 if (fs.existsSync(pinned)) {
   fs.mkdirSync(bin, { recursive: true });
   const link = path.join(bin, 'node');
-  // Made under another name and renamed: a script that starts meanwhile finds the old link or the
-  // new one, never none.
-  const fresh = `${link}.${process.pid}`;
-  fs.rmSync(fresh, { force: true });
-  fs.symlinkSync(path.relative(bin, pinned), fresh);
-  fs.renameSync(fresh, link);
+  // Create the link under a temporary name and rename it, so that a concurrent script always finds a link.
+  const temporary = `${link}.${process.pid}`;
+  fs.rmSync(temporary, { force: true });
+  fs.symlinkSync(path.relative(bin, pinned), temporary);
+  fs.renameSync(temporary, link);
 } else {
   const [major, minor] = process.versions.node.split('.').map(Number);
   const recent = major > oldest.major || (major === oldest.major && minor >= oldest.minor);
@@ -41,8 +40,8 @@ if (fs.existsSync(pinned)) {
   }
 }
 
-// The scripts of package.json begin with `exec`, so that signals reach the program and not a shell. The shell of Windows
-// has no such command; there this one stands for it.
+// The npm scripts begin with `exec`, so that signals reach the program and not a shell. The Windows shell has no such
+// command, so this adds a substitute.
 if (process.platform === 'win32') {
   fs.mkdirSync(bin, { recursive: true });
   fs.writeFileSync(path.join(bin, 'exec.cmd'), '@%*\r\n');

@@ -8,11 +8,11 @@ const path = require('node:path');
 
 require('./link-node.cjs');
 
-// npm tells a package that is being installed for another project where it comes from.
+// npm sets this variable when it installs the package as a dependency.
 if (process.env.npm_package_resolved !== undefined) {
   const root = path.join(__dirname, '..');
   const pinned = path.join(root, 'node_modules', '.bin', 'node');
-  // Where none is pinned, link-node.cjs has found this one recent enough. On Windows that path would be a script.
+  // Without a pinned Node, link-node.cjs has checked that this one is recent enough. On Windows the link is a script.
   const node = process.platform !== 'win32' && existsSync(pinned) ? pinned : process.execPath;
   execFileSync(node, [path.join(root, 'deploy', 'build', 'npm.ts')], { stdio: 'inherit' });
 }

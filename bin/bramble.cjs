@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// The command `bramble` that npm installs. In a checkout it runs the sources. In a package it runs the one file that
-// deploy/build/npm.ts has built.
+// The `bramble` command that npm installs. It runs the sources in a checkout, and the bundle from deploy/build/npm.ts
+// in a package.
 'use strict';
 
 const { existsSync } = require('node:fs');

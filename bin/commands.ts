@@ -15,9 +15,9 @@ import { LAB } from '../lab/interactive/lab.ts';
 
 const LINKS: Readonly<Record<string, string>> = { brambled: 'server', 'bramble-agent': 'agent' };
 
-const own = isSea() ? null : fileURLToPath(new URL('./main.js', import.meta.url));
+const entry = isSea() ? null : fileURLToPath(new URL('./main.js', import.meta.url));
 const calledAs = LINKS[basename(process.argv0)] ?? LINKS[basename(process.argv[1] ?? '')];
-const words = process.argv.slice(2);
+const args = process.argv.slice(2);
 
 export interface Build {
   readonly version: string;
@@ -25,7 +25,7 @@ export interface Build {
 }
 
 /** Puts the commands of the agent, the gateway, the lab and chaos after `server` in the list. */
-function withOwn(commands: readonly Command[]): Command[] {
+function allCommands(commands: readonly Command[]): Command[] {
   const [server, ...others] = commands as [Command, ...Command[]];
   const faults = [FAULT_LIST, FAULT_ADD, FAULT_CLEAR];
   return [
@@ -42,14 +42,14 @@ function withOwn(commands: readonly Command[]): Command[] {
   ];
 }
 
-/** `build`: what a single binary or a package was made from; null if the program runs from a checkout. */
+/** `build` identifies the sources of a single binary or a package. It is null in a checkout. */
 export function start(build: Build | null = null): Promise<never> {
   return runProgram({
-    argv: calledAs === undefined ? words : [calledAs, ...words],
-    commands: withOwn(COMMANDS),
-    entry: own,
+    argv: calledAs === undefined ? args : [calledAs, ...args],
+    commands: allCommands(COMMANDS),
+    entry,
     version: build?.version ?? manifest.version,
     commit: build?.commit ?? null,
-    checkout: own === null || build !== null ? null : dirname(own),
+    checkout: entry === null || build !== null ? null : dirname(entry),
   });
 }

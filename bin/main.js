@@ -1,11 +1,10 @@
-// The first file of the bramble program. It turns on Node's compile cache, with which a command starts from a checkout in
-// a third of the time. Then it runs the program.
+// The program's entry point. It enables Node's compile cache, which cuts the startup time in a checkout to a third.
 //
-// The cache lies in node_modules, so only users who may change the program can write to it. Root keeps no cache in another
-// user's checkout, since that user's next npm ci could not remove it.
+// The cache is in node_modules, so only users who may change the program can write to it. Root keeps no cache in
+// another user's checkout, because that user's next npm ci could not remove it.
 //
-// This file is JavaScript, because Node reads it before the cache is on. To strip its types, Node would load a compiler,
-// which takes as long as the rest of the start.
+// This file is JavaScript because Node reads it before the cache is enabled. Stripping its types would load a compiler,
+// which takes as long as the rest of the startup.
 
 import { statSync } from 'node:fs';
 import { enableCompileCache } from 'node:module';
@@ -20,12 +19,12 @@ if (!isSea()) {
     enableCompileCache(`${packages}/.cache/bramble`);
 }
 
-const words = process.argv.slice(2);
-if ((words[0] === 'lock' || words[0] === 'elect') && words.includes('--')) {
+const args = process.argv.slice(2);
+if ((args[0] === 'lock' || args[0] === 'elect') && args.includes('--')) {
   const { startWrapper } = await import('../core/cli/start-wrapper.ts');
-  await startWrapper({ argv: words, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
+  await startWrapper({ argv: args, entry: fileURLToPath(import.meta.url), checkout: import.meta.dirname });
 }
 
-// Imported only now: what is imported statically is compiled before the first line runs.
+// A dynamic import, because static imports are compiled before the cache is enabled.
 const { start } = await import('./commands.ts');
 await start();

@@ -1,10 +1,10 @@
-// Builds core/lib, which a package has in place of the sources: Node takes no types out of files under node_modules.
+// Builds core/lib, which replaces the sources in a package, because Node does not strip types under node_modules.
 //
-//   lib/library.js     all of the library in one CommonJS file, which load.cjs gives to require and to import
+//   lib/library.js     the whole library as one CommonJS file, which load.cjs loads
 //   lib/*.d.ts         its declarations
 //
-// Nothing else of the checkout changes, and nothing in it runs from lib. It is built beside and renamed, so that it is whole
-// or not there.
+// A checkout never runs from lib. The folder is built under a temporary name and then renamed, so it is never
+// incomplete.
 //
 // Usage: node pack.ts, as npm's prepack does.
 
@@ -24,7 +24,7 @@ import process from 'node:process';
 const folder = import.meta.dirname;
 const packages = join(folder, '..', 'node_modules');
 const final = join(folder, 'lib');
-const fresh = join(folder, `lib.${process.pid}`);
+const staging = join(folder, `lib.${process.pid}`);
 
 /** The package's entry points; `files` in tsconfig.pack.json names the same. */
 const ENTRIES = ['index', 'rpc'];
@@ -35,18 +35,18 @@ function main(): void {
     if (/^lib\.\d+$/.test(name)) rmSync(join(folder, name), { recursive: true });
   }
   declare();
-  for (const name of readdirSync(fresh, { recursive: true, encoding: 'utf8' })) {
-    const path = join(fresh, name);
+  for (const name of readdirSync(staging, { recursive: true, encoding: 'utf8' })) {
+    const path = join(staging, name);
     if (!name.endsWith('.d.ts')) continue;
-    const mended = mendDeclaration(readFileSync(path, 'utf8'));
-    refuseStraySpecifiers(name, mended);
-    writeFileSync(path, mended);
+    const fixed = fixDeclaration(readFileSync(path, 'utf8'));
+    refuseStraySpecifiers(name, fixed);
+    writeFileSync(path, fixed);
   }
   bundle();
-  writeFileSync(join(fresh, 'package.json'), '{ "type": "commonjs" }\n');
-  copyFileSync(join(folder, '..', 'LICENSE'), join(fresh, 'LICENSE'));
+  writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
+  copyFileSync(join(folder, '..', 'LICENSE'), join(staging, 'LICENSE'));
   rmSync(final, { recursive: true, force: true });
-  renameSync(fresh, final);
+  renameSync(staging, final);
 }
 
 function declare(): void {
@@ -56,12 +56,12 @@ function declare(): void {
   }
   const { status, stdout } = spawnSync(
     process.execPath,
-    [compiler, '-p', 'tsconfig.pack.json', '--outDir', fresh],
+    [compiler, '-p', 'tsconfig.pack.json', '--outDir', staging],
     { cwd: folder, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
   );
   // To stderr: `npm pack --json` has stdout for its own answer.
   process.stderr.write(stdout);
-  if (status !== 0) fail(`Cannot build the package: tsc ended with ${status}. Mend what it names above.`);
+  if (status !== 0) fail(`Cannot build the package: tsc ended with ${status}. Fix the errors above.`);
 }
 
 function bundle(): void {
@@ -74,7 +74,7 @@ function bundle(): void {
     '--keep-names',
     '--charset=utf8',
   ];
-  const outfile = `--outfile=${join(fresh, 'library.js')}`;
+  const outfile = `--outfile=${join(staging, 'library.js')}`;
   execFileSync(join(packages, 'esbuild', 'bin', 'esbuild'), [...options, '--log-level=warning', outfile], {
     cwd: folder,
     input: library,
@@ -83,14 +83,14 @@ function bundle(): void {
 }
 
 /** tsc leaves `./a.ts` as it is in declarations. */
-function mendDeclaration(text: string): string {
-  const mended = text.replace(/((?:\bfrom|\bimport)\s*\(?\s*)(['"])(\.[^'"]*)\.ts\2/g, '$1$2$3.js$2');
-  // Disposal is in no default lib, so that a project with default settings would not know the types.
-  const disposes = /\b(?:Async)?Disposable\b|\bSymbol\.(?:asyncD|d)ispose\b/.test(mended);
-  return disposes ? `/// <reference lib="esnext.disposable" />\n${mended}` : mended;
+function fixDeclaration(text: string): string {
+  const fixed = text.replace(/((?:\bfrom|\bimport)\s*\(?\s*)(['"])(\.[^'"]*)\.ts\2/g, '$1$2$3.js$2');
+  // The default libs lack the disposal types, so a project with default settings needs this reference.
+  const disposes = /\b(?:Async)?Disposable\b|\bSymbol\.(?:asyncD|d)ispose\b/.test(fixed);
+  return disposes ? `/// <reference lib="esnext.disposable" />\n${fixed}` : fixed;
 }
 
-/** What resolves in the checkout alone must not reach the package. */
+/** Rejects import specifiers that resolve only in a checkout. */
 function refuseStraySpecifiers(name: string, text: string): void {
   const stray = /(?:\bfrom|\bimport)\s*\(?\s*['"](#[^'"]*|\.[^'"]*(?<!\.d)\.ts)['"]/.exec(text);
   if (stray !== null) {
@@ -100,7 +100,7 @@ function refuseStraySpecifiers(name: string, text: string): void {
 
 function fail(message: string): never {
   process.stderr.write(`${message}\n`);
-  rmSync(fresh, { recursive: true, force: true });
+  rmSync(staging, { recursive: true, force: true });
   process.exit(1);
 }
 

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { build } from 'esbuild';
 import { bundleProgram } from './bundle.ts';
 import { identityOfCheckout } from './identity.ts';
 import { ROOT } from './places.ts';
@@ -13,9 +14,19 @@ import { ROOT } from './places.ts';
 execFileSync(process.execPath, [join(ROOT, 'core', 'pack.ts')], { stdio: ['ignore', 2, 2] });
 
 const final = join(ROOT, 'bin', 'program');
-const fresh = join(ROOT, 'bin', `program.${process.pid}.new`);
-mkdirSync(fresh);
-writeFileSync(join(fresh, 'package.json'), '{ "type": "commonjs" }\n');
-writeFileSync(join(fresh, 'main.js'), await bundleProgram(identityOfCheckout(), {}, true));
+const staging = join(ROOT, 'bin', `program.${process.pid}.new`);
+mkdirSync(staging);
+writeFileSync(join(staging, 'package.json'), '{ "type": "commonjs" }\n');
+writeFileSync(join(staging, 'main.js'), await bundleProgram(identityOfCheckout(), {}, true));
+await build({
+  entryPoints: [join(ROOT, 'bin', 'entries', 'sources.ts')],
+  outfile: join(staging, 'entries.js'),
+  bundle: true,
+  platform: 'node',
+  format: 'cjs',
+  target: 'node20',
+  keepNames: true,
+  logLevel: 'warning',
+});
 rmSync(final, { recursive: true, force: true });
-renameSync(fresh, final);
+renameSync(staging, final);

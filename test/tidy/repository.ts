@@ -30,8 +30,7 @@ export function isText({ text }: Source): boolean {
   return !text.includes('\0');
 }
 
-/** Names of one machine's folders, or of the place that packages come from: neither is the same for
- * the next reader. */
+/** Finds paths of a particular machine and hosts of package registries. */
 export function machineViolations(source: Source): Violation[] {
   const rules: [RegExp, string][] = [
     [machinePath, 'a path of one machine: make it relative, or take it as an argument'],
@@ -46,7 +45,7 @@ export function machineViolations(source: Source): Violation[] {
   );
 }
 
-/** Packages in package-lock.json that say from where they were fetched. */
+/** Finds packages in package-lock.json that record their download URL. */
 export function lockViolations(text: string): Violation[] {
   const packages: Record<string, { resolved?: string }> = JSON.parse(text).packages;
   return Object.entries(packages)
@@ -57,7 +56,7 @@ export function lockViolations(text: string): Violation[] {
     );
 }
 
-/** All that a manifest makes npm install. */
+/** Every package that a manifest makes npm install. */
 export function dependenciesOf(manifest: Manifest): string[] {
   return [
     ...Object.keys({
