@@ -1,6 +1,5 @@
 /**
- * The configuration of `bramble agent`, read from its flags. A wrong value ends the agent with exit code 78, as it
- * does the server.
+ * Reads the configuration of `bramble agent` from its flags. As with the server, an invalid value exits with code 78.
  */
 
 import {
@@ -24,19 +23,19 @@ export interface AgentConfig {
   readonly agents: readonly string[];
   /** Null only with --insecure. */
   readonly keyFile: string | null;
-  /** The URL of the node's gateway, without a path; null: none. */
+  /** Base URL of the node's gateway, or null if the node has none. */
   readonly gateway: string | null;
-  /** Null: this agent refuses every request that would change something. */
+  /** The agent token. Without one, the agent refuses all mutating requests. */
   readonly token: string | null;
   /** Whether the agent sends the token in clear text to agents of earlier releases. */
   readonly sendToken: boolean;
-  /** Further host names under which browsers may reach this agent. */
+  /** Additional host names that the agent accepts in the `Host` header. */
   readonly hostNames: readonly string[];
-  /** Problems that do not keep the agent from starting. */
+  /** Non-fatal configuration problems, logged at startup. */
   readonly warnings: readonly string[];
   /** An absolute path. */
   readonly directory: string;
-  /** Null: the agent finds the interface by the server's address. */
+  /** Network interface for faults. If null, the agent looks up the route to each peer. */
   readonly interface: string | null;
   readonly sysRoot: string;
 }
@@ -44,7 +43,7 @@ export interface AgentConfig {
 function readGateway(text: string | null): string | null {
   if (text === null) return null;
   if (/^https?:\/\/[^/]+$/.test(text) && URL.canParse(text)) return text;
-  throw badConfiguration(`--gateway is ${JSON.stringify(text)}; it must be like http://127.0.0.1:7780`);
+  throw badConfiguration(`--gateway is ${JSON.stringify(text)}; expected a URL such as http://127.0.0.1:7780`);
 }
 
 export function readAgentConfig({ settings, folder }: Context): AgentConfig {

@@ -1,4 +1,4 @@
-/** Connects the routes of an agent's HTTP server to the agent's parts. */
+/** Wires the agent's components to its HTTP routes. */
 
 import { nodeClock } from '../core/cli/index.ts';
 import { labCommand } from '../lab/local/lab-command.ts';
@@ -27,7 +27,7 @@ export interface AgentParts {
   readonly config: AgentConfig;
   readonly server: OwnServer;
   readonly others: OtherAgents;
-  /** The token with which this agent asks the others; null if it has none. */
+  /** Credentials for requests to other agents, or null if the agent has no token. */
   readonly secret: { readonly token: string; readonly mayBeSent: boolean } | null;
   readonly nodeFaults: NodeFaults;
   readonly faultValues: FaultValues;
@@ -67,13 +67,12 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
   });
 }
 
-/** Returns the function that answers a scrape of Prometheus. */
+/** Returns the handler for Prometheus scrapes. */
 function scraper({ config, server, faultValues, watch }: AgentParts) {
   const pi = new Pi(config.sysRoot);
   const metrics = new MetricsExport((): Labels => {
     const { node } = config;
-    // If the cluster is unknown, the label that Prometheus gives the target counts. An empty label here would hide
-    // it.
+    // Omit the label while the cluster name is unknown: an empty value would override Prometheus' target label.
     return server.status === null ? { node } : { cluster: server.status.cluster, node };
   });
   return async () => {

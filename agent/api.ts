@@ -1,36 +1,33 @@
 /**
- * The types of an agent's HTTP API, which speaks JSON. The agent, the command line, the lab and the console's page
- * share them.
+ * JSON types of the agent's HTTP API, shared by the agent, the CLI, the lab and the console.
  *
- * - `GET /api/status` answers with a ClusterView.
- * - `GET /api/events` sends server-sent events. An `event: view` carries a ClusterView, once a second and whenever
- *   something has changed. An `event: happening` carries a Happening, with its number as the event's id, so that a
- *   reader that reconnects gets what it missed. An `event: lab` comes first if the agent is part of a lab, with the
- *   command that starts the lab again: `{ "again": "npm run lab" }`.
- * - `GET /api/faults` answers `{ "faults": FaultView[] }` for the whole cluster, or with `?here=1` for the agent's
- *   own node.
- * - `DELETE /api/faults` ends the same faults that `GET` lists.
- * - `GET /api/recording` answers with a Recording of the whole cluster, or with `?here=1` of the agent's own server.
- * - `POST /api/paused-holder` with `{ "lock": NAME }` lets the lab pause a holder of that lock, for longer than its lease.
- *   It takes the locks that are `pausable`.
+ * - `GET /api/status` returns a ClusterView.
+ * - `GET /api/events` streams server-sent events. `event: view` carries a ClusterView, every second and on every
+ *   change. `event: happening` carries a TimelineEvent and its id, so a client that reconnects receives the events it
+ *   missed. If the agent belongs to a lab, the stream starts with `event: lab`, which has the command that restarts the
+ *   lab: `{ "again": "npm run lab" }`.
+ * - `GET /api/faults` returns `{ "faults": FaultView[] }` for the cluster, or with `?here=1` for the local node.
+ * - `DELETE /api/faults` clears the faults that `GET` lists.
+ * - `GET /api/recording` returns a Recording of the cluster, or with `?here=1` of the local server.
+ * - `POST /api/paused-holder` with `{ "lock": NAME }` makes the lab pause a holder of that lock until its lease has
+ *   expired. The lock must be `pausable`.
  *
- * Times are durations in milliseconds ("so long ago", "so long left"), because a browser's clock and a node's clock
- * differ.
+ * Times are relative (elapsed or remaining milliseconds), because the clocks of a browser and a node differ.
  */
 
 import type { FaultKind } from '../core/base/fault-kinds.ts';
 
 export type { FaultKind };
 
-/** What carries out a fault: the kernel's tc or nft, the server's own transport or disk, or a signal to its process. */
+/** The mechanism that injects a fault: tc or nft, the server's transport or disk layer, or a process signal. */
 export type FaultHand = 'tc' | 'nft' | 'transport' | 'disk' | 'process';
 
-/** The body of `POST /api/faults`. The interface and the kind decide the defaults of missing fields. */
+/** The body of `POST /api/faults`. The defaults of omitted fields depend on the interface and the fault kind. */
 export interface FaultRequest {
   readonly kind: FaultKind;
-  /** The node where the fault acts; by default the node of the agent that gets the request. */
+  /** The target node. Defaults to the node of the agent that receives the request. */
   readonly node?: string;
-  /** The other end of the link; null: all peers. Only network faults have one. */
+  /** The other end of the link, or null for all peers. Network faults only. */
   readonly peer?: string | null;
   /** As seen from `node`. */
   readonly direction?: 'in' | 'out' | 'both';
@@ -49,8 +46,8 @@ export interface FaultRequest {
 export type Sides = readonly [readonly string[], readonly string[]];
 
 /**
- * What the cuts between two sides have in common. They begin and end together, and `DELETE /api/faults/ID` with this
- * id ends them all.
+ * Groups the link cuts that partition the cluster into two sides. They start and end together, and `DELETE
+ * /api/faults/ID` with this id clears them all.
  */
 export interface Split {
   readonly id: string;
@@ -58,8 +55,8 @@ export interface Split {
 }
 
 /**
- * A fault as the agent sees it in force, which may differ from the request. If tc carries out a fault in both
- * directions, each end of the link shows one fault with direction `out`. Ending the first one ends the others.
+ * An active fault as the agent observes it, which may differ from the request. A bidirectional tc fault appears as one
+ * fault with direction `out` at each end of the link. Clearing the first clears the others.
  */
 export interface FaultView extends FaultRequest {
   readonly id: string;
@@ -67,13 +64,13 @@ export interface FaultView extends FaultRequest {
   readonly peer: string | null;
   readonly direction: 'in' | 'out' | 'both';
   readonly hand: FaultHand;
-  /** Below 0: the fault is past its deadline and still in force; an alert reports that. */
+  /** Negative if the fault is still active after its deadline, which triggers an alert. */
   readonly expiresInMs: number;
   /** Datagrams that the fault has dropped, delayed or changed so far; null if they are not counted. */
   readonly packets: number | null;
-  /** Why the fault does nothing at present; absent: it acts. */
+  /** Why the fault currently has no effect. Absent while it is effective. */
   readonly idle?: string;
-  /** Set if this is one of the cuts between two sides. */
+  /** Set if this fault is one link of a two-sided partition. */
   readonly split?: Split;
 }
 
@@ -89,9 +86,9 @@ export interface NodeView {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
-  /** 'ok', or the problem in the server's own words. */
+  /** 'ok', or the problem that the server reports. */
   readonly health: string;
-  /** Time since the server last answered this agent; null: never. The other fields date from that answer. */
+  /** Time since the server last responded to this agent, or null if it never has. The other fields are that old. */
   readonly heardMsAgo: number | null;
 }
 
@@ -100,10 +97,10 @@ export interface LinkView {
   readonly from: string;
   readonly to: string;
   readonly roundTripMs: number | null;
-  /** Share of the datagrams of the last seconds that were lost, 0 to 1; null if none were sent. */
+  /** Packet loss over the last few seconds, from 0 to 1, or null if nothing was sent. */
   readonly loss: number | null;
   readonly sentPerSecond: number;
-  /** Whether `from` hears `to`. */
+  /** Whether `from` receives datagrams from `to`. */
   readonly reachable: boolean;
 }
 
@@ -114,19 +111,19 @@ export interface LockView {
     readonly session: number;
     readonly token: number;
     /**
-     * What is left of the lease on the leader's clock; below 0: the lease has run out, but no client waits for the
+     * Remaining lease time on the leader's clock. Negative if the lease has expired but no client is waiting for the
      * lock.
      */
     readonly remainingMs: number;
-    /** The address from which the leader last heard the holder, `host:port`; absent if it has not heard the holder. */
+    /** The holder's last known `host:port`. Absent if the holder has not contacted this leader. */
     readonly address?: string;
-    /** What the holder calls itself: text from a client, without control characters. Absent: it has not said. */
+    /** The holder's client name, if it set one. Client-supplied, without control characters. */
     readonly client?: string;
-    /** True while the lab keeps the holder's process stopped. */
+    /** True while the lab has paused the holder's process. */
     readonly paused?: true;
   }[];
   readonly waiters: number;
-  /** The first of those who wait, the next one first. Absent if the server is of an earlier release. */
+  /** The head of the wait queue, in order. Absent if the server runs an earlier release. */
   readonly queue?: readonly WaiterView[];
   /** True if the lab can pause a holder of this lock. */
   readonly pausable?: true;
@@ -139,26 +136,26 @@ export interface WaiterView {
   readonly client?: string;
 }
 
-/** A client whose token is out of date, and the holder that the lock has in its place. */
+/** A client with a stale fencing token, and the lock's current holder. */
 export interface LateView {
   readonly lock: string;
   readonly token: number;
-  /** What the late client calls itself; absent if unknown. */
+  /** The stale holder's client name, if known. */
   readonly client?: string;
-  /** Null: no client holds the lock. */
+  /** Null if the lock is free. */
   readonly currentToken: number | null;
   readonly currentClient?: string;
-  /** How often this happened to this client and lock since the agent's last look. `token` is the newest. */
+  /** Occurrences for this client and lock since the agent's last poll. `token` belongs to the latest. */
   readonly times: number;
 }
 
-/** How long writes stood still around one or more faults that were in force together. */
+/** The write stall measured during one fault, or during several overlapping faults. */
 export interface StandstillView {
   /** The longest time between two acknowledged writes. */
   readonly ms: number;
   /** The ids of the faults. */
   readonly faults: readonly string[];
-  /** The faults in words. */
+  /** A description of the faults. */
   readonly what: string;
 }
 
@@ -168,27 +165,27 @@ export interface PausedHolderView {
   readonly client: string;
 }
 
-/** The answer to `PUT /api/scenario`. */
+/** The response to `PUT /api/scenario`. */
 export interface ScenarioAnswer extends ScenarioView {
-  /** A person wants a holder of this lock to be paused. Told once. */
+  /** The lock whose holder a user has requested to pause. Delivered once. */
   readonly pause?: string;
 }
 
-/** The state of a `bramble chaos` or `bramble lab` run, which reports it by `PUT /api/scenario` with the token. */
+/** The state of a `bramble chaos` or `bramble lab` run, which the run reports with `PUT /api/scenario`. */
 export interface ScenarioView {
   readonly name: string;
   readonly state: 'running' | 'checking' | 'passed' | 'failed' | 'unknown';
-  /** The present step or the verdict, in words. */
+  /** A description of the current step or of the verdict. */
   readonly text: string;
   readonly operations: { readonly ok: number; readonly refused: number; readonly unknown: number };
   readonly violations: number;
-  /** How long clients waited for the first acknowledged write after the latest fault; null: no fault yet. */
+  /** Time from the latest fault to the next acknowledged write, or null before the first fault. */
   readonly recoveredAfterMs: number | null;
-  /** The locks of its own clients. It can pause a holder of each, if an agent asks for that. */
+  /** The locks that the run's clients use. An agent can request that a holder of one of them be paused. */
   readonly pausable?: readonly string[];
-  /** The holder that it has paused. */
+  /** The currently paused holder. */
   readonly paused?: PausedHolderView;
-  /** The last faults that are over, once a write was acknowledged after them. Absent: none yet. */
+  /** The stall caused by the most recently ended faults. Set once a write has been acknowledged after them. */
   readonly standstill?: StandstillView;
 }
 
@@ -201,21 +198,23 @@ export interface ClusterView {
   /** Sorted by id. */
   readonly nodes: readonly NodeView[];
   readonly links: readonly LinkView[];
-  /** The first hundred locks, by name, that are held or waited for. */
+  /** The first 100 locks, by name, that have a holder or a waiter. */
   readonly locks: readonly LockView[];
   /**
-   * Faults of all nodes whose agents are known. If an agent stops answering, its last report counts until each
-   * fault's time is over.
+   * Faults on all nodes with a known agent. If an agent stops responding, each fault in its last report is listed until
+   * it expires.
    */
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
-  /** How many entries the leader committed a second, just now. Null or absent: no agent knows. */
+  /** The leader's current commit rate in entries per second. Null or absent if unknown. */
   readonly committedPerSecond?: number | null;
 }
 
 /** A view with the time at which the agent sent it. */
 export interface ToldView extends ClusterView {
-  /** The agent's monotonic clock. It tells the time between two views even if the reader's machine slept meanwhile. */
+  /**
+   * The agent's monotonic clock. It gives the interval between two views even if the client's machine was suspended.
+   */
   readonly clockMs: number;
 }
 
@@ -233,16 +232,16 @@ export type HappeningKind =
   | 'scenario'
   | 'verdict';
 
-/** One line of the time line. */
+/** One entry of the cluster's event timeline. */
 export interface Happening {
   readonly id: number;
   readonly kind: HappeningKind;
-  /** The node that this is about; null if it is about none. */
+  /** The affected node, if any. */
   readonly node: string | null;
   readonly text: string;
-  /** The fault as it was in force; only for `fault` and `healed`. */
+  /** Only for `fault` and `healed`. */
   readonly fault?: FaultView;
-  /** Whose lease ran out, or whose write was refused; only for `lease-expired` and `append-refused`. */
+  /** The client whose lease expired or whose write was refused. Only for `lease-expired` and `append-refused`. */
   readonly late?: LateView;
   /** Only for `standstill`. */
   readonly standstill?: StandstillView;
@@ -250,8 +249,8 @@ export interface Happening {
 }
 
 /**
- * The answer to `GET /api/node`: what an agent measures itself. Each agent combines these reports into its
- * ClusterView. `?live=1` says that a person is watching; the agent then looks more often for a while.
+ * The response to `GET /api/node`: one agent's own measurements. Each agent merges these reports into its ClusterView.
+ * `?live=1` signals that a console is open, so the agent temporarily polls faster.
  */
 export interface NodeReport {
   readonly node: NodeView;
@@ -262,21 +261,21 @@ export interface NodeReport {
   readonly members: readonly MemberView[];
   /** This node's own measurements of its links. */
   readonly links: readonly PeerReport[];
-  /** Null on every node but the leader, which alone knows the locks. */
+  /** Only the leader reports locks; null on all other nodes. */
   readonly locks: readonly LockView[] | null;
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
   /** Counted since the server started. */
   readonly leaseExpiries: number;
   readonly lateAppendsRefused: number;
-  /** Which clients were late, the latest last. Absent if the server is of an earlier release, which only counts them. */
+  /** Recent lock incidents, oldest first. Absent for servers of earlier releases, which only count them. */
   readonly incidents?: readonly IncidentView[];
-  /** How many entries this server commits a second, if it leads; null if that is not known yet. */
+  /** The commit rate in entries per second if this server is the leader. Null until it has been measured. */
   readonly committedPerSecond?: number | null;
 }
 
 export interface IncidentView extends Omit<LateView, 'times'> {
-  /** Grows with each incident, and begins anew when the server does. */
+  /** Sequence number. It resets when the server restarts. */
   readonly number: number;
   readonly type: 'lease-expired' | 'write-refused';
 }
@@ -286,11 +285,11 @@ export interface PeerReport {
   readonly roundTripMs: number | null;
   readonly sentPerSecond: number;
   /**
-   * Share of the peer's datagrams that were lost on their way to this node in the last seconds, 0 to 1. Null if
-   * none were expected, or if none have come for a while.
+   * Packet loss from the peer to this node over the last few seconds, from 0 to 1. Null if no datagrams were expected,
+   * or if none have arrived recently.
    */
   readonly lossInward: number | null;
-  /** Whether this node heard the peer within the last second. */
+  /** Whether this node received a datagram from the peer within the last second. */
   readonly hears: boolean;
 }
 
@@ -303,23 +302,23 @@ export interface MemberView {
   readonly reachable: boolean;
 }
 
-/** What the servers did in Raft in the last minutes. It lacks servers whose agents are silent or of an earlier release. */
+/** The servers' Raft traces of the last few minutes. Omits servers whose agents are unresponsive or too old. */
 export interface Recording {
   readonly servers: readonly ServerRecording[];
 }
 
-/** All times count from `clockMs`, so they are negative. Each list has its oldest item first. */
+/** All times are relative to `clockMs`, so they are negative. Lists are sorted oldest first. */
 export interface ServerRecording {
   readonly node: string;
-  /** When the record was read, on the monotonic clock of the agent that answers. */
+  /** When the recording was read, on the responding agent's monotonic clock. */
   readonly clockMs: number;
-  /** The record is complete between these times, apart from its silences. */
+  /** The recording is complete between these times, except during `silences`. */
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Empty if the server is of an earlier release, which notes nothing. */
+  /** Empty if the server runs an earlier release, which has no tracing. */
   readonly states: readonly RecordedState[];
   readonly series: readonly RecordedSeries[];
-  /** When the server did not answer its agent: from its last answer to its next one. */
+  /** Periods in which the server was unresponsive, each from its last response to its next one. */
   readonly silences: readonly RecordedSpan[];
   readonly faults: readonly (RecordedSpan & { readonly fault: FaultView })[];
 }
@@ -335,13 +334,13 @@ export interface RecordedState {
 }
 
 /**
- * The messages of one type that a server sent to one peer, or received from it. It has every message of an election,
- * and at most one heartbeat or entry in 40 ms.
+ * The messages of one type that a server sent to or received from one peer. It includes every election message, and at
+ * most one heartbeat or entry per 40 ms.
  */
 export interface RecordedSeries {
   readonly way: 'sent' | 'received';
   readonly peer: string;
-  /** A type of core/raft/messages.ts. */
+  /** A message type from core/raft/messages.ts. */
   readonly message: string;
   /** Four numbers for each message: its time, and `term`, `first` and `last` as in core/wire/raft-trace.ts. */
   readonly notes: readonly number[];
@@ -349,7 +348,7 @@ export interface RecordedSeries {
 
 export interface RecordedSpan {
   readonly fromMs: number;
-  /** Null: it lasts. */
+  /** Null while the period is ongoing. */
   readonly untilMs: number | null;
 }
 

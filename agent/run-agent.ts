@@ -1,9 +1,9 @@
 /**
- * Builds one agent from its parts: its server's client, the other agents, the faults, the metrics and the HTTP
- * server. Ends it again when it is told to stop.
+ * Starts an agent from its components (the server client, the peer agents, faults, metrics and the HTTP server), and
+ * shuts it down on request.
  *
- * Invariant: the agent undoes the faults that an earlier agent has left before it says that it listens, and its own
- * faults when it ends.
+ * Invariant: the agent reverts leftover faults before it reports that it is listening, and its own faults before it
+ * exits.
  */
 
 import process from 'node:process';
@@ -34,14 +34,13 @@ import { FaultValues } from './metrics/fault-values.ts';
 
 const ANSWER_MS_MAX = 10_000;
 
-/** Runs until it is told to stop; resolves to the exit code. */
+/** Runs until shutdown is requested, and resolves to the exit code. */
 export async function runAgent(context: Context): Promise<number> {
   const config = readAgentConfig(context);
   const logger = createLogger({ node: config.node });
   for (const warning of config.warnings) logger.log('warn', warning);
   const stopAsked = whenStopAsked();
-  // The agent takes the directory for itself before it undoes anything there: the faults of another running agent
-  // must stay.
+  // Lock the directory before reverting anything in it, so that another running agent's faults are left alone.
   const directory = await makeOwn(config.directory, logger);
   const server = await openOwnServer({ address: config.server, keyFile: config.keyFile });
   const others = new OtherAgents(config.node, config.agents);
@@ -100,21 +99,18 @@ export async function runAgent(context: Context): Promise<number> {
   return EXIT.fine;
 }
 
-/**
- * The server would end its own faults in time as well. But a person who starts or stops an agent wants a clean
- * node.
- */
+/** The server would expire its faults anyway, but an operator who starts or stops an agent expects a clean node. */
 async function endFaults(nodeFaults: NodeFaults, logger: Logger): Promise<void> {
   await nodeFaults.clearAll({ here: true }).catch((error: Error) => {
-    logger.log('warn', `Some faults end only in their own time: ${error.message}`);
+    logger.log('warn', `Some faults stay active until they expire: ${error.message}`);
   });
 }
 
-/** Checks whether this agent answers at its own address. Resolves to what is wrong, or to null. */
+/** Probes this agent at its own address. Resolves to the problem, or to null if it is healthy. */
 async function checkHealth(url: string): Promise<string | null> {
   try {
     const { ok, status } = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-    return ok ? null : `${url} answers ${status}`;
+    return ok ? null : `${url} returned HTTP ${status}`;
   } catch (error) {
     return `${url}: ${(error as Error).message}`;
   }
@@ -130,7 +126,7 @@ async function listen(http: HttpServer, { listen: wanted }: AgentConfig): Promis
   }
 }
 
-/** Resolves to the reason for the end: a signal's name, or that the parent is gone. */
+/** Resolves to the reason for shutdown: a signal name, or the parent's exit. */
 function whenStopAsked(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));

@@ -1,6 +1,6 @@
 /**
- * The token that agents share with the clients that may change something: one word in a file. A client proves that
- * it knows the token, and does not send it (http/proof.ts).
+ * The agent token: a shared secret in a file that authorizes mutating requests. Clients prove that they know it without
+ * sending it (http/proof.ts).
  */
 
 import { createHmac } from 'node:crypto';
@@ -13,13 +13,13 @@ export const hmac: Hmac = (key, text) => createHmac('sha256', key).update(text).
 export const SEND_TOKEN_FLAG: Flag = {
   name: 'send-token',
   type: 'switch',
-  help: 'send the token in clear text, as agents of the first release need it',
+  help: 'send the agent token in clear text, which agents of the first release require',
 };
 
-/** A client could guess a shorter token at the rate at which agents answer. */
+/** A shorter token could be guessed by brute force within the rate limit. */
 const TOKEN_CHARACTERS_MIN = 16;
 
-/** The token in a file: its text without the white space around it. */
+/** Reads the token from a file, ignoring surrounding whitespace. */
 export function readToken(path: string): string {
   let token: string;
   try {
@@ -35,10 +35,7 @@ export function readToken(path: string): string {
   return token;
 }
 
-/**
- * The warning for the token's owner if other users of the machine can read it, and so stop servers; null: they
- * cannot.
- */
+/** Returns a warning if other local users can read the token, which would let them stop servers; otherwise null. */
 export function tokenWarning(path: string): string | null {
   return openToOthers('token file', path, statSync(path).mode);
 }

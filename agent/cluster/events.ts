@@ -1,4 +1,4 @@
-/** The time line: says in words what has changed between two looks at the cluster. Does no IO. */
+/** The event timeline: describes what changed between two observations of the cluster. No IO. */
 
 import { kindsWhere } from '../../core/base/fault-kinds.ts';
 import type {
@@ -60,13 +60,13 @@ function leaderNews(before: ClusterView, after: ClusterView): News[] {
   const look = { ...after, faults: [...after.faults, ...over] };
   const why = before.leader === null ? '' : ` (${causesOf(before.leader, look)})`;
   if (after.leader === null) return [news('no-leader', before.leader, `no leader${why}`)];
-  return [news('leader', after.leader, `${after.leader} leads, term ${after.term}${why}`)];
+  return [news('leader', after.leader, `${after.leader} is leader, term ${after.term}${why}`)];
 }
 
 /**
- * Why a server no longer leads, as far as other nodes can tell: the faults that struck it, or else the problem that
- * its agent reports. If no server leads, it also names what keeps the others from leading. A server's `no leader`
- * is left out, because it is a consequence.
+ * Explains why a server lost leadership: the faults that affect it, or else the problem that its agent reports. If
+ * there is no leader, also lists what prevents an election. The health status `no leader` is omitted, because it is a
+ * consequence.
  */
 function causesOf(id: string, { faults, nodes, leader }: ClusterView): string {
   const isHurt = ({ node, peer }: FaultView): boolean => node === id || peer === id;
@@ -81,30 +81,30 @@ function causesOf(id: string, { faults, nodes, leader }: ClusterView): string {
     ...(isWell ? [] : [`${id}: ${health}`]),
     ...(leader === null ? [...stopped.map(faultWords), ...tooFew(nodes)] : []),
   ];
-  // A healthy leader may be late on a busy machine. From outside, that looks like a transfer.
-  return causes.length > 0 ? causes.join(', ') : `${id} was not heard in time, or handed over`;
+  // A healthy leader on a busy machine can miss its heartbeats. From outside, that looks like a transfer.
+  return causes.length > 0 ? causes.join(', ') : `${id} timed out or transferred leadership`;
 }
 
 function tooFew(nodes: readonly NodeView[]): string[] {
   const voters = nodes.filter(({ voter }) => voter);
   const answering = voters.filter(({ role }) => role !== 'unknown').length;
-  // A server without a leader knows nothing about the other servers; only their agents do.
+  // A server without a leader knows nothing about its peers, so this needs an agent on every voter.
   if (answering > voters.length / 2 || voters.some(({ agent }) => agent === null)) return [];
-  return [`${answering} of ${voters.length} servers ${answering === 1 ? 'answers' : 'answer'}`];
+  return [`${answering} of ${voters.length} servers responding`];
 }
 
-/** Longer than a few missed answers, shorter than a person's patience. */
+/** Long enough to tolerate a few missed polls, short enough for an interactive display. */
 const LOST_MS = 2_500;
 
 function nodeNews(before: ClusterView, after: ClusterView): News[] {
-  // A node that was never heard was not lost either.
+  // A node that has never responded does not count as lost.
   const isLost = (heardMsAgo: number | null) => (heardMsAgo === null ? null : heardMsAgo >= LOST_MS);
   const lostBefore = new Map(before.nodes.map((node) => [node.id, isLost(node.heardMsAgo)]));
   return after.nodes.flatMap(({ id, heardMsAgo }) => {
     const lost = isLost(heardMsAgo);
     const was = lostBefore.get(id) ?? null;
     if (was === null || lost === null || was === lost) return [];
-    return lost ? [news('node-lost', id, `${id} is silent`)] : [news('node-back', id, `${id} is back`)];
+    return lost ? [news('node-lost', id, `${id} is unresponsive`)] : [news('node-back', id, `${id} is back`)];
   });
 }
 
@@ -126,25 +126,25 @@ function faultNews(earlier: readonly FaultView[], later: readonly FaultView[]): 
   const over = before.filter(({ id }) => !are.has(id));
   return [
     ...begun.map((fault) => ({ ...news('fault', fault.node, faultWords(fault)), fault })),
-    ...over.map((fault) => ({ ...news('healed', fault.node, `over: ${faultWords(fault)}`), fault })),
+    ...over.map((fault) => ({ ...news('healed', fault.node, `ended: ${faultWords(fault)}`), fault })),
   ];
 }
 
-/** The lab pauses a lock's holder when a person asks for that. */
+/** Reports when the lab pauses or resumes a lock holder. */
 function pauseNews(was: PausedHolderView | undefined, is: PausedHolderView | undefined): News[] {
   if (was?.token === is?.token && was?.lock === is?.lock) return [];
   const words = ({ lock, token, client }: PausedHolderView): string =>
     `the holder of lock "${lock}" paused (${client}, token ${token})`;
   return [
-    ...(was === undefined ? [] : [news('healed', null, `over: ${words(was)}`)]),
+    ...(was === undefined ? [] : [news('healed', null, `ended: ${words(was)}`)]),
     ...(is === undefined ? [] : [news('fault', null, words(is))]),
   ];
 }
 
-/** Only clients at work can tell how long writes stood still: the lab's, or those of a scenario. */
+/** Write stalls are measured by the workload of the lab or of a scenario. */
 function standstillNews({ scenario: was }: ClusterView, { scenario: is }: ClusterView): News[] {
   const standstill = is?.standstill;
-  // An agent that was away may get an old one again.
+  // After an outage, the agent may receive an old measurement again.
   if (standstill === undefined || was === null || was.name !== is?.name) return [];
   if (was.standstill?.faults.join() === standstill.faults.join()) return [];
   const text = `${stillWords(standstill.ms)} (${standstill.what})`;
@@ -156,15 +156,15 @@ function scenarioNews(before: ClusterView, after: ClusterView): News[] {
   const is = after.scenario;
   if (is === null || (was?.name === is.name && was.state === is.state)) return [];
   const isVerdict = is.state !== 'running' && is.state !== 'checking';
-  // The lab's clients continue after a verdict; a scenario that starts again counts from 0.
+  // The lab's clients continue after a verdict, whereas a restarted scenario counts from 0.
   const goesOn = was?.name === is.name && is.operations.ok > was.operations.ok;
   if (!isVerdict && goesOn && was.state !== 'running') return [];
   return [news(isVerdict ? 'verdict' : 'scenario', null, `${is.name}: ${is.text}`)];
 }
 
-/** How many happenings stay here for readers that connect late or reconnect. */
+/** How many events are retained for clients that connect late or reconnect. */
 const KEPT = 500;
-/** A client in a loop causes these again and again. They must not push out the others. */
+/** A looping client can flood these kinds. They are retained separately so that they cannot evict the others. */
 const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
 
 interface Kept {
@@ -177,7 +177,7 @@ const isRepeated = ({ news: { kind } }: Kept): boolean => REPEATED.includes(kind
 
 export class Timeline {
   readonly #now: () => number;
-  /** The newest of each sort, in order. */
+  /** The most recent events of each class, oldest first. */
   #repeated: readonly Kept[] = [];
   #lasting: readonly Kept[] = [];
   #next = 1;
@@ -194,7 +194,7 @@ export class Timeline {
     return added.map((one) => this.#happening(one));
   }
 
-  /** The happenings after `id`. An id that this agent has not given out yet is from before its restart: it gets all. */
+  /** Returns the events after `id`. An id that has not been issued yet predates a restart, so it yields all events. */
   after(id: number): Happening[] {
     const from = id >= this.#next ? 0 : id;
     return [...this.#repeated, ...this.#lasting]

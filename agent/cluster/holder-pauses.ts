@@ -1,6 +1,6 @@
 /**
- * Passes on a person's wish to pause a lock's holder. Only the lab can do that, to its own clients, and it reports to one
- * agent. So the wish goes to that agent, and waits there for the lab's next report.
+ * Relays a user's request to pause a lock holder. Only the lab can pause its clients, and it reports to a single agent.
+ * The request is therefore forwarded to that agent, which returns it in response to the lab's next report.
  */
 
 import type { Clock } from 'bramble';
@@ -9,15 +9,15 @@ import { askFarAgent, type FarAgent } from '../faults/remote-agent.ts';
 import { badRequest, conflict, notFound } from '../http/problem.ts';
 import type { Secret } from '../http/proof.ts';
 
-/** The lab reports every second. If it does not, the wish is forgotten. */
+/** The lab reports every second. A request that it has not collected by this time is dropped. */
 const WAITS_MS_MAX = 5_000;
 
 export interface HolderPausesOptions {
   readonly clock: Clock;
   readonly secret: Secret | null;
-  /** What the lab or a scenario has reported to this agent. */
+  /** The state that the lab or a scenario has reported to this agent. */
   readonly own: () => ScenarioView | null;
-  /** The other agents, with what was reported to them. */
+  /** The other agents, each with the scenario state reported to it. */
   readonly others: () => readonly (FarAgent & { readonly scenario: ScenarioView | null })[];
 }
 
@@ -35,7 +35,7 @@ export class HolderPauses {
   async ask(body: unknown): Promise<{ readonly lock: string }> {
     const { clock, secret, own, others } = this.#options;
     const { lock } = (body ?? {}) as { readonly lock?: unknown };
-    if (typeof lock !== 'string') throw badRequest('Say which lock, as { "lock": NAME }');
+    if (typeof lock !== 'string') throw badRequest('The body must be { "lock": NAME }');
     if (canPause(own(), lock)) {
       if (this.#isWaiting) throw conflict('busy', 'Another holder is about to be paused');
       this.#wanted = { lock, at: clock.now() };
@@ -44,7 +44,7 @@ export class HolderPauses {
     const far = others().find(({ scenario }) => canPause(scenario, lock));
     if (far === undefined) {
       throw notFound(
-        `No client of the lab can be paused with lock ${JSON.stringify(lock.slice(0, 200))} now`,
+        `Cannot pause the holder of lock ${JSON.stringify(lock.slice(0, 200))}: no lab client with that lock can be paused now`,
       );
     }
     await askFarAgent(far, { method: 'POST', path: '/api/paused-holder', body: { lock } }, secret);
@@ -55,7 +55,7 @@ export class HolderPauses {
     return this.#wanted !== null && this.#options.clock.now() - this.#wanted.at < WAITS_MS_MAX;
   }
 
-  /** The lock whose holder is to be paused, told once; null: none. */
+  /** Removes and returns the lock of the pending request, or null if there is none. */
   take(): string | null {
     const lock = this.#isWaiting ? (this.#wanted?.lock ?? null) : null;
     this.#wanted = null;

@@ -1,13 +1,13 @@
-/** Says which clients were late with a lock: whose lease ran out, and whose write was refused. Does no IO. */
+/** Timeline events for stale lock holders: expired leases and fenced writes. No IO. */
 
 import type { IncidentView, LateView, NodeReport } from '../api.ts';
 import type { News } from './events.ts';
 
-/** The news of one server between two of its reports. */
+/** Returns the events on one server between two of its reports. */
 export function lateNews(before: NodeReport, after: NodeReport): News[] {
   if (after.incidents === undefined) return countNews(before, after);
   const last = before.incidents?.at(-1)?.number ?? 0;
-  // A server that has started again counts from 1.
+  // A restarted server numbers its incidents from 1 again.
   const isAnew = (after.incidents.at(-1)?.number ?? 0) < last;
   const fresh = after.incidents.filter(({ number }) => isAnew || number > last);
   const groups = new Map<string, IncidentView[]>();
@@ -31,28 +31,28 @@ const times = (count: number): string => (count === 1 ? '' : ` (${count} times)`
 
 function currentWords({ currentToken, currentClient = 'another client' }: LateView): string {
   return currentToken === null
-    ? 'no client has the lock'
-    : `${currentClient} has it with token ${currentToken}`;
+    ? 'the lock is free'
+    : `${currentClient} holds it with token ${currentToken}`;
 }
 
 function leaseWords(late: LateView): string {
   const { lock, token, client = 'a client', times: count } = late;
-  return `the lease of ${client} on lock "${lock}" ran out (token ${token}): ${currentWords(late)}${times(count)}`;
+  return `the lease of ${client} on lock "${lock}" expired (token ${token}): ${currentWords(late)}${times(count)}`;
 }
 
 function writeWords(late: LateView): string {
   const { lock, token, client = 'a client', times: count } = late;
-  return `a late write of ${client} was refused: it had token ${token} of lock "${lock}", and ${currentWords(late)}${times(count)}`;
+  return `a stale write by ${client} was refused: it had token ${token} of lock "${lock}", and ${currentWords(late)}${times(count)}`;
 }
 
-/** What is known of a server of an earlier release. */
+/** Fallback for servers of earlier releases, which report only counters. */
 function countNews(before: NodeReport, after: NodeReport): News[] {
   const node = after.node.id;
   // A restarted server counts from 0 again. The difference is then negative, and the agent reports nothing.
   const expired = after.leaseExpiries - before.leaseExpiries;
   const refused = after.lateAppendsRefused - before.lateAppendsRefused;
-  const lease = `a lease ran out, and its lock passed on${times(expired)}`;
-  const write = `a write with an outdated token was refused${times(refused)}`;
+  const lease = `a lease expired, and its lock went to the next waiter${times(expired)}`;
+  const write = `a write with a stale fencing token was refused${times(refused)}`;
   return [
     ...(expired > 0 ? [{ kind: 'lease-expired', node, text: lease } as const] : []),
     ...(refused > 0 ? [{ kind: 'append-refused', node, text: write } as const] : []),

@@ -1,8 +1,8 @@
 /**
- * `GET /api/recording`: gathers the records of all servers from their agents, and puts them on this agent's clock.
+ * `GET /api/recording`: collects every server's recording from its agent and converts the times to the local clock.
  *
- * Invariant: a record has megabytes, and any reader may ask for it. So the agent makes one answer at a time, pauses after
- * it, and gives it to all who have asked before it began.
+ * Invariant: a recording takes megabytes and any client may request one, so the agent builds one response at a time,
+ * pauses after each, and shares it among all requests that arrived before the build started.
  */
 
 import type { Clock } from 'bramble';
@@ -12,9 +12,9 @@ import { fault, list, number, object, orNull, readJson, text } from '../collecto
 import { FRESH_MS, type Heard } from './view.ts';
 
 const PAUSE_MS = 500;
-/** The other agent may wait a second for its server, and for the end of its pause. */
+/** The other agent may wait a second for its server, and also for the end of its pause. */
 const ANSWER_MS_MAX = 8_000;
-/** More than the record of a busy leader of nine servers. */
+/** Exceeds the recording of a busy leader in a cluster of nine. */
 const RECORD_BYTES_MAX = 16 * 1_048_576;
 
 const span = { fromMs: number, untilMs: orNull(number) };
@@ -39,7 +39,7 @@ export interface RecordingsOptions {
   readonly others: () => readonly Heard[];
 }
 
-/** Lets callers share the next result of `make`, which runs once at a time. */
+/** Coalesces concurrent calls: callers share the next result of `make`, and runs never overlap. */
 function shared(clock: Clock, make: () => Promise<Recording>): () => Promise<Uint8Array> {
   let next: Promise<Uint8Array> | null = null;
   let last: Promise<unknown> = Promise.resolve();
@@ -70,7 +70,7 @@ export class Recordings {
     this.#all = shared(options.clock, () => this.#gather());
   }
 
-  /** A Recording that is not older than this call. */
+  /** Returns a serialized Recording that was taken after this call started. */
   json({ here }: { readonly here: boolean }): Promise<Uint8Array> {
     return here ? this.#own() : this.#all();
   }
@@ -83,7 +83,7 @@ export class Recordings {
     return { servers: (await Promise.all([own(), ...asked])).filter((one) => one !== null) };
   }
 
-  /** Null if the agent is silent, or of an earlier release. */
+  /** Returns null if the agent is unresponsive or runs an earlier release. */
   async #ask(node: string, url: string): Promise<ServerRecording | null> {
     const { clock } = this.#options;
     try {
@@ -94,7 +94,7 @@ export class Recordings {
       const answeredAtMs = clock.now();
       const [server] = (recording(await readJson(answer, RECORD_BYTES_MAX)) as Recording).servers;
       if (server?.node !== node) return null;
-      // The other agent may have waited before it read its record, but answers right after that.
+      // The other agent may wait before it reads its recording, but it responds immediately afterwards.
       const otherMs = server.clockMs;
       const isSameClock = clockShift({ askedAtMs, otherMs, answeredAtMs }) === 0;
       return isSameClock ? server : { ...server, clockMs: answeredAtMs };

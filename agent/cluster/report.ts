@@ -1,4 +1,4 @@
-/** What an agent knows about its own node, in the form that the other agents get (`GET /api/node`). Does no IO. */
+/** Builds the report about the local node that other agents fetch with `GET /api/node`. No IO. */
 
 import type { ServerStatus } from 'bramble';
 import type {
@@ -21,7 +21,7 @@ export interface ReportInput {
   readonly heardMsAgo: number | null;
   readonly recent: RecentNumbers;
   readonly locks: readonly LockView[] | null;
-  /** Null: the server is of an earlier release. */
+  /** Null if the server runs an earlier release. */
   readonly incidents: readonly IncidentView[] | null;
   readonly faults: readonly FaultView[];
   readonly scenario: ScenarioView | null;
@@ -33,7 +33,7 @@ export function nodeReport(input: ReportInput): NodeReport {
   return {
     node: nodeView(input, numbers),
     cluster: status?.cluster ?? '',
-    // The leader that a silent server last knew is out of date.
+    // The last known leader of an unresponsive server is stale.
     leader: answers ? (status?.leader ?? null) : null,
     term: status?.term ?? 0,
     members: (status?.members ?? []).map(({ id, address, role, voter, commitIndex, reachable }) => ({
@@ -55,10 +55,10 @@ export function nodeReport(input: ReportInput): NodeReport {
   };
 }
 
-/** A person wants to see a standstill at once, and no single late look at the server. */
+/** Window of the commit rate: short enough to show a stall promptly, long enough to hide one late poll. */
 const COMMITS_OVER_MS = 900;
 
-/** Counts what the server itself committed as leader. Its commit index jumps when it starts with an old log. */
+/** Counts the proposals that this leader committed. The commit index is unsuitable: it jumps during catch-up. */
 function committedPerSecond({ status, node, answers, recent }: ReportInput): number | null {
   if (!answers || status?.leader !== node || !recent.hasGrown) return null;
   return hundredths(recent.perSecond('proposals.committed', COMMITS_OVER_MS));
@@ -67,7 +67,7 @@ function committedPerSecond({ status, node, answers, recent }: ReportInput): num
 function nodeView(input: ReportInput, numbers: Numbers): NodeView {
   const { status, answers } = input;
   const own = status?.members.find((member) => member.id === status.node);
-  const health = answers ? (status?.health ?? 'ok') : status === null ? 'never answered' : 'does not answer';
+  const health = answers ? (status?.health ?? 'ok') : status === null ? 'never responded' : 'not responding';
   return {
     id: input.node,
     address: own?.address ?? input.serverAddress,
@@ -84,15 +84,14 @@ function nodeView(input: ReportInput, numbers: Numbers): NodeView {
   };
 }
 
-/** Rounds to hundredths; further digits mean nothing. */
 const hundredths = (value: number | null): number | null =>
   value === null ? null : Math.round(value * 100) / 100;
 
-/** A peer counts as unreachable if the server has not heard it for this long. */
+/** A peer counts as unreachable if no datagram has arrived from it for this long. */
 const SILENT_MS = 1_000;
 /**
- * A peer that has been silent for this long is cut off. A shorter silence may only mean that half of all datagrams
- * are lost on a link with little traffic.
+ * After this long without a datagram, a peer counts as partitioned. A shorter gap may only mean 50% packet loss on a
+ * link with little traffic.
  */
 const CUT_MS = 2_000;
 
@@ -103,8 +102,8 @@ function links({ status, node, answers, recent }: ReportInput): PeerReport[] {
     const received = recent.growth(`peer_received.${id}`);
     const lost = recent.growth(`peer_lost.${id}`);
     const silentMs = numbers.get(`peer_silent_ms.${id}`);
-    // The server counts datagrams lost in a cut after the cut, up to 8 s later if the peer sends little. They say
-    // nothing about the present link.
+    // The server counts datagrams lost in a partition only after it heals, up to 8 s later on a quiet link. Those
+    // losses do not describe the current state of the link.
     const wasCut = recent.highest(`peer_silent_ms.${id}`) >= CUT_MS;
     const hears = answers && silentMs !== null && silentMs < SILENT_MS;
     return {

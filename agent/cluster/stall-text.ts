@@ -1,10 +1,10 @@
-/** Says how writes fared around a fault, in the same words in the terminal and in the console. */
+/** Describes the write stall during a fault, for both the terminal and the console. */
 
 import { humanDuration } from '../../core/cli/index.ts';
 
-/** People notice a longer pause in writing. */
+/** Shorter gaps between writes are not reported as stalls. */
 const NOTICED_MS = 300;
 
 export function stillWords(ms: number): string {
-  return ms > NOTICED_MS ? `writes stood still for ${humanDuration(ms)}` : 'writes went on';
+  return ms > NOTICED_MS ? `writes stalled for ${humanDuration(ms)}` : 'writes continued';
 }

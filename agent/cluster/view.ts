@@ -1,6 +1,6 @@
 /**
- * The cluster as one agent sees it. It combines its own report with those of the other agents. For a node whose
- * agent is silent or unknown, it uses what the other nodes' servers know. Does no IO.
+ * Builds one agent's view of the cluster by merging its own report with those of the other agents. A node whose agent
+ * is unresponsive or unknown is described from the other servers' status. No IO.
  */
 
 import type {
@@ -20,13 +20,13 @@ export interface Heard {
   readonly msAgo: number;
 }
 
-/** An older report tells what was, not what is. */
+/** A report older than this is stale. */
 export const FRESH_MS = 3_000;
-/** An agent is asked every second. If its report is older than this, another server that hears the node knows more. */
+/** Agents are polled every second. Beyond this age, a peer that still reaches the node has newer information. */
 const LATE_MS = 1_200;
 /**
- * A scenario reports to one agent. If that agent falls silent, the scenario finds another one within this time;
- * until then the view keeps its last report.
+ * A scenario reports to one agent, and fails over to another within this time. Until then, the view keeps the
+ * scenario's last report.
  */
 const SCENARIO_KEPT_MS = 10_000;
 
@@ -56,7 +56,7 @@ export function clusterView(own: NodeReport, others: readonly Heard[]): ClusterV
   };
 }
 
-/** Says of a lock whether the lab can pause its holder, or has done so. */
+/** Marks a lock as pausable, and its holder as paused, according to the scenario. */
 function withPause(lock: LockView, scenario: ScenarioView | null): LockView {
   const { pausable = [], paused } = scenario ?? {};
   const holders = lock.holders.map((holder) =>
@@ -67,15 +67,15 @@ function withPause(lock: LockView, scenario: ScenarioView | null): LockView {
   return { ...lock, holders, ...(pausable.includes(lock.name) ? { pausable: true } : {}) };
 }
 
-/** If an agent falls silent, its faults stay in the view until their time is over. */
+/** The faults of an unresponsive agent stay in the view until they expire. */
 function faultsOf({ report, msAgo }: Heard): readonly FaultView[] {
   const faults = aged(report.faults, msAgo);
   return msAgo < FRESH_MS ? faults : faults.filter(({ expiresInMs }) => expiresInMs > 0);
 }
 
 /**
- * Updates the remaining time of faults that were reported `ms` ago, so that it never grows again. It stops at 0:
- * only a new observation can show that a fault is past its deadline.
+ * Subtracts the report's age, `ms`, from each fault's remaining time. The result stops at 0, because only a new
+ * observation can show that a fault is overdue.
  */
 export function aged(faults: readonly FaultView[], ms: number): readonly FaultView[] {
   return faults.map((fault) => {
@@ -84,7 +84,7 @@ export function aged(faults: readonly FaultView[], ms: number): readonly FaultVi
   });
 }
 
-/** A term has at most one leader. If reports differ, the newest term counts, and within it the leader's own report. */
+/** Picks the most authoritative report: the highest term wins, and within a term the leader's own report. */
 function newestOf(reports: readonly NodeReport[]): NodeReport {
   return reports.reduce((best, one) => {
     if (one.term !== best.term) return one.term > best.term ? one : best;
@@ -99,14 +99,14 @@ function nodesOf(heard: readonly Heard[], fresh: readonly NodeReport[], newest: 
   const nodes = new Map<string, NodeView>();
   for (const { report, msAgo } of heard) {
     const { node } = report;
-    // A node that has left the cluster is not shown, unless its own agent makes this view.
+    // Omit nodes that have left the cluster, except the local node.
     if (members.size > 0 && !members.has(node.id) && node.id !== own) continue;
     const told = node.heardMsAgo === null ? null : Math.round(node.heardMsAgo + msAgo);
     const hearer = msAgo < LATE_MS ? undefined : fresh.find((one) => hears(one, node.id));
     const heardMsAgo = hearer === undefined ? told : hearer.node.heardMsAgo;
     const silent = msAgo >= FRESH_MS;
-    const now = silent ? ({ role: 'unknown', health: 'its agent is silent' } as const) : {};
-    // If a server has not answered yet, its agent does not know whether the node votes.
+    const now = silent ? ({ role: 'unknown', health: 'agent not responding' } as const) : {};
+    // Until its server has responded, an agent does not know whether the node is a voter.
     const voter = members.get(node.id)?.voter ?? node.voter;
     nodes.set(node.id, { ...node, voter, heardMsAgo, ...now });
   }
@@ -120,8 +120,8 @@ const hears = ({ links }: NodeReport, id: string): boolean =>
   links.some((link) => link.peer === id && link.hears);
 
 /**
- * A node whose agent is unknown, as another node's server sees it. A leader knows the state of all members; any
- * other server knows only which node leads.
+ * Infers the state of a node without a known agent from another server's status. The leader knows the state of all
+ * members; a follower knows only who the leader is.
  */
 function secondHand(member: MemberView, newest: NodeReport): NodeView {
   const { id, address, role, voter, commitIndex, reachable } = member;
@@ -137,7 +137,7 @@ function secondHand(member: MemberView, newest: NodeReport): NodeView {
       appliedIndex: commitIndex,
       heardMsAgo,
       role: isLeader ? 'leader' : 'unknown',
-      health: isLeader ? 'ok' : 'its agent is not known',
+      health: isLeader ? 'ok' : 'agent unknown',
     };
   }
   return {
@@ -160,7 +160,7 @@ function linksOf(nodes: readonly NodeView[], fresh: readonly NodeReport[]): Link
   return pairs.flatMap(({ from, to }) => {
     const start = ends(from, to);
     if (start === undefined) return [];
-    // Only the receiving end knows which datagrams were lost on the way.
+    // Only the receiver can measure packet loss.
     const end = ends(to, from);
     const silent = start.sentPerSecond > 0 ? 1 : null;
     const loss = end === undefined ? null : end.hears ? end.lossInward : silent;

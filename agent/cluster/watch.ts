@@ -1,7 +1,6 @@
 /**
- * Watches the cluster: asks the node's own server and the other agents again and again, and tells its listeners
- * what it sees and what has changed. It looks once a second, and more often while a person watches, here or through
- * another agent.
+ * Polls the local server and the other agents, and notifies listeners of the resulting view and of timeline events. It
+ * polls every second, and faster while a console is connected to any agent.
  */
 
 import type { Clock, Timer } from 'bramble';
@@ -16,13 +15,13 @@ import { aged, clusterView, FRESH_MS } from './view.ts';
 const LOOK_EVERY_MS = 1_000;
 const LOOK_EVERY_LIVE_MS = 300;
 /**
- * If a person watches through another agent, that agent says so with each request. One request counts for this
+ * An agent with a connected console flags each of its requests as live. One such request speeds up polling for this
  * long.
  */
 const LIVE_FOR_MS = 2_000;
 /** How long the view shows a scenario that has ended. */
 const SCENARIO_MS_MAX = 600_000;
-/** A running scenario reports every second. After this much silence it counts as stopped or dead. */
+/** A running scenario reports every second. After this long without a report, it is considered dead. */
 const SCENARIO_SILENT_MS_MAX = 15_000;
 
 export interface Listener {
@@ -37,9 +36,9 @@ export interface WatchOptions {
   readonly others: OtherAgents;
   /** This agent's own URL, used if the list of agents does not contain it. */
   readonly url: () => string | null;
-  /** The faults of this node, as observed. */
+  /** Returns the faults that are active on this node. */
   readonly faults: () => Promise<readonly FaultView[]>;
-  /** Takes part in each look. */
+  /** Updated on every poll. */
   readonly recorder?: Pick<Recorder, 'fetch' | 'observe'>;
 }
 
@@ -64,7 +63,7 @@ export class Watch {
     this.timeline = new Timeline(() => options.clock.now());
   }
 
-  /** Resolves after the first look. */
+  /** Resolves after the first poll. */
   async start(): Promise<void> {
     await this.look();
   }
@@ -73,7 +72,7 @@ export class Watch {
     return this.#listeners.size > 0 || this.#options.clock.now() < this.#liveUntil;
   }
 
-  /** Call this when another agent says that a person watches through it. */
+  /** Called when another agent signals that it has a connected console. */
   keepLive(): void {
     const wasLive = this.#live;
     this.#liveUntil = this.#options.clock.now() + LIVE_FOR_MS;
@@ -124,8 +123,8 @@ export class Watch {
   }
 
   /**
-   * Call this after a change to faults, at this node or through this agent at another. Resolves when the view shows
-   * the change, so that the caller finds it there. Looks at everything else soon after.
+   * Call this after adding or clearing a fault on any node. Resolves once the view reflects the change, which gives the
+   * caller read-your-writes. A full poll follows in the background.
    */
   async faultsChanged(): Promise<void> {
     await Promise.all([this.#observeFaults(), this.#options.others.pollHeard(FRESH_MS)]);
@@ -133,7 +132,7 @@ export class Watch {
     void this.look();
   }
 
-  /** If observations overlap, the latest counts, so that an old one cannot hide a newer change. */
+  /** If observations overlap, the one that started last wins, so a stale result cannot hide a change. */
   async #observeFaults(): Promise<void> {
     const number = ++this.#observations;
     const faults = await this.#options.faults();
@@ -143,7 +142,7 @@ export class Watch {
     this.#faultsAt = this.#options.clock.now();
   }
 
-  /** Looks now; resolves when it has seen everything. */
+  /** Polls immediately, and resolves when the poll is complete. */
   look(): Promise<void> {
     if (this.#looking !== null) {
       this.#again = true;
@@ -162,14 +161,14 @@ export class Watch {
       this.#again = false;
       const asked = this.#askServer();
       void this.#options.recorder?.fetch();
-      // A silent server may not answer for long, while the others elect a leader. So the look does not wait for it.
+      // Do not wait for an unresponsive server: the others may elect a leader in the meantime.
       const isSilent = server.status !== null && !server.answers;
       await Promise.all([isSilent ? null : asked, others.poll(this.#live), this.#observeFaults()]);
       this.#tell();
     } while (this.#again && !this.#stopped);
   }
 
-  /** Sends one request at a time, so that an old one without an answer cannot hide a newer answer. */
+  /** Keeps one request in flight, so that the timeout of an old request cannot overwrite a newer response. */
   #askServer(): Promise<void> {
     this.#asking ??= this.#options.server.poll().finally(() => {
       this.#asking = null;

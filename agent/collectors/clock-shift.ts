@@ -1,15 +1,15 @@
-/** Puts the times of another process on this one's monotonic clock. */
+/** Estimates the offset between another process's monotonic clock and the local one. */
 
 export interface Reading {
   readonly askedAtMs: number;
-  /** What the other clock showed when its process answered. */
+  /** The other process's clock at the time of its response. */
   readonly otherMs: number;
   readonly answeredAtMs: number;
 }
 
 /**
- * What must be added to the other clock's times. `knownMs` stays if the reading fits it. So processes of one machine,
- * which share their clock, keep their exact times.
+ * Returns the offset to add to the other clock's times. The previous offset is kept if it is consistent with the
+ * reading, so processes that share a machine's clock keep their exact times.
  */
 export function clockShift({ askedAtMs, otherMs, answeredAtMs }: Reading, knownMs = 0): number {
   const fits = askedAtMs <= otherMs + knownMs && otherMs + knownMs <= answeredAtMs;

@@ -1,4 +1,4 @@
-/** Asks the node's gateway how it is. Its answer has numbers alone, and needs no token. */
+/** Fetches the metrics of the node's gateway. The status endpoint returns only numbers and needs no token. */
 
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
@@ -6,7 +6,7 @@ import { Numbers } from './numbers.ts';
 
 const ANSWER_MS_MAX = 2_000;
 
-/** The gateway's numbers since it started; null: it does not answer. */
+/** Returns the gateway's metrics since it started, or null if it does not respond. */
 export async function gatewayNumbers(url: string): Promise<Numbers | null> {
   try {
     const { numbers } = JSON.parse(await read(`${url}/v1/status`)) as { numbers: Record<string, number> };
@@ -26,7 +26,7 @@ function read(url: string): Promise<string> {
       answer.on('end', () => resolve(text)).on('error', reject);
     };
     const options = { signal: AbortSignal.timeout(ANSWER_MS_MAX) };
-    // The certificate names the gateway as its clients know it, not this node's own address. The agent sends no secret.
+    // The certificate is issued for the gateway's public name, not for this address. The request carries no secret.
     const request = url.startsWith('https:')
       ? getSecure(url, { ...options, rejectUnauthorized: false }, take)
       : getPlain(url, options, take);

@@ -1,11 +1,11 @@
-/** The locks as people see them: each with its holders and the head of its queue. Does no IO. */
+/** Converts locks to their API form: the holders and the head of the wait queue. No IO. */
 
 import type { LockInfo } from 'bramble';
 import type { LockView } from '../api.ts';
 
-/** More people in a line than this do not fit a page. */
+/** The console cannot display more waiters per lock. */
 const WAITERS_MAX = 30;
-/** Each view goes to every reader several times a second, so all queues together are bounded, too. */
+/** Bounds the total over all locks, because every client receives the view several times per second. */
 const WAITERS_OF_ALL_MAX = 500;
 
 export function lockViews(locks: readonly LockInfo[]): LockView[] {

@@ -1,10 +1,9 @@
-/** The named numbers of a server's status, and how fast the counters among them grow. */
+/** The metrics in a server's status, and the rates of its counters. */
 
 import type { ServerStatus } from 'bramble';
 
 /**
- * A server of another version may lack some numbers or have others. A missing number is null; an unknown one is
- * ignored.
+ * A server of another release may report different metrics. A missing metric reads as null; unknown ones are ignored.
  */
 export class Numbers {
   readonly #values: ReadonlyMap<string, number>;
@@ -17,7 +16,7 @@ export class Numbers {
     return this.#values.get(name) ?? null;
   }
 
-  /** The numbers whose names begin with `prefix`, by the rest of their names. */
+  /** Returns the metrics whose names start with `prefix`, keyed by the rest of the name. */
   under(prefix: string): [string, number][] {
     return [...this.#values]
       .filter(([name]) => name.startsWith(prefix))
@@ -31,10 +30,10 @@ interface Sample {
   readonly numbers: Numbers;
 }
 
-/** How far back `highest` looks, in windows. */
+/** How many windows of samples are retained for `highest`. */
 const WINDOWS_KEPT = 3;
 
-/** A server's numbers over the last seconds. They begin anew when the server restarts. */
+/** A sliding window of a server's metrics. It resets when the server restarts. */
 export class RecentNumbers {
   readonly #windowMs: number;
   #samples: Sample[] = [];
@@ -60,18 +59,18 @@ export class RecentNumbers {
     return this.#samples.at(-1)?.numbers ?? new Numbers(null);
   }
 
-  /** How much a number grew within the window. */
+  /** The increase of a counter within the window. */
   growth(name: string, windowMs?: number): number {
     const first = this.#first(windowMs)?.numbers.get(name) ?? 0;
     return Math.max(0, (this.latest.get(name) ?? 0) - first);
   }
 
-  /** The highest value of a number within three windows; 0 if it is missing. */
+  /** The maximum of a metric over three windows, or 0 if it is missing. */
   highest(name: string): number {
     return Math.max(0, ...this.#samples.map(({ numbers }) => numbers.get(name) ?? 0));
   }
 
-  /** How fast a number grows, 0 if only one sample is there. `windowMs`: in place of the whole window. */
+  /** The rate of a counter, or 0 if there is only one sample. `windowMs` overrides the default window. */
   perSecond(name: string, windowMs?: number): number {
     const first = this.#first(windowMs);
     const last = this.#samples.at(-1);
@@ -79,7 +78,7 @@ export class RecentNumbers {
     return (this.growth(name, windowMs) / (last.at - first.at)) * 1_000;
   }
 
-  /** Whether there are at least two samples, so that growth means something. */
+  /** Whether there are enough samples (two) to compute a rate. */
   get hasGrown(): boolean {
     return this.#samples.length > 1;
   }

@@ -1,8 +1,8 @@
 /**
- * Asks the other nodes' agents for their reports over HTTP. Network faults never touch these requests, so this
- * agent still sees a node that the node's peers cannot hear.
+ * Polls the other agents for their reports over HTTP. Injected network faults never affect these requests, so the agent
+ * still sees a node that is partitioned from its peers.
  *
- * Invariant: if reports of a node arrive out of order, the one that was requested last counts.
+ * Invariant: if a node's reports arrive out of order, the most recently requested one wins.
  */
 
 import { nodeClock } from '../../core/cli/index.ts';
@@ -16,10 +16,7 @@ const ANSWER_MS_MAX = 1_000;
 interface Told {
   readonly report: NodeReport;
   readonly at: number;
-  /**
-   * The number of the request that this report answers. A late answer does not replace the answer to a newer
-   * request.
-   */
+  /** Sequence number of the request, so that a late response cannot replace a newer one. */
   readonly question: number;
 }
 
@@ -37,12 +34,12 @@ export class OtherAgents {
     this.#urls = addresses.map((address) => `http://${address}`);
   }
 
-  /** `live`: a person watches, so the other agents should look more often too. */
+  /** `live` tells the other agents that a console is connected, so they poll faster too. */
   async poll(live: boolean): Promise<void> {
     await Promise.all(this.#urls.map((url) => this.#ask(url, live)));
   }
 
-  /** Asks only the agents that have answered within this time, so that the caller need not wait for a silent one. */
+  /** Polls only agents that responded within `withinMs`, so the caller does not wait for an unresponsive one. */
   async pollHeard(withinMs: number): Promise<void> {
     const since = nodeClock.now() - withinMs;
     const heard = [...this.#reports].filter(([, { at }]) => at >= since);
@@ -62,8 +59,7 @@ export class OtherAgents {
         this.#reports.set(url, { report: addressed(report, url), at: nodeClock.now(), question });
       }
     } catch {
-      // The age of its last report shows that the agent is silent. An answer that is not a report counts as
-      // silence.
+      // The age of the last report already shows that the agent is unresponsive. An invalid response counts as none.
     }
   }
 
@@ -85,7 +81,7 @@ export class OtherAgents {
   }
 }
 
-/** Sets the agent's URL to the one where it answered, because it may listen on a wildcard address. */
+/** Replaces the agent's URL with the one that reached it, because it may listen on a wildcard address. */
 function addressed(report: NodeReport, url: string): NodeReport {
   return { ...report, node: { ...report.node, agent: url } };
 }

@@ -1,7 +1,6 @@
 /**
- * Asks the node's own server over UDP, with an observer's rights, for its status and, while it leads, for its locks
- * and their holders. These requests write nothing to any disk. A server that does not answer is a fact to report,
- * not an error.
+ * Polls the local server over UDP, with observer rights, for its status and, while it is the leader, for its locks.
+ * These requests cause no disk writes. An unresponsive server is reported as a state, not as an error.
  */
 
 import { type Client, connect, type LockIncident, RefusedError, type ServerStatus } from 'bramble';
@@ -10,13 +9,13 @@ import type { IncidentView, LockView } from '../api.ts';
 import { lockViews } from './lock-views.ts';
 import { Numbers, RecentNumbers } from './numbers.ts';
 
-/** A server on the same machine that takes longer has stopped, or is as good as stopped. */
+/** A local server that takes longer to respond is effectively down. */
 const ANSWER_MS_MAX = 1_000;
 /** The most locks that a ClusterView shows. */
 const LOCKS_MAX = 100;
-/** Losses and rates are measured over this time. */
+/** The window for packet loss and rates. */
 const RECENT_MS = 5_000;
-/** The agent reports so many incidents with locks. Other agents ask for its report every second. */
+/** Limits the lock incidents in a report, which other agents fetch every second. */
 const INCIDENTS_MAX = 20;
 const INCIDENT_MS_MAX = 10_000;
 
@@ -24,15 +23,15 @@ export class OwnServer {
   readonly address: string;
   readonly client: Client;
   readonly recent = new RecentNumbers(RECENT_MS);
-  /** The server's latest status; null if it never answered. */
+  /** The server's latest status, or null if it has never responded. */
   status: ServerStatus | null = null;
-  /** Whether the server answered the latest request. */
+  /** Whether the server responded to the latest poll. */
   answers = false;
-  /** Null unless the server leads. */
+  /** Null unless the server is the leader. */
   locks: readonly LockView[] | null = null;
-  /** Null if the server is of an earlier release. */
+  /** Null if the server runs an earlier release. */
   incidents: readonly IncidentView[] | null = [];
-  /** How often the server had counted incidents when the agent last asked for them. */
+  /** The server's incident count at the time of the last fetch. */
   #incidentsCounted = 0;
   #heardAt: number | null = null;
 
@@ -45,7 +44,7 @@ export class OwnServer {
     return this.#heardAt === null ? null : nodeClock.now() - this.#heardAt;
   }
 
-  /** Call this when the server was stopped or killed on purpose: the view then shows its silence at once. */
+  /** Call this after pausing or killing the server, so that the view shows it as unresponsive immediately. */
   silenced(): void {
     this.answers = false;
     this.locks = null;
@@ -53,11 +52,11 @@ export class OwnServer {
 
   async poll(): Promise<void> {
     try {
-      // Both requests go out at once. If the server stopped between them, the agent would wait for two timeouts.
+      // Send both requests concurrently, so that a stopped server costs one timeout instead of two.
       const early = this.locks === null ? null : this.#askLocks();
       const { servers } = await this.client.status();
       const status = servers[0]?.status ?? null;
-      if (status === null) throw new Error(servers[0]?.problem ?? 'no answer');
+      if (status === null) throw new Error(servers[0]?.problem ?? 'no response');
       this.#heardAt = nodeClock.now();
       this.recent.add(status, this.#heardAt);
       const locks = status.leader === status.node ? await (early ?? this.#askLocks()) : null;
@@ -66,7 +65,7 @@ export class OwnServer {
       this.locks = locks;
       this.answers = true;
     } catch {
-      // Whatever the reason, the view shows how long the server has not answered.
+      // Whatever the cause, the view shows the time since the last response.
       this.silenced();
     }
   }
@@ -77,17 +76,17 @@ export class OwnServer {
     return locks === null ? null : lockViews(locks.slice(0, LOCKS_MAX));
   }
 
-  /** Asks for incidents if the server has counted more since the last time. */
+  /** Fetches new incidents if the server's count has changed. */
   async #askIncidents(status: ServerStatus): Promise<void> {
     const numbers = new Numbers(status);
     const counted = (numbers.get('grant.expired') ?? 0) + (numbers.get('append.refused') ?? 0);
-    // A server that has started again counts from 0, and remembers no incident.
+    // A restarted server counts from 0 and has no incidents.
     if (counted < this.#incidentsCounted) this.incidents = [];
     if (counted === this.#incidentsCounted) return;
     try {
       const known = this.incidents ?? [];
       const more = await this.client.locks.incidents(known.at(-1)?.number ?? 0);
-      // What happened before the agent could look is no news.
+      // Skip old incidents, such as those from before the agent started.
       const recent = more.filter(({ msAgo }) => msAgo < INCIDENT_MS_MAX);
       this.incidents = [...known, ...recent.map(incidentView)].slice(-INCIDENTS_MAX);
     } catch (error) {
@@ -104,7 +103,7 @@ export class OwnServer {
 
 export async function openOwnServer(options: {
   readonly address: string;
-  /** Null: insecure. */
+  /** Null in insecure mode. */
   readonly keyFile: string | null;
 }): Promise<OwnServer> {
   const { address, keyFile } = options;

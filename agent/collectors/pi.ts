@@ -1,7 +1,6 @@
 /**
- * What node_exporter does not report about a Raspberry Pi: the firmware's throttling bits, how often each condition
- * began, the board's model, and the media that it boots from and keeps its data on. Other machines have nothing to
- * report.
+ * Raspberry Pi metrics that node_exporter lacks: the firmware's throttling flags and how often each was raised, the
+ * board model, and the boot and data media. Other machines report nothing.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -20,7 +19,7 @@ const MOUNTS = 'proc/self/mounts';
 const UPTIME = 'proc/uptime';
 /** If this agent starts later than this after boot, another agent may have run before it. */
 const BOOT_SECONDS_MAX = 300;
-/** Where the firmware finds the kernel, and where the package keeps the server's data. */
+/** The firmware's boot partition, and the data directory of the Debian package. */
 const BOOT = '/boot/firmware';
 const DATA = '/var/lib/bramble';
 
@@ -37,10 +36,7 @@ export const NO_PI: PiHealth = { info: null, throttled: [] };
 
 export class Pi {
   readonly #root: string;
-  /**
-   * For each condition: whether it was on at the last look, whether it has occurred since boot, and how often it
-   * began.
-   */
+  /** For each condition: whether it was active at the last poll, whether it has occurred since boot, and its count. */
   readonly #times = new Map<string, { now: boolean; happened: boolean; times: number }>();
   health: PiHealth = NO_PI;
 
@@ -65,15 +61,15 @@ export class Pi {
   }
 
   /**
-   * `isFirst`: no earlier agent has counted the conditions since boot. Any later agent must not count them again,
-   * since they would look new.
+   * `isFirst` is true for the first agent after boot. Only that agent counts the conditions that occurred before it
+   * started; a later one would report them as new.
    */
   #count(bits: number, isFirst: boolean): PiHealth['throttled'] {
     return CONDITIONS.map((condition, bit) => {
       const now = (bits & (1 << bit)) !== 0;
       const happened = (bits & (1 << (bit + SINCE_BOOT_SHIFT))) !== 0;
       const known = this.#times.get(condition) ?? { now: false, happened: happened && !isFirst, times: 0 };
-      // A condition that came and went between two looks has left its since-boot bit.
+      // A condition that started and ended between two polls is visible in its since-boot bit.
       const begins = (now && !known.now) || (happened && !known.happened);
       const times = known.times + Number(begins);
       this.#times.set(condition, { now, happened: happened || known.happened, times });
@@ -101,8 +97,7 @@ function parseMounts(text: string): Mount[] {
 }
 
 /**
- * The kind of device behind a path. A soldered eMMC has the same device name as an SD card, so it is called one
- * too.
+ * Returns the type of storage medium behind a path. eMMC has the same device name as an SD card and is reported as one.
  */
 function mediumOf(path: string, mounts: readonly Mount[]): string {
   const within = mounts.filter((mount) => mount.path === '/' || `${path}/`.startsWith(`${mount.path}/`));

@@ -1,6 +1,6 @@
 /**
- * Fetches the notes that the node's own server takes of Raft, and keeps the last minutes of them. The server itself keeps
- * only seconds, and loses them when it is killed.
+ * Fetches the local server's Raft trace and retains the last few minutes. The server itself buffers only seconds of it,
+ * and loses them when it is killed.
  */
 
 import { type Client, type Clock, RefusedError, type ServerStatus } from 'bramble';
@@ -8,7 +8,7 @@ import type { FaultView, ServerRecording } from '../api.ts';
 import { clockShift } from './clock-shift.ts';
 import { Tape } from './trace-ring.ts';
 
-/** More pages than a server has. The rest waits for the next look. */
+/** More pages than a server buffers. Any remainder is fetched on the next poll. */
 const PAGES_MAX = 12;
 
 export interface RecorderOptions {
@@ -23,11 +23,11 @@ export interface RecorderOptions {
 export class Recorder {
   readonly #options: RecorderOptions;
   readonly #tape = new Tape();
-  /** The server's present run, and the number of its next note. */
+  /** Identifies the server's current incarnation. `#next` is the sequence number of its next trace event. */
   #startedAtMs: number | null = null;
   #next = 0;
   #shiftMs = 0;
-  /** The uptime of a server of an earlier release. The agent asks it again only after it has started again. */
+  /** Set to the server's uptime if it does not support tracing. The agent retries only after the server restarts. */
   #olderUptimeMs: number | null = null;
   #fetching: Promise<void> | null = null;
 
@@ -35,7 +35,7 @@ export class Recorder {
     this.#options = options;
   }
 
-  /** Fetches the new notes. Never rejects: a silent server is part of the record. */
+  /** Fetches new trace events. Never rejects: an unresponsive server is recorded as an outage. */
   fetch(): Promise<void> {
     this.#fetching ??= this.#fetchPages().finally(() => {
       this.#fetching = null;
@@ -47,7 +47,7 @@ export class Recorder {
     this.#tape.observe(faults, this.#options.clock.now());
   }
 
-  /** The record up to now. Does not wait for a server that is known to be silent. */
+  /** Returns the recording up to now, without waiting for a server that is known to be unresponsive. */
   async read(): Promise<ServerRecording> {
     if (!this.#tape.isSilent) await this.fetch();
     return this.#tape.read(this.#options.node, this.#options.clock.now());

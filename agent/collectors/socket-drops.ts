@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Datagrams that the kernel dropped for the sockets bound to a port; null if the kernel does not tell. */
+/** Returns the drop count of the sockets bound to `port`, or null if the kernel does not report it. */
 export async function socketDrops(root: string, port: number): Promise<number | null> {
   const local = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   let drops: number | null = null;

@@ -1,17 +1,17 @@
 /**
- * The last minutes of one server: its notes of Raft, its silences and its node's faults. Does no IO. All times are of the
- * agent's clock.
+ * A ring buffer with the last few minutes of one server: its Raft trace, its outages and its node's faults. All times
+ * are on the agent's clock. No IO.
  *
- * Invariant: each list has a limit, and loses its oldest items there.
+ * Invariant: every list is bounded and evicts its oldest items first.
  */
 
 import type { RaftNote } from 'bramble';
 import type { FaultView, RecordedSeries, RecordedSpan, RecordedState, ServerRecording } from '../api.ts';
 
 export const RECORDED_MS = 180_000;
-/** The numbers of one message in a series. */
+/** Array elements per message in a series. */
 const WIDTH = 4;
-/** A server notes 4,500 samples of one series in RECORDED_MS, and some more after changes of its state. */
+/** A server traces 4,500 samples per series in RECORDED_MS, plus a few after each state change. */
 const SERIES_NOTES_MAX = 6_000;
 /** Twelve types of messages, in both directions, with ten peers. */
 const SERIES_MAX = 240;
@@ -23,7 +23,7 @@ type Series = RecordedSeries & { readonly notes: number[] };
 interface Standing {
   readonly fault: FaultView;
   readonly fromMs: number;
-  /** When it will end by itself. */
+  /** When the fault expires. */
   readonly dueMs: number;
 }
 
@@ -40,7 +40,7 @@ export class Tape {
     return this.#silences.at(-1)?.untilMs === null;
   }
 
-  /** Takes in the server's next notes. `shiftMs` puts their times on the agent's clock. */
+  /** Appends trace events. `shiftMs` converts their times to the agent's clock. */
   add(notes: readonly RaftNote[], shiftMs: number): void {
     for (const note of notes) {
       const atMs = note.atMs + shiftMs;
@@ -58,20 +58,20 @@ export class Tape {
     }
   }
 
-  /** The server has handed over all its notes up to this time. */
+  /** Records that the trace is complete up to `atMs`, which ends any outage. */
   heard(atMs: number): void {
     if (this.isSilent) this.#silences.push({ ...(this.#silences.pop() as RecordedSpan), untilMs: atMs });
     this.#heardMs = atMs;
     this.#trim(atMs - RECORDED_MS);
   }
 
-  /** The server does not answer, or has started again since its last answer. */
+  /** Starts an outage: the server is unresponsive, or has restarted since its last response. */
   missed(): void {
     if (!this.isSilent && this.#heardMs !== null)
       this.#silences.push({ fromMs: this.#heardMs, untilMs: null });
   }
 
-  /** Some notes were lost. A record with a hole would show messages as lost that were not, so it begins anew. */
+  /** Discards the trace after events were lost. A gap would make delivered messages look dropped. */
   erase(): void {
     this.#states = [];
     this.#series.clear();
@@ -80,7 +80,7 @@ export class Tape {
     this.#heardMs = null;
   }
 
-  /** Takes in the faults that are in force now. */
+  /** Records the currently active faults. */
   observe(faults: readonly FaultView[], nowMs: number): void {
     const before = this.#standing;
     this.#standing = new Map(
@@ -106,7 +106,7 @@ export class Tape {
       if (old === notes.length) this.#series.delete(key);
       else if (old > 0) notes.splice(0, old);
     }
-    // The last of the old states is the one with which the record begins.
+    // Keep the newest expired state: it is the state at the start of the recording.
     const current = this.#states.findLastIndex(({ atMs }) => atMs <= oldestMs);
     this.#states.splice(0, Math.max(0, current, this.#states.length - STATES_MAX));
     this.#silences = this.#silences.slice(-SPANS_MAX);

@@ -1,6 +1,6 @@
 /**
- * The command lines of `bramble agent` and its subcommands. Each loads its code only when it runs, so that other
- * commands start faster.
+ * Definitions of `bramble agent` and its subcommands. Each imports its implementation lazily, so that other commands
+ * start faster.
  */
 
 import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../../core/cli/index.ts';
@@ -11,7 +11,7 @@ const DATA_FLAG: Flag = {
   name: 'data',
   type: 'text',
   placeholder: 'DIR',
-  help: 'the agent’s directory; it keeps its process id and the standing faults there',
+  help: 'the agent’s data directory, which holds its PID file and the active faults',
   default: 'bramble-agent-data',
 };
 
@@ -20,7 +20,7 @@ export const AGENT: Command = {
   family: 'agent',
   summary: 'Run a node’s agent: metrics, faults and the console',
   details: [
-    'The agent observes the node’s server. It answers Prometheus on /metrics, programs on /api/status, and browsers with the console on /. It runs on while the server is down.',
+    'The agent monitors the node’s server. It serves Prometheus metrics on /metrics, a JSON API on /api/status, and the web console on /. It keeps running while the server is down.',
     'To inject faults, clients need the token of --token-file. Without that flag, the agent refuses all faults.',
     'Once ready it prints one line, {"event":"listening","node","address","pid"}, and writes bramble.pid in its directory.',
   ],
@@ -30,21 +30,21 @@ export const AGENT: Command = {
       name: 'node',
       type: 'text',
       placeholder: 'ID',
-      help: 'the name of the node’s server',
+      help: 'the id of the node’s server',
       default: 'n1',
     },
     {
       name: 'listen',
       type: 'text',
       placeholder: 'HOST:PORT',
-      help: 'the HTTP address to listen on; port 0 takes any free port',
+      help: 'the HTTP address to listen on; port 0 picks a free port',
       default: '127.0.0.1:7710',
     },
     {
       name: 'server',
       type: 'text',
       placeholder: 'HOST:PORT',
-      help: 'the node’s server',
+      help: 'the address of the node’s server',
       default: '127.0.0.1:7700',
     },
     {
@@ -63,18 +63,18 @@ export const AGENT: Command = {
       name: 'key-file',
       type: 'text',
       placeholder: 'FILE',
-      help: 'an observer’s key, or the cluster’s',
+      help: 'an observer key, or the cluster key',
     },
     {
       name: 'insecure',
       type: 'switch',
-      help: 'use no key; the server must run with --insecure, too',
+      help: 'run without an encryption key; the server must also run with --insecure',
     },
     {
       name: 'token-file',
       type: 'text',
       placeholder: 'FILE',
-      help: 'the token that allows faults; all agents of a cluster have the same',
+      help: 'the agent token, which authorizes faults; it must be the same on all agents',
       variable: 'BRAMBLE_AGENT_TOKEN_FILE',
     },
     SEND_TOKEN_FLAG,
@@ -82,14 +82,14 @@ export const AGENT: Command = {
       name: 'host-names',
       type: 'list',
       placeholder: 'NAME,…',
-      help: 'other names under which browsers reach the agent, such as that of a proxy; its addresses and the node’s names always work',
+      help: 'additional host names to accept, such as that of a proxy; IP addresses and the node’s own names are always accepted',
     },
     DATA_FLAG,
     {
       name: 'interface',
       type: 'text',
       placeholder: 'NAME',
-      help: 'the network interface for faults (default: for each server, the one that leads to it)',
+      help: 'the network interface for faults (default: the interface of the route to each peer)',
     },
     {
       name: 'sys-root',
@@ -101,7 +101,7 @@ export const AGENT: Command = {
     CONFIG_FLAG,
     JSON_FLAG,
   ],
-  exitNotes: ['1 a failure while running (an address in use); stderr says which.'],
+  exitNotes: ['1 a runtime failure, such as an address in use; see stderr.'],
   examples: [
     'bramble agent --node n1 --server 10.0.0.11:7700 --listen 10.0.0.11:7710 --key-file observer.key --token-file agent.token',
   ],
@@ -114,12 +114,12 @@ export const AGENT: Command = {
 export const AGENT_GUARD: Command = {
   words: ['agent', 'guard'],
   family: 'agent',
-  summary: 'End faults in time even if the agent is dead (the agent starts it)',
+  summary: 'Revert faults at their deadline even if the agent dies (started by the agent)',
   details: [
-    'The agent starts its guard with the first fault that needs one. With --clear the guard undoes all remaining faults and exits. A service manager runs that before the agent starts and after it has stopped.',
+    'The agent starts the guard when a fault first needs it. With --clear, the guard reverts all remaining faults and exits. A service manager runs that before the agent starts and after it stops.',
   ],
   positionals: [],
-  flags: [DATA_FLAG, { name: 'clear', type: 'switch', help: 'undo all that is left of faults, and end' }],
+  flags: [DATA_FLAG, { name: 'clear', type: 'switch', help: 'revert all remaining faults and exit' }],
   examples: ['bramble agent guard --clear --data /var/lib/bramble-agent'],
   async run(context) {
     const { runGuard } = await import('../faults/guard.ts');
@@ -132,7 +132,7 @@ export const AGENT_HOLD: Command = {
   family: 'agent',
   summary: 'Wait while a fault keeps the node’s server down',
   details: [
-    'A server that a fault has killed must stay down until the fault is over. The service manager runs this command before it starts the server. Without such a fault it ends at once.',
+    'A server that was killed by a fault must stay down until the fault expires. The service manager runs this command before it starts the server. If no such fault is active, it exits immediately.',
   ],
   positionals: [],
   flags: [DATA_FLAG],

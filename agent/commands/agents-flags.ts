@@ -1,4 +1,4 @@
-/** The flags that tell a command where the agents are and which token to use, and the functions that read them. */
+/** Flags for the agents' addresses and the agent token, and their parsers. */
 
 import {
   badConfiguration,
@@ -23,17 +23,16 @@ export const AGENTS_FLAGS: readonly Flag[] = [
     name: 'token-file',
     type: 'text',
     placeholder: 'FILE',
-    help: 'the agents’ token; without it you can look, but change nothing',
+    help: 'the agent token; without it, access is read-only',
     variable: 'BRAMBLE_AGENT_TOKEN_FILE',
   },
   SEND_TOKEN_FLAG,
   CONFIG_FLAG,
 ];
 
-/** The port where an agent listens by default. */
 const AGENT_PORT = 7_710;
 
-/** Parses an agent's `host:port`; null if the text is not one. `anyPort` allows port 0. */
+/** Parses an agent's `host:port`, or returns null if it is invalid. `anyPort` allows port 0. */
 export function agentAddress(text: string, options: { readonly anyPort?: boolean } = {}): string | null {
   const hasPort = /^[^[\]]*:\d+$|\]:\d+$/.test(text);
   return parseAddress(hasPort ? text : `${text}:${AGENT_PORT}`, options);

@@ -1,4 +1,4 @@
-/** `bramble fault list | add | clear`: faults on purpose, injected through the nodes' agents. */
+/** `bramble fault list | add | clear`: fault injection through the nodes' agents. */
 
 import { FAULT_KINDS, kindsWhere, type Parameter } from '../../core/base/fault-kinds.ts';
 import {
@@ -19,7 +19,7 @@ import { AGENTS_FLAGS, openAgents } from './agents-flags.ts';
 const EXITS = [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable];
 const SORTED = (a: FaultView, b: FaultView): number => (a.id < b.id ? -1 : 1);
 
-/** The agents' error messages name fields of their API. These are the flags that the user typed instead. */
+/** Maps the API fields in the agents' error messages to the flags that the user typed. */
 const FLAGS: Readonly<Record<string, string>> = {
   delayMs: '--delay',
   jitterMs: '--jitter',
@@ -32,7 +32,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   kind: 'KIND',
 };
 
-/** The units of fields whose flags take no bare number. */
+/** Units to append to numbers in error messages, for flags that require one. */
 const UNITS: Readonly<Record<string, string>> = {
   delayMs: 'ms',
   jitterMs: 'ms',
@@ -53,7 +53,7 @@ interface Faults {
   readonly faults: readonly FaultView[];
 }
 
-/** Faults at nodes whose agents were not named or do not answer, as the first agent of `found` knows them. */
+/** Returns the faults on nodes whose agents are unlisted or unresponsive, according to the first agent in `found`. */
 async function elsewhere(agents: AgentsClient, found: readonly Agent[]): Promise<readonly FaultView[]> {
   const { faults } = await agents.ask<Faults>(`${found[0]?.url}/api/faults`);
   return faults.filter((fault) => !found.some(({ node }) => node === fault.node));
@@ -80,7 +80,7 @@ async function print({ output, settings }: Context, faults: readonly FaultView[]
 export const FAULT_LIST: Command = {
   words: ['fault', 'list'],
   family: 'client',
-  summary: 'Show the faults that are in force, as the agents observe them',
+  summary: 'List the active faults',
   positionals: [],
   flags: [...AGENTS_FLAGS, JSON_FLAG],
   exits: EXITS,
@@ -92,7 +92,7 @@ export const FAULT_LIST: Command = {
     const faults = (await Promise.all(asked)).flatMap((answer) => answer.faults);
     faults.push(...(await elsewhere(agents, found)));
     if (faults.length > 0) await print(context, [...folded(faults)].sort(SORTED));
-    else if (!context.settings.switch('json')) context.output.message('No fault is in force.');
+    else if (!context.settings.switch('json')) context.output.message('No active faults.');
     return EXIT.fine;
   },
 };
@@ -101,7 +101,7 @@ export const FAULT_LIST: Command = {
 function kilobits(text: string): number {
   const match = /^(\d+(?:\.\d+)?)(kbit|mbit|gbit)$/.exec(text);
   if (match === null)
-    throw wrongUsage(`--rate is ${JSON.stringify(text)}; it must be such as 500kbit or 1mbit`);
+    throw wrongUsage(`--rate is ${JSON.stringify(text)}; expected a rate such as 500kbit or 1mbit`);
   return Number(match[1]) * ({ kbit: 1, mbit: 1_000, gbit: 1_000_000 }[match[2] as 'kbit'] as number);
 }
 
@@ -130,7 +130,7 @@ function readRequest({ positionals, settings }: Context): FaultRequest {
   };
 }
 
-/** "delay and slow-disk" */
+/** Lists the fault kinds that take a parameter, such as "delay and slow-disk". */
 function kindsTaking(parameter: Parameter): string {
   const kinds = kindsWhere(({ needs, takes }) => [...needs, ...takes].includes(parameter));
   return kinds.join(', ').replace(/, (?!.*,)/, ' and ');
@@ -139,10 +139,10 @@ function kindsTaking(parameter: Parameter): string {
 export const FAULT_ADD: Command = {
   words: ['fault', 'add'],
   family: 'client',
-  summary: 'Inject a fault that ends by itself',
+  summary: 'Inject a fault that expires automatically',
   details: [
     `KIND is one of ${Object.keys(FAULT_KINDS).join(', ')}.`,
-    'Network faults act only between servers, never on clients, ssh or metrics. After a kill, the service manager starts the server again when the time is over.',
+    'Network faults affect only traffic between servers, never clients, SSH or metrics. After a kill, the service manager restarts the server when the fault expires.',
     'Prints the fault with its id. bramble fault clear ID ends it early.',
   ],
   positionals: [{ name: 'KIND' }],
@@ -151,7 +151,7 @@ export const FAULT_ADD: Command = {
       name: 'node',
       type: 'text',
       placeholder: 'ID',
-      help: 'the node where the fault acts (default: that of the first agent)',
+      help: 'the target node (default: the node of the first agent)',
     },
     {
       name: 'peer',
@@ -162,7 +162,7 @@ export const FAULT_ADD: Command = {
     {
       name: 'direction',
       type: 'text',
-      placeholder: 'WAY',
+      placeholder: 'DIRECTION',
       help: 'in, out or both, as seen from the node (default: both)',
     },
     { name: 'delay', type: 'duration', placeholder: 'TIME', help: `for ${kindsTaking('delayMs')}` },
@@ -170,7 +170,7 @@ export const FAULT_ADD: Command = {
       name: 'jitter',
       type: 'duration',
       placeholder: 'TIME',
-      help: `for ${kindsTaking('jitterMs')}: each delay is longer or shorter by up to this`,
+      help: `for ${kindsTaking('jitterMs')}: the maximum random variation of the delay`,
     },
     { name: 'percent', type: 'text', placeholder: 'N', help: `for ${kindsTaking('percent')}` },
     {
@@ -204,18 +204,18 @@ export const FAULT_ADD: Command = {
   },
 };
 
-/** Throws if a fault is left. The faults of an agent that does not answer end only when their time is over. */
+/** Throws if any fault remains. The faults of an unresponsive agent end only when they expire. */
 function mustBeOver({ faults }: Faults): void {
   if (faults.length === 0) return;
   const left = faults.map((fault) => `${faultWords(fault)} (${Math.ceil(fault.expiresInMs / 1_000)} s left)`);
-  const words = `Cannot end every fault now, since an agent does not answer: ${left.join(', ')}`;
+  const words = `Cannot clear all faults, because an agent is not responding: ${left.join(', ')}`;
   throw new CommandError(words, EXIT.unreachable);
 }
 
 export const FAULT_CLEAR: Command = {
   words: ['fault', 'clear'],
   family: 'client',
-  summary: 'End one fault, or all',
+  summary: 'Clear one fault, or all faults',
   positionals: [{ name: 'ID', optional: true }],
   flags: [...AGENTS_FLAGS, JSON_FLAG],
   exits: EXITS,
@@ -233,7 +233,7 @@ export const FAULT_CLEAR: Command = {
       await agents.ask(`${url}/api/faults/${encodeURIComponent(id)}`, 'DELETE');
     }
     if (context.settings.switch('json')) await context.output.json({ id: id ?? null, cleared: true });
-    else context.output.message(id === undefined ? 'All faults are over.' : `${id} is over.`);
+    else context.output.message(id === undefined ? 'Cleared all faults.' : `Cleared ${id}.`);
     return EXIT.fine;
   },
 };

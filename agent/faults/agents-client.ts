@@ -1,4 +1,4 @@
-/** The agents as a command sees them: finds those that answer, and sends them requests. */
+/** The CLI's client for the agents: discovers the reachable ones and sends them requests. */
 
 import { CommandError, EXIT } from '../../core/cli/index.ts';
 import type { ApiError, NodeReport } from '../api.ts';
@@ -12,26 +12,23 @@ export interface Agent {
 }
 
 const ANSWER_MS_MAX = 5_000;
-/**
- * An agent may have to start its guard and then wait for other agents, for as long as far-nodeFaults.ts allows. Both
- * together take less than this.
- */
+/** Covers an agent that must first start its guard and then wait for other agents (see remote-agent.ts). */
 const CHANGE_MS_MAX = 150_000;
 
-/** The command's exit code when an agent refuses, by the HTTP status of the refusal. */
+/** Maps the HTTP status of a refusal to the command's exit code. */
 const EXIT_BY_STATUS: Readonly<Record<number, number>> = { 400: EXIT.usage, 404: EXIT.no };
 
 export class AgentsClient {
   readonly #addresses: readonly string[];
   readonly #secret: Secret | null;
 
-  /** If `secret` is null, this client can only look. */
+  /** If `secret` is null, the client is read-only. */
   constructor(addresses: readonly string[], secret: Secret | null) {
     this.#addresses = addresses;
     this.#secret = secret;
   }
 
-  /** The agents that answer. If none does, the command ends with an error. */
+  /** Returns the agents that respond. Throws a CommandError if none does. */
   async find(): Promise<readonly Agent[]> {
     const answers = await Promise.all(
       this.#addresses.map(async (address): Promise<Agent | null> => {
@@ -50,36 +47,36 @@ export class AgentsClient {
     if (agents.length > 0) return agents;
     const asked = this.#addresses.join(', ');
     throw new CommandError(
-      `None of the agents (${asked}) answers; name them with --agents`,
+      `None of the agents (${asked}) responded; set their addresses with --agents`,
       EXIT.unreachable,
     );
   }
 
-  /** The agent of a node, or else any other agent, which passes requests on. */
+  /** Returns the node's agent, or else any other agent, which forwards the request. */
   async for(node: string | null): Promise<Agent> {
     const agents = await this.find();
     return agents.find((agent) => agent.node === node) ?? (agents[0] as Agent);
   }
 
-  /** Resolves to the answer's body. If the agent refuses, the command ends with its message. */
+  /** Resolves to the response body. If the agent refuses, throws a CommandError with its message. */
   async ask<T>(url: string, method = 'GET', body?: unknown): Promise<T> {
     const response = await this.#fetch(url, method, body).catch((error: Error) => {
       if (error instanceof EarlierAgentError) throw new CommandError(tooEarly(url), EXIT.refused);
       const exit = method === 'GET' ? EXIT.unreachable : EXIT.unknown;
-      throw new CommandError(`The agent at ${url} did not answer: ${error.message}`, exit);
+      throw new CommandError(`The agent at ${url} did not respond: ${error.message}`, exit);
     });
     const answer: unknown = await response.json().catch(() => null);
     if (response.ok) return answer as T;
     if (response.status === 401 && this.#secret === null) {
-      const how = 'give it by --token-file or BRAMBLE_AGENT_TOKEN_FILE';
-      throw new CommandError(`Whatever changes something needs the agents' token; ${how}`, EXIT.refused);
+      const how = 'set --token-file or BRAMBLE_AGENT_TOKEN_FILE';
+      throw new CommandError(`This command requires the agent token; ${how}`, EXIT.refused);
     }
     const { code, message } = (answer as ApiError | null)?.error ?? { code: '', message: '' };
-    const words = message === '' ? `The agent at ${url} answered ${response.status}` : `${message} [${code}]`;
+    const words = message === '' ? `The agent at ${url} returned HTTP ${response.status}` : `${message} [${code}]`;
     throw new CommandError(words, EXIT_BY_STATUS[response.status] ?? EXIT.refused);
   }
 
-  /** A GET request needs no token, and contains no trace of it. */
+  /** GET requests are unauthenticated and carry nothing derived from the token. */
   #fetch(url: string, method: string, body?: unknown): Promise<Response> {
     if (method === 'GET') return fetch(url, { signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     const signal = AbortSignal.timeout(CHANGE_MS_MAX);
@@ -91,5 +88,5 @@ export class AgentsClient {
 }
 
 function tooEarly(url: string): string {
-  return `The agent at ${new URL(url).host} is of an earlier release, which takes the token only in clear text: upgrade it, or give --send-token`;
+  return `The agent at ${new URL(url).host} runs an earlier release, which accepts the token only in clear text: upgrade it, or pass --send-token`;
 }

@@ -1,9 +1,9 @@
-/** Describes a fault to people in the same words everywhere: in the console, on the command line and in reports. */
+/** Human-readable descriptions of faults, shared by the console, the CLI and reports. */
 
 import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
 import type { FaultHand, FaultKind, FaultRequest, FaultView, Sides, Split } from '../api.ts';
 
-/** What carries out the fault. */
+/** Display names of the fault backends. */
 export const HANDS: Readonly<Record<FaultHand, string>> = {
   tc: 'the kernel (tc)',
   nft: 'the kernel (nft)',
@@ -12,12 +12,12 @@ export const HANDS: Readonly<Record<FaultHand, string>> = {
   process: 'a signal',
 };
 
-/** Why the agent injected another fault than the requested one; null if it did not. */
+/** Explains why the agent substituted another fault for the requested one, or returns null if it did not. */
 export function insteadWords(asked: FaultKind, got: FaultKind): string | null {
   return asked === got ? null : (FAULT_KINDS[asked].substitute?.words ?? null);
 }
 
-/** Says that a fault does nothing at present, and why; nothing if it acts. */
+/** Returns a suffix that explains why a fault currently has no effect, or '' if it is effective. */
 export function idleWords({ idle }: FaultView): string {
   return idle === undefined ? '' : ` · without effect: ${idle}`;
 }
@@ -30,7 +30,7 @@ function sidesWords([one, other]: Sides): string {
 }
 
 /**
- * `n1 → n2 delayed by 40 ms`, `n1 does not hear the others`, `n3 killed`. A cut between two sides is described as a
+ * Describes a fault, for example `n1 → n2 delayed by 40 ms` or `n3 killed`. A two-sided partition is described as a
  * whole.
  */
 export function faultWords(fault: FaultRequest & { readonly node: string; readonly split?: Split }): string {

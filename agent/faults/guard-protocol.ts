@@ -1,9 +1,9 @@
 /**
- * The messages between the agent and its guard, one JSON object a line. The agent writes questions to the guard's
- * stdin, and the guard writes answers to its stdout. Each answer has the number of its question. Types only.
+ * The protocol between the agent and its guard process: newline-delimited JSON, with requests on the guard's stdin and
+ * responses on its stdout. A response carries the number of its request.
  *
- * Only the guard touches the kernel and other processes. It saves a fault's deadline before it applies the fault.
- * When the agent's end of the pipe closes, for whatever reason, the guard undoes everything.
+ * Only the guard changes kernel state or signals other processes. It persists a fault's deadline before it applies the
+ * fault. When the agent's end of the pipe closes, for any reason, the guard reverts all faults.
  */
 
 import type { FaultView } from '../api.ts';
@@ -12,23 +12,20 @@ import type { FaultView } from '../api.ts';
 export interface ProcessTarget {
   readonly type: 'process';
   readonly pid: number;
-  /**
-   * When the process started, so that a later process with its number is not taken for it. Absent if the system
-   * does not tell.
-   */
+  /** The process's start time, which protects against PID reuse. Absent if the system does not report it. */
   readonly startTicks?: number;
 }
 
-/** The way between two servers' sockets. Nothing else on the machine matches it. */
+/** The traffic between this server's socket and its peers' sockets. It matches nothing else on the machine. */
 export interface NetworkTarget {
   readonly type: 'network';
   /** This server's own UDP port. */
   readonly port: number;
   /** Each peer's `host:port`, by node. */
   readonly peers: Readonly<Record<string, string>>;
-  /** The network device on the way to each peer, by node; absent if there is no route. */
+  /** The network device of the route to each peer, by node. Peers without a route are omitted. */
   readonly devices: Readonly<Record<string, string>>;
-  /** This server's own `host:port`, which routes depend on. Absent: the devices stay, since a person named them. */
+  /** This server's `host:port`, for route lookups. Absent if the operator set the device, which is then fixed. */
   readonly own?: string;
 }
 
@@ -45,8 +42,8 @@ export type GuardQuestion =
 
 export interface GuardAnswer {
   readonly number: number;
-  /** The faults that are seen in force after the guard has dealt with the question. */
+  /** The faults that are active after the request. */
   readonly faults: readonly (GuardedFault & { readonly packets: number | null })[];
-  /** Why the guard refused the fault, in words; the fault is then not in force. */
+  /** Why the guard rejected the fault. */
   readonly refused?: string;
 }

@@ -1,10 +1,10 @@
 /**
- * `bramble agent guard`: ends faults in time even if the agent is dead. The guard carries out faults by the
- * kernel's tools and by signals. It undoes each fault when its time is over, and all faults when the agent's pipe
- * closes. When it starts, it undoes what an earlier guard has left.
+ * `bramble agent guard`: a separate process that reverts faults even if the agent dies. It injects faults with tc, nft
+ * and signals. It reverts each fault at its deadline, and all faults when the agent's pipe closes. At startup it
+ * reverts any faults that a previous guard left behind.
  *
- * Invariants: the guard writes a fault with its deadline to the state file before it applies the fault. The fault
- * leaves the file only after the guard has undone it. The guard deals with one question at a time.
+ * Invariants: a fault and its deadline are written to the state file before the fault is applied, and removed only
+ * after it is reverted. Requests are handled one at a time.
  */
 
 import { readFile, rm } from 'node:fs/promises';
@@ -22,20 +22,20 @@ import { isSame } from './server-process.ts';
 import type { NetworkFault } from './tc-device.ts';
 
 const STATE_FILE = 'guard.json';
-/** The guard tries again to end a fault that it could not end. Meanwhile the fault shows as past its deadline. */
+/** Retry interval for a fault that could not be reverted. Until then the fault is reported as overdue. */
 const RETRY_MS = 1_000;
-/** The guard asks for the routes of standing faults at most this often. */
+/** Minimum interval between route lookups for active faults. */
 const ROUTES_MS = 1_000;
 /**
- * A guard that ends gives up after this many attempts: it may never succeed, and its agent waits. The next guard
- * finds the state file.
+ * An exiting guard stops retrying after this many attempts, because its agent is waiting. The next guard takes over
+ * from the state file.
  */
 const LAST_ATTEMPTS = 10;
 const KERNEL_HANDS = ['tc', 'nft'] as const;
 type KernelHand = (typeof KERNEL_HANDS)[number];
 
 interface Count {
-  /** The sum of the counters that the kernel has thrown away. */
+  /** The total before the kernel last reset its counter. */
   readonly before: number;
   readonly last: number;
 }
@@ -59,7 +59,7 @@ export async function runGuard(context: Context): Promise<number> {
   return EXIT.fine;
 }
 
-/** Undoes what an earlier guard has left, if anything. For an agent that starts or stops. */
+/** Reverts any faults that a previous guard left behind. Called when an agent starts or stops. */
 export async function clearLeftovers(directory: string): Promise<void> {
   await new Guard(directory).undoLeftovers();
 }
@@ -78,7 +78,7 @@ class Guard {
     this.#directory = directory;
   }
 
-  /** Does one piece of work at a time, so that each sees what the one before has left. */
+  /** Serializes operations, so that each sees the effects of the previous one. */
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(work);
     this.#turn = result.catch(() => {});
@@ -106,8 +106,8 @@ class Guard {
       return null;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      // nft does all or nothing. tc has cleared its device, or could not, so ending this fault applies the others
-      // again.
+      // nft is atomic. A failed tc command has cleared its device, or tried to, so ending this fault reapplies the
+      // others.
       if (fault.hand === 'tc') {
         await this.#end(({ id }) => id === fault.id);
         return reason;
@@ -129,7 +129,7 @@ class Guard {
       await this.#save();
     };
     await this.#kernel.tc.follow(this.#of('tc'), keep).catch((error: Error) => {
-      const next = { do: 'it is tried again' };
+      const next = { do: 'retrying' };
       this.#logger.log(
         'error',
         `Cannot move faults to the devices of their new routes: ${error.message}`,
@@ -143,8 +143,7 @@ class Guard {
     if (ended.length === 0) return;
     this.#faults = this.#faults.filter((fault) => !isMeant(fault));
     const stuck = await this.#undo(ended);
-    // A fault that could not be ended is now past its deadline, even if it was ended early. So it shows as overdue,
-    // and the guard tries again.
+    // Mark a fault that could not be reverted as overdue, even if it was cleared early, so that it is retried.
     const now = nodeClock.now();
     const overdue = stuck.map((fault) => ({ ...fault, endsAt: Math.min(fault.endsAt, now) }));
     this.#faults = [...this.#faults, ...overdue];
@@ -153,7 +152,7 @@ class Guard {
     this.#arm(stuck.length === 0 ? 0 : RETRY_MS);
   }
 
-  /** Undoes these faults, and returns those that it could not undo. */
+  /** Reverts the faults, and returns those for which that failed. */
   async #undo(ended: readonly GuardedFault[]): Promise<GuardedFault[]> {
     const stuck: GuardedFault[] = [];
     const attempt = async (faults: readonly GuardedFault[], work: () => Promise<void>): Promise<void> => {
@@ -163,7 +162,7 @@ class Guard {
         stuck.push(...faults);
         const ids = faults.map(({ id }) => id).join(', ');
         this.#logger.log('error', `Cannot end ${ids}: ${(error as Error).message}`, {
-          do: 'it is tried again',
+          do: 'retrying',
         });
       }
     };
@@ -210,7 +209,7 @@ class Guard {
     const { pid } = target;
     if (kind === 'kill') await hold(this.#directory, endsAt);
     if (!isSame(target) || !signal(pid, kind === 'kill' ? 'SIGKILL' : 'SIGSTOP')) {
-      throw new Error(`the server's process ${pid} is gone`);
+      throw new Error(`the server's process ${pid} no longer exists`);
     }
     if (kind === 'pause') await whenStopped(pid);
   }
@@ -219,9 +218,9 @@ class Guard {
     const seen: (GuardedFault & { packets: number | null })[] = [];
     for (const hand of KERNEL_HANDS) {
       const faults = this.#of(hand);
-      // A failed look, as on a machine that is too busy, must not end the faults.
+      // A failed query, for example on an overloaded machine, must not end the faults.
       const counts = await this.#kernel[hand].packets(faults).catch(() => new Map<string, null>());
-      // A partition that the kernel has ended is over, whatever the time is here.
+      // A partition that the kernel has expired has ended, regardless of the local deadline.
       const standing = faults.filter(({ id }) => hand === 'tc' || counts.get(id) !== null);
       seen.push(
         ...standing.map((fault) => {
@@ -234,7 +233,7 @@ class Guard {
     for (const fault of this.#faults) {
       if (fault.target.type === 'network') continue;
       const { pid } = fault.target;
-      // A pause is over if another program has woken the process, or if a watchdog has killed it.
+      // A pause has ended if another program resumed the process or a watchdog killed it.
       const isOver =
         fault.kind === 'pause' && (isGone(pid) || !isSame(fault.target) || (await isStopped(pid)) === false);
       if (!isOver) seen.push({ ...fault, packets: null });
@@ -242,10 +241,7 @@ class Guard {
     return seen;
   }
 
-  /**
-   * The kernel counts from 0 again whenever a neighbouring fault begins or ends. The number that this returns only
-   * grows.
-   */
+  /** Returns a monotonic packet count. The kernel resets its counters whenever a related fault starts or ends. */
   #count(id: string, packets: number | null | undefined): number | null {
     if (packets === null || packets === undefined) return null;
     const known = this.#packets.get(id) ?? { before: 0, last: 0 };
@@ -273,7 +269,7 @@ class Guard {
       await this.#end(() => true);
       this.#timer?.cancel();
       if (this.#faults.length > 0)
-        throw new Error(`${this.#faults.map(({ id }) => id).join(', ')} could not be ended`);
+        throw new Error(`${this.#faults.map(({ id }) => id).join(', ')} could not be reverted`);
       await this.#save();
     });
   }
@@ -284,7 +280,7 @@ class Guard {
       if (this.#faults.length === 0) return;
       this.#timer?.cancel();
       await sleep(RETRY_MS);
-      // The next agent may have undone these faults meanwhile, and the faults in the state file are its own.
+      // The next agent may have reverted these faults already, in which case the state file is now its own.
       const written = parseState(await readFile(join(this.#directory, STATE_FILE), 'utf8').catch(() => ''));
       if (!this.#faults.some(({ id }) => written?.faults.some((one) => one.id === id))) return;
     }
@@ -296,10 +292,7 @@ interface State {
   readonly faults: readonly GuardedFault[];
 }
 
-/**
- * Null: the power failed before the file's content was on the disk, so that only its name is there. The faults
- * ended with the power.
- */
+/** Returns null for an empty or torn file, which a power failure can leave. The faults did not survive it either. */
 function parseState(text: string): State | null {
   try {
     const { boot, faults } = JSON.parse(text) as State;
@@ -309,7 +302,7 @@ function parseState(text: string): State | null {
   }
 }
 
-/** Earlier guards wrote one device for all peers. Such a fault may still be in force while the package is upgraded. */
+/** Earlier releases stored one device for all peers. Such a fault may still be active during an upgrade. */
 function withDevices(fault: GuardedFault): GuardedFault {
   const target = fault.target as GuardedFault['target'] & { readonly device?: string };
   if (target.type === 'process' || target.device === undefined) return fault;

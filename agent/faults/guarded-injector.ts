@@ -1,7 +1,7 @@
 /**
- * The agent's end of the pipe to its guard. It starts the guard with the first fault that needs one, and lets it go
- * a while after the last fault. One fault is mostly followed by another, and a Pi takes seconds to start the guard.
- * If a guard was killed, the agent undoes at once what it has left.
+ * The agent's client for its guard process. It starts the guard when a fault first needs it, and stops it some time
+ * after the last fault, because faults tend to come in series and a Pi takes seconds to start the guard. If the guard
+ * is killed, the agent immediately reverts its faults.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -17,20 +17,20 @@ type Ask =
   | { readonly type: 'end'; readonly id: string }
   | { readonly type: 'list' };
 
-/** The agent tries again after this time to undo faults that are left. */
+/** Retry interval for reverting leftover faults. */
 const RETRY_MS = 1_000;
-/** The agent keeps a guard without faults for this long. */
+/** How long a guard without faults keeps running. */
 const KEPT_MS = 60_000;
 
 interface Guard {
   readonly child: ChildProcess;
-  /** Whether the guard has answered; until then it is starting. */
+  /** False until the guard's first response. */
   isReady: boolean;
   readonly waiting: Map<number, { resolve(answer: GuardAnswer): void; reject(error: Error): void }>;
 }
 
 export interface GuardedHandOptions {
-  /** The program's own file; null in a single binary. */
+  /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
   /** An absolute path. */
   readonly directory: string;
@@ -43,13 +43,10 @@ export class GuardedHand {
   #guard: Guard | null = null;
   #faults: GuardAnswer['faults'] = [];
   #number = 1;
-  /** How many faults are being added: they need the guard, although it has no faults yet. */
+  /** The number of `add` calls in flight. They keep the guard alive although it has no faults yet. */
   #adding = 0;
   #leaving: Timer | null = null;
-  /**
-   * Resolves when the faults of a dead guard are undone. A new fault waits for this, so that it is not undone with
-   * them.
-   */
+  /** Resolves when a dead guard's faults are reverted. New faults wait for it, so that they are not reverted too. */
   #clearing: Promise<void> = Promise.resolve();
   #retry: Timer | null = null;
   #isClosed = false;
@@ -58,23 +55,23 @@ export class GuardedHand {
     this.#options = options;
   }
 
-  /** Undoes what an earlier agent or guard has left, and tries again until nothing is left. */
+  /** Reverts the faults that a previous agent or guard left behind, retrying until none remain. */
   async clearLeftovers(): Promise<void> {
     const { directory, logger, clock } = this.#options;
     await clearLeftovers(directory).catch((error: Error) => {
-      logger.log('error', `Earlier faults are still there: ${error.message}`, { do: 'it is tried again' });
-      // The next agent undoes them when it starts.
+      logger.log('error', `Cannot revert leftover faults: ${error.message}`, { do: 'retrying' });
+      // The next agent reverts them at startup.
       if (this.#isClosed) return;
       this.#retry = clock.after(RETRY_MS, () => {
-        // A guard that has started since has undone them, and the faults now in force are its own.
+        // A guard that started in the meantime has reverted them, and owns any faults that are active now.
         if (this.#guard === null) this.#clearing = this.clearLeftovers();
       });
     });
   }
 
   /**
-   * Resolves to the fault as it is in force; rejects with the reason if it is not. The fault's time counts from
-   * when the guard is ready, because a guard may take longer to start than a short fault lasts.
+   * Resolves to the active fault, or rejects with the reason for the failure. The TTL starts once the guard is ready,
+   * because its startup may take longer than a short fault.
    */
   async add(fault: Omit<GuardedFault, 'endsAt'>, ttlMs: number): Promise<FaultView> {
     this.#adding++;
@@ -87,7 +84,7 @@ export class GuardedHand {
       });
     const standing = answer.faults.find(({ id }) => id === fault.id);
     if (answer.refused !== undefined || standing === undefined) {
-      throw new Error(answer.refused ?? 'it was over at once');
+      throw new Error(answer.refused ?? 'the fault ended immediately');
     }
     return this.#view(standing);
   }
@@ -97,8 +94,7 @@ export class GuardedHand {
   }
 
   /**
-   * Does not wait for a guard that is still starting. It has no faults yet, and the view of the cluster would stand
-   * still.
+   * Does not wait for a guard that is still starting: it has no faults yet, and waiting would stall the cluster view.
    */
   async list(): Promise<readonly FaultView[]> {
     if (this.#guard?.isReady !== true) return [];
@@ -124,7 +120,7 @@ export class GuardedHand {
     return answer;
   }
 
-  /** Keeps the guard, or forgets the timer of one that has already left. */
+  /** Cancels the idle timeout. */
   #stay(): void {
     this.#leaving?.cancel();
     this.#leaving = null;
@@ -132,8 +128,7 @@ export class GuardedHand {
 
   #start(): Guard {
     const { entry, directory, logger } = this.#options;
-    // The guard has a session of its own, so that a terminal's Ctrl-C reaches only the agent. The guard acts when
-    // its pipe closes.
+    // Detach the guard, so that Ctrl-C in a terminal reaches only the agent. The guard reacts to its pipe closing.
     const child = spawnSelf(entry, ['agent', 'guard', '--data', directory], {
       stdio: ['pipe', 'pipe', 'inherit'],
       detached: true,
@@ -150,13 +145,13 @@ export class GuardedHand {
       });
     }
     const gone = (how: string): void => {
-      for (const { reject } of guard.waiting.values()) reject(new Error(`the guard has ended (${how})`));
+      for (const { reject } of guard.waiting.values()) reject(new Error(`the guard exited (${how})`));
       guard.waiting.clear();
       if (this.#guard !== guard) return;
       this.#stay();
       this.#guard = null;
       this.#faults = [];
-      logger.log('error', 'the guard of the faults has ended; what it left is undone', { how });
+      logger.log('error', 'the fault guard exited; reverting its faults', { how });
       this.#clearing = this.clearLeftovers();
     };
     child.on('error', (error) => gone(error.message));
@@ -171,7 +166,7 @@ export class GuardedHand {
     guard.child.stdin?.end();
   }
 
-  /** Resolves when the guard has undone everything and is gone. */
+  /** Resolves when the guard has reverted all faults and exited. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#retry?.cancel();

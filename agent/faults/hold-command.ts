@@ -3,7 +3,7 @@
 import { type Context, EXIT, fromFolder, nodeClock } from '../../core/cli/index.ts';
 import { heldForMs } from './process.ts';
 
-/** If a fault is ended early, the command notices it this soon. */
+/** Bounds the delay until the command notices that a fault was cleared early. */
 const LOOK_EVERY_MS = 500;
 
 export async function runHold(context: Context): Promise<number> {

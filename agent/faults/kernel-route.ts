@@ -1,6 +1,5 @@
 /**
- * Finds out whether this machine's kernel can carry out network faults between its server and the peers, and on
- * which devices.
+ * Determines whether the kernel can inject network faults between the local server and its peers, and on which devices.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -18,9 +17,9 @@ async function mayChangeNetwork(): Promise<boolean> {
 }
 
 /**
- * The peers and the devices that lead to them. Null if this process has no right to change the network, or if
- * servers share one machine: a fault on the loopback device would hold up both directions, and all other programs.
- * `device`: the device that leads to all peers, if a person has named one.
+ * Returns the peers and the device of the route to each. Returns null if this process lacks CAP_NET_ADMIN, or if
+ * servers share a machine: a fault on the loopback device would affect both directions and all other programs. `device`
+ * is the operator's override for all peers.
  */
 export async function kernelWay(status: ServerStatus, device: string | null): Promise<NetworkTarget | null> {
   const own = status.members.find(({ id }) => id === status.node);

@@ -1,4 +1,4 @@
-/** Tells whether an address belongs to this machine, and through which network device its datagrams leave. */
+/** Determines whether an address is local, and which network device a route uses. */
 
 import { networkInterfaces } from 'node:os';
 import { parseAddress } from '../../core/cli/index.ts';
@@ -10,7 +10,6 @@ export function hostOf(address: string): string {
   return text.slice(0, text.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 }
 
-/** Whether an address leads back to this machine whatever its networks are. */
 export function isLoopback(address: string): boolean {
   const host = hostOf(address);
   return host === 'localhost' || host === '::1' || host.startsWith('127.');
@@ -24,18 +23,18 @@ export function isHere(address: string): boolean {
 }
 
 /**
- * The network device through which this machine sends from `own` to `peer`, both `host:port`; null if it has no
- * route. With cable and Wi-Fi in one network, the device that has the address of `own` may be another one. Without a
- * peer: the device that leads to the neighbours of `own`.
+ * Returns the network device of the route from `own` to `peer` (both `host:port`), or null if there is no route. With
+ * Ethernet and Wi-Fi on one subnet, this may differ from the device that has the address `own`. `peer` defaults to a
+ * neighbouring address.
  */
 export function interfaceOf(own: string, peer = neighbourOf(own)): { readonly name: string } | null {
-  // The kernel decides by rules, tables and metrics, also by the address that a server sends from.
+  // Query the kernel, because the route depends on rules, tables, metrics and the source address.
   const text = askTool('ip', ['-j', 'route', 'get', hostOf(peer), 'from', hostOf(own)]);
   const name = text === null ? undefined : (JSON.parse(text) as { readonly dev?: string }[])[0]?.dev;
   return name === undefined ? null : { name };
 }
 
-/** An address beside this one that is not this machine's. */
+/** Returns an adjacent address that is not local. */
 function neighbourOf(own: string): string {
   const [, head = '', last = '', port = ''] = /^(.*[.:])([\da-f]+)(\]?:\d+)$/.exec(own) ?? [];
   const radix = head.includes('.') ? 10 : 16;

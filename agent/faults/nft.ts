@@ -1,4 +1,4 @@
-/** Cuts servers off from each other by nft. The kernel itself ends each cut in time. */
+/** Injects partitions with nft. The kernel expires each partition by itself. */
 
 import { nodeClock } from '../../core/cli/index.ts';
 import { droppedBy, type NftListing, nftScript, TABLE } from './plan/nft.ts';
@@ -6,7 +6,7 @@ import { runTool } from './run-tool.ts';
 import type { NetworkFault } from './tc-device.ts';
 
 /**
- * The error of nft if our table is gone. Another program may have flushed all rules, as a restart of Debian's
+ * nft's error when our table is missing. Another program may have flushed all rules, as restarting Debian's
  * nftables.service does.
  */
 const NO_TABLE = /No such file or directory/;
@@ -18,7 +18,7 @@ export class NftHand {
     this.#run = run;
   }
 
-  /** Puts exactly these faults in force. */
+  /** Makes exactly these faults active. */
   async apply(faults: readonly NetworkFault[]): Promise<void> {
     await this.#run('nft', ['-f', '-'], nftScript(faults, nodeClock.now()));
   }

@@ -1,8 +1,8 @@
 /**
- * Adds, lists and ends faults for the agent's HTTP API. NodeFaults decides which hand carries out a fault (see
- * FaultHand), refuses by name what is not possible, and passes on requests that are meant for another node's agent.
+ * Adds, lists and clears faults for the agent's HTTP API. NodeFaults chooses the backend of each fault (see
+ * FaultBackend), rejects impossible faults with a specific code, and forwards requests for other nodes to their agents.
  *
- * Invariant: each hand holds a fault's deadline itself, so that the fault ends even if this process is dead.
+ * Invariant: each backend enforces a fault's deadline itself, so the fault ends even if this process dies.
  */
 
 import { randomInt } from 'node:crypto';
@@ -30,9 +30,9 @@ import { cutsOf, isSplitId } from './plan/sides.ts';
 import { askFarAgent, type FarQuestion } from './remote-agent.ts';
 import { serverProcess } from './server-process.ts';
 
-/** NodeFaults asks only agents that it has heard within this time. */
+/** Only agents that responded within this time are contacted. */
 const HEARD_MS = 3_000;
-/** How much longer than a cut NodeFaults remembers which split the cut belongs to. */
+/** How long a fault's split is remembered beyond the fault's TTL. */
 const SPLIT_MS_MORE = 60_000;
 
 export interface NodeFaultsOptions {
@@ -41,34 +41,31 @@ export interface NodeFaultsOptions {
   readonly others: OtherAgents;
   readonly guarded: GuardedHand;
   readonly clock: Clock;
-  /** The sockets and devices on which the kernel can carry out network faults; null: it cannot. */
+  /** Returns the sockets and devices for kernel faults, or null if the kernel cannot inject them. */
   readonly kernel: () => Promise<NetworkTarget | null>;
-  /** The token for requests to other nodes' agents; null: nothing can be changed there, nor here. */
+  /** Credentials for requests to other agents. If null, no fault can be changed on any node. */
   readonly secret: Secret | null;
 }
 
 export class NodeFaults {
   readonly #options: NodeFaultsOptions;
-  /** The faults that the server itself carries out, as it last reported them. A stopped server cannot be asked. */
+  /** Cache of the faults that the server injects itself, because a paused server cannot be queried. */
   #told: { readonly views: readonly FaultView[]; readonly at: number } = { views: [], at: 0 };
-  /**
-   * A fault that several agents carry out has one id for the client. This keeps the ids of its other parts until
-   * their time is over.
-   */
+  /** A fault that spans several agents has one id for the client. Maps that id to the other parts until they expire. */
   readonly #parts = new Map<string, { readonly ids: readonly string[]; readonly endsAt: number }>();
   /**
-   * Faults that were ended here while the server was silent. The server is told as soon as it answers; until then
-   * they harm only that server.
+   * Faults that were cleared while the server was unresponsive. They are cleared on the server as soon as it responds;
+   * until then they affect only that server.
    */
   readonly #endedMeanwhile = new Set<string>();
-  /** The splits that the server's own faults belong to, by the fault's id. The server does not know them. */
+  /** The split of each server-injected fault, by fault id. The server itself does not know about splits. */
   readonly #splits = new Map<string, { readonly split: Split; readonly endsAt: number }>();
 
   constructor(options: NodeFaultsOptions) {
     this.#options = options;
   }
 
-  /** The faults of this node that are seen to be in force. */
+  /** Returns the faults that are active on this node. */
   async list(): Promise<readonly FaultView[]> {
     const { server, guarded } = this.#options;
     if (server.answers) {
@@ -95,7 +92,7 @@ export class NodeFaults {
     this.#told = { views: standing.map((one) => this.#view(one)), at: this.#options.clock.now() };
   }
 
-  /** The faults that the server itself carries out. A silent server ends them in time as well, or has ended itself. */
+  /** The faults that the server injects itself. An unresponsive server has either expired them on time or exited. */
   get #playedByServer(): readonly FaultView[] {
     const { views, at } = this.#told;
     const sinceMs = Math.round(this.#options.clock.now() - at);
@@ -130,7 +127,7 @@ export class NodeFaults {
 
   #noServer(id: string): Error {
     return notFound(
-      `There is no server ${id}; there are ${this.#members.join(', ') || 'none that are known'}`,
+      `There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`,
     );
   }
 
@@ -150,7 +147,7 @@ export class NodeFaults {
     return tc === undefined ? this.#serverOrSubstitute(id, fault, standing) : this.#network(id, fault);
   }
 
-  /** Cuts all links between two sides at once. If one cut fails, the others end too. */
+  /** Cuts all links between two sides concurrently. If one cut fails, the others are rolled back. */
   async #split(body: object): Promise<FaultView> {
     const request = readSideRequest(body);
     if (typeof request === 'string') throw badRequest(request);
@@ -166,7 +163,7 @@ export class NodeFaults {
     throw failed.reason;
   }
 
-  /** Ends all cuts of a split, at all nodes whose agents are known. */
+  /** Clears all cuts of a split on all nodes with a known agent. */
   async #heal(id: string): Promise<void> {
     const elsewhere = this.#options.others.heard.flatMap(({ report }) => report.faults);
     const cuts = [...(await this.list()), ...elsewhere].filter(({ split }) => split?.id === id);
@@ -177,8 +174,8 @@ export class NodeFaults {
   }
 
   /**
-   * Asks the server for a fault that the kernel cannot carry out. If the server does not allow faults, the kernel
-   * injects the kind's substitute, under the substitute's name.
+   * Has the server inject a fault that the kernel does not support. If the server does not allow faults, the kernel
+   * injects the kind's substitute, which is reported under its own kind.
    */
   async #serverOrSubstitute(id: string, fault: Fault, standing: readonly FaultView[]): Promise<FaultView> {
     const kind = FAULT_KINDS[fault.kind].substitute?.kind;
@@ -195,8 +192,8 @@ export class NodeFaults {
   }
 
   /**
-   * Lets the kernel carry out the fault if it can: its faults are real, and every server can suffer them. Otherwise
-   * the server's own transport does it, which refuses unless the server was started for experiments.
+   * Prefers the kernel, whose faults are real and work with any server. Falls back to the server's transport, which
+   * refuses unless the server was started with fault injection enabled.
    */
   async #network(id: string, fault: Fault): Promise<FaultView> {
     const target = await this.#options.kernel();
@@ -206,11 +203,11 @@ export class NodeFaults {
       try {
         return await this.#guard(id, fault, { hand: 'nft', target });
       } catch (error) {
-        // A kernel without nft may still have netem, which can lose every datagram.
+        // A kernel without nft may still have netem, which can drop every datagram.
         reasons = `${(error as Error).message}; `;
       }
     }
-    // tc acts only on datagrams that leave. Those that come in are shaped where they leave, by the peers' agents.
+    // tc shapes only outgoing traffic, so the peers' agents inject the incoming direction.
     const peers = fault.peer === null ? Object.keys(target.peers) : [fault.peer];
     const parts = (fault.direction === 'out' ? [] : peers).map((peer) => {
       const body = { ...fault, node: peer, peer: fault.node, direction: 'out' };
@@ -219,13 +216,12 @@ export class NodeFaults {
     if (fault.direction !== 'in') {
       parts.unshift(this.#guard(id, { ...fault, direction: 'out' }, { hand: 'tc', target }));
     }
-    // All parts begin at once. One after the other, a short fault would be over at one end before it begins at the
-    // next.
+    // Start all parts concurrently. In sequence, a short fault could expire at one end before it starts at the other.
     const results = await Promise.allSettled(parts);
     const begun = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     const failed = results.find((result) => result.status === 'rejected');
     if (failed !== undefined) {
-      // If one part fails, the others end too.
+      // If one part fails, roll back the others.
       for (const one of begun) await this.clear(one.id).catch(() => {});
       return this.#instead(id, fault, `${reasons}${(failed.reason as Error).message}`);
     }
@@ -245,12 +241,12 @@ export class NodeFaults {
     return this.#options.guarded.add({ ...rest, id, ...by }, ttlSeconds * 1_000);
   }
 
-  /** Asks the server itself after the kernel has refused. */
+  /** Falls back to the server's transport after the kernel has rejected the fault. */
   async #instead(id: string, fault: Fault, reasons: string): Promise<FaultView> {
     try {
       return await this.#askServer(id, fault);
     } catch (second) {
-      const words = `${(second as Error).message}; the kernel would not either: ${reasons}`;
+      const words = `${(second as Error).message}; the kernel also rejected it: ${reasons}`;
       throw conflictProblem('not-possible', words);
     }
   }
@@ -259,9 +255,9 @@ export class NodeFaults {
     const { server, node } = this.#options;
     const cannot = (code: string, why: string) =>
       conflictProblem(code, `Cannot ${fault.kind} ${node}: ${why}`);
-    // The process id is useful only if it is up to date and belongs to this machine.
+    // The PID is valid only if it is current and belongs to this machine.
     await server.poll();
-    if (!server.answers) throw cannot('server-silent', 'its server does not answer');
+    if (!server.answers) throw cannot('server-silent', 'its server is not responding');
     if (!isHere(server.address)) throw cannot('server-elsewhere', `${server.address} is another machine`);
     const numbers = new Numbers(server.status);
     const target = serverProcess(numbers);
@@ -269,7 +265,7 @@ export class NodeFaults {
     if (fault.kind === 'kill' && numbers.get('supervised') !== 1) {
       throw cannot(
         'not-supervised',
-        'nothing would start it again (systemd and the lab do, of servers that they started)',
+        'nothing would restart it (the server must run under systemd or in the lab)',
       );
     }
     const view = await this.#guard(id, fault, { hand: 'process', target }).catch((error: Error) => {
@@ -286,14 +282,13 @@ export class NodeFaults {
       const standing = await client.faults.add(id, fault.ttlSeconds * 1_000, asServerFault(fault));
       this.#note(standing);
     } catch (error) {
-      // A server that is still starting may yet take the fault, although the client is told that it failed. The
-      // agent then ends it.
+      // A server that is still starting may apply the fault after the client has seen a failure, so clear it later.
       if (isSilence(error)) this.#endedMeanwhile.add(id);
       throw refusal(fault, error);
     }
     const view = this.#playedByServer.find((one) => one.id === id);
     if (view === undefined)
-      throw conflictProblem('not-in-force', `${fault.kind} was taken, but is not in force`);
+      throw conflictProblem('not-in-force', `${fault.kind} was accepted, but is not active`);
     return view;
   }
 
@@ -303,14 +298,14 @@ export class NodeFaults {
     this.#splits.set(id, { split, endsAt: now + ttlMs + SPLIT_MS_MORE });
   }
 
-  /** Ends one fault, at any node, with all its parts. */
+  /** Clears one fault on any node, including all its parts. */
   async clear(id: string): Promise<void> {
     if (isSplitId(id)) return this.#heal(id);
     const parts = this.#parts.get(id)?.ids ?? [];
     this.#parts.delete(id);
     const [own] = await Promise.allSettled([
       this.#clearOne(id),
-      // The other parts may already be over, so their errors do not count.
+      // The other parts may have expired already, so their errors are ignored.
       ...parts.map((part) => this.#clearOne(part)),
     ]);
     if (own?.status === 'rejected') throw own.reason;
@@ -329,15 +324,15 @@ export class NodeFaults {
     await this.#end(fault);
   }
 
-  /** Ends all faults of this node and, unless `here` is true, of all other nodes whose agents are known. */
+  /** Clears all faults on this node and, unless `here` is true, on all other nodes with a known agent. */
   async clearAll({ here }: { readonly here: boolean }): Promise<void> {
     const { others } = this.#options;
     const standing = await this.list();
-    // Pauses and kills end first, because a stopped server cannot be asked to end its own faults.
+    // Clear pauses and kills first, because a stopped server cannot clear its own faults.
     const order = [...standing].sort((a, b) => Number(b.hand === 'process') - Number(a.hand === 'process'));
     for (const fault of order) await this.#end(fault);
     if (here) return;
-    // If an agent is gone, its faults end by themselves.
+    // The faults of an unresponsive agent expire by themselves.
     const nodes = others.heard.filter(({ msAgo }) => msAgo < HEARD_MS).map(({ report }) => report.node.id);
     await Promise.all(nodes.map((node) => this.#forward(node, { method: 'DELETE', path: '?here=1' })));
   }
@@ -362,7 +357,7 @@ export class NodeFaults {
     if (url !== null)
       return askFarAgent({ node, url }, { ...question, path: `/api/faults${question.path}` }, secret);
     if (this.#members.length > 0 && !this.#members.includes(node)) throw this.#noServer(node);
-    throw notFound(`No agent of node ${node} has answered; name it in --agents of this agent`);
+    throw notFound(`No agent of node ${node} has responded; add its address to this agent’s --agents`);
   }
 }
 
@@ -379,9 +374,9 @@ const isSilence = (error: unknown): boolean =>
 
 function refusal({ kind, node }: Fault, error: unknown): Error {
   const action = `Cannot inject ${kind} into ${node}`;
-  if (isSilence(error)) return conflictProblem('server-silent', `${action}: its server does not answer`);
+  if (isSilence(error)) return conflictProblem('server-silent', `${action}: its server is not responding`);
   if (!(error instanceof RefusedError)) return error as Error;
-  // The client's message says what was attempted, but not where.
+  // The client's message names the action, but not the node.
   const words = error.message.replace(/^Cannot inject [\w-]+/, action);
   return error.reason === 'faults-not-allowed'
     ? conflictProblem('faults-not-allowed', words)

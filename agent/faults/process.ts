@@ -1,10 +1,9 @@
 /**
- * Faults of the server's process: it is paused, or killed and held down.
+ * Process faults: pausing the server, or killing it and keeping it down.
  *
- * A supervisor (systemd or the lab) starts a killed server again. To keep the server down for the fault's time, the
- * guard writes a note into the agent's directory, `hold.json`. The supervisor then waits for as long as `heldForMs`
- * says; systemd does so by ExecStartPre=bramble agent hold. The note contains its deadline, so it ends by itself
- * even if it is not deleted.
+ * A supervisor (systemd or the lab) restarts a killed server. To delay the restart until the fault expires, the guard
+ * writes `hold.json` to the agent's directory, and the supervisor waits for `heldForMs`; systemd does so with
+ * ExecStartPre=bramble agent hold. The file contains the deadline, so the hold expires even if the file remains.
  */
 
 import { execFile } from 'node:child_process';
@@ -20,8 +19,8 @@ const HOLD_FILE = 'hold.json';
 const execute = promisify(execFile);
 
 /**
- * Identifies the machine's current boot. The monotonic clock begins anew with each boot, so times of an earlier
- * boot mean nothing. macOS gives each boot an id, too.
+ * Identifies the current boot, on Linux and macOS. The monotonic clock resets at boot, so times from an earlier boot
+ * are meaningless.
  */
 export async function bootId(): Promise<string> {
   const id =
@@ -32,8 +31,8 @@ export async function bootId(): Promise<string> {
 }
 
 /**
- * Writes a JSON file into the agent's directory, whole or not at all. When the package is removed, root does this.
- * The agent's user may have put a link in the way, and it must not lead root to another file.
+ * Atomically writes a JSON file in the agent's directory. This runs as root when the package is removed, so it must not
+ * follow a symlink that the agent's user has planted.
  */
 export async function writeNote(path: string, note: object): Promise<void> {
   const temporary = `${path}.new`;
@@ -50,7 +49,7 @@ export async function letGo(directory: string): Promise<void> {
   await rm(join(directory, HOLD_FILE), { force: true });
 }
 
-/** How long the node's server must still stay down, by the note in its agent's directory; 0: it may start. */
+/** Returns how much longer the server must stay down according to `hold.json`, or 0 if it may start. */
 export async function heldForMs(directory: string): Promise<number> {
   try {
     const note = JSON.parse(await readFile(join(directory, HOLD_FILE), 'utf8')) as {
@@ -64,7 +63,7 @@ export async function heldForMs(directory: string): Promise<number> {
   }
 }
 
-/** Sends a signal; false if there is no such process any more. */
+/** Sends a signal. Returns false if the process no longer exists. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     process.kill(pid, name);
@@ -75,7 +74,7 @@ export function signal(pid: number, name: NodeJS.Signals): boolean {
   }
 }
 
-/** Whether there is no such process any more, even if it belonged to another user. */
+/** Whether the process has exited. Also works for another user's process. */
 export function isGone(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -85,7 +84,7 @@ export function isGone(pid: number): boolean {
   }
 }
 
-/** Whether a process is stopped (state 'T' in proc_pid_stat(5) and ps(1)); null if the system does not tell. */
+/** Whether a process is stopped (state 'T' in proc_pid_stat(5) and ps(1)), or null if that cannot be determined. */
 export async function isStopped(pid: number): Promise<boolean | null> {
   try {
     if (process.platform !== 'linux') {
@@ -102,10 +101,7 @@ export async function isStopped(pid: number): Promise<boolean | null> {
 const STOP_LOOKS = 100;
 const STOP_LOOK_EVERY_MS = 10;
 
-/**
- * Waits until SIGSTOP has stopped a process, for at most a second. On a busy machine the process runs on for a
- * moment.
- */
+/** Waits up to a second for SIGSTOP to take effect, which is not immediate on a busy machine. */
 export async function whenStopped(pid: number): Promise<void> {
   for (let look = 0; look < STOP_LOOKS && (await isStopped(pid)) === false; look++) {
     await sleep(STOP_LOOK_EVERY_MS);

@@ -1,4 +1,4 @@
-/** Sends requests that change something to the agents of other nodes. */
+/** Sends authenticated, mutating requests to the agents of other nodes. */
 
 import type { FaultView } from '../api.ts';
 import { ApiProblem, conflict, unauthorized } from '../http/problem.ts';
@@ -34,16 +34,16 @@ export async function askFarAgent(
   const asked = askForChange(new URL(`${url}${path}`), change, secret, hmac);
   const response = await asked.catch((error: Error) => {
     if (error instanceof EarlierAgentError) throw conflict('earlier-agent', tooEarly({ node, url }));
-    throw conflict('agent-silent', `The agent of ${node} (${url}) does not answer: ${error.message}`);
+    throw conflict('agent-silent', `The agent of ${node} (${url}) is not responding: ${error.message}`);
   });
   const answer = (await response.json().catch(() => ({}))) as Partial<FaultView> & {
     error?: { code: string; message: string };
   };
   if (response.ok) return answer as FaultView;
-  const { code = 'failed', message = `${url} answered ${response.status}` } = answer.error ?? {};
+  const { code = 'failed', message = `${url} returned HTTP ${response.status}` } = answer.error ?? {};
   throw new ApiProblem(response.status, code, message);
 }
 
 function tooEarly({ node, url }: FarAgent): string {
-  return `The agent of ${node} (${url}) is of an earlier release, which takes the token only in clear text: upgrade it, or start this agent with --send-token`;
+  return `The agent of ${node} (${url}) runs an earlier release, which accepts the token only in clear text: upgrade it, or start this agent with --send-token`;
 }

@@ -1,9 +1,9 @@
 /**
- * Keeps each fault of tc on the devices that lead to its peers. Routes change while a fault stands: a person pulls
- * the cable, and Wi-Fi takes over.
+ * Keeps each tc fault on the devices of the routes to its peers. Routes can change while a fault is active, for example
+ * when Ethernet is unplugged and Wi-Fi takes over.
  *
- * Invariant: the written faults name every device that has something of ours. So a fault leaves its old device
- * before the new one is written down, and comes to the new one after that.
+ * Invariant: the persisted faults list every device that has one of our qdiscs. A fault is therefore removed from its
+ * old device before the new device is persisted, and applied to the new device afterwards.
  */
 
 import { interfaceOf } from './local-address.ts';
@@ -21,14 +21,14 @@ export class RoutedHand extends TcHand {
     this.#interfaceOf = way;
   }
 
-  /** Puts these faults in force as far as they have devices. */
+  /** Applies these faults to the peers that have a route. */
   override async apply(faults: readonly NetworkFault[]): Promise<void> {
     await super.apply(faults.flatMap(withDevice));
   }
 
   /**
-   * Moves the faults whose routes have changed. `keep` remembers and writes down where all faults are. If the kernel
-   * refuses, the faults do nothing, and the next call tries again.
+   * Moves the faults whose routes have changed. `persist` stores the devices of all faults. If the kernel rejects the
+   * move, those faults have no effect until the next call retries it.
    */
   async follow(
     faults: readonly NetworkFault[],
@@ -50,14 +50,14 @@ export class RoutedHand extends TcHand {
     }
   }
 
-  /** Why a fault does nothing towards one of its peers; null if it acts on all of them. */
+  /** Returns why a fault has no effect on one of its peers, or null if it affects all of them. */
   idle(fault: NetworkFault): string | null {
     const lost = meant(fault).filter((node) => fault.target.devices[node] === undefined);
     if (lost.length === 0) return null;
     return this.#refusals.get(fault.id) ?? `this machine has no route to ${lost.join(', ')}`;
   }
 
-  /** The faults with today's devices; all as they are if the machine is too busy to tell. */
+  /** Returns the faults with their current devices, or unchanged if a route lookup times out. */
   #allRouted(faults: readonly NetworkFault[]): readonly NetworkFault[] {
     try {
       return faults.map((fault) => this.#routed(fault));
@@ -67,7 +67,7 @@ export class RoutedHand extends TcHand {
     }
   }
 
-  /** The fault with today's devices; the same object if they are as before. */
+  /** Returns the fault with its current devices, or the same object if they have not changed. */
   #routed(fault: NetworkFault): NetworkFault {
     const { own, devices } = fault.target;
     if (own === undefined) return fault;
@@ -85,7 +85,7 @@ export class RoutedHand extends TcHand {
 const meant = ({ peer, target }: NetworkFault): readonly string[] =>
   peer === null ? Object.keys(target.peers) : [peer];
 
-/** The fault towards the peers that have a device; none if no peer has. */
+/** Restricts a fault to the peers that have a device. Returns an empty list if none has. */
 function withDevice(fault: NetworkFault): NetworkFault[] {
   const { target } = fault;
   const nodes = meant(fault).filter((node) => target.devices[node] !== undefined);
@@ -94,7 +94,7 @@ function withDevice(fault: NetworkFault): NetworkFault[] {
   return [{ ...fault, target: { ...target, peers: Object.fromEntries(peers) } }];
 }
 
-/** The fault on the devices that it has both before and after. */
+/** Restricts a fault to the devices that are the same before and after a route change. */
 function staysOn(before: NetworkFault, after: NetworkFault): NetworkFault {
   const both = Object.entries(after.target.devices).filter(
     ([node, device]) => before.target.devices[node] === device,

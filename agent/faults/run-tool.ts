@@ -1,9 +1,9 @@
-/** Runs one of the kernel's tools and waits for its end. */
+/** Runs tc, nft or ip as a child process. */
 
 import { execFile, execFileSync } from 'node:child_process';
 
 const TOOL_MS_MAX = 10_000;
-/** Where Debian has tc and nft; the PATH of a service may lack it. */
+/** Debian installs tc and nft in sbin directories, which a service's PATH may lack. */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
 export class ToolError extends Error {
@@ -25,10 +25,9 @@ export function runTool(tool: 'tc' | 'nft' | 'ip', args: readonly string[], inpu
 }
 
 /**
- * Asks for something that the kernel knows by heart, and returns the tool's stdout; null if the kernel says no. The
- * caller stands still meanwhile, which takes some milliseconds.
+ * Runs a quick query synchronously, which blocks for a few milliseconds. Returns stdout, or null if the tool fails.
  *
- * @throws ToolError if the tool does not end in time, so that a busy machine is not taken for one without a route
+ * @throws ToolError on a timeout, so that an overloaded machine is not mistaken for one without a route
  */
 export function askTool(tool: 'ip', args: readonly string[]): string | null {
   try {
@@ -40,6 +39,6 @@ export function askTool(tool: 'ip', args: readonly string[]): string | null {
     });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ETIMEDOUT') return null;
-    throw new ToolError(`${tool} ${args.join(' ')}: no answer within ${TOOL_MS_MAX / 1_000} s`);
+    throw new ToolError(`${tool} ${args.join(' ')}: timed out after ${TOOL_MS_MAX / 1_000} s`);
   }
 }

@@ -1,34 +1,34 @@
 /**
- * Finds the process of the node's server on this machine, by what the server reports about itself. If server and
- * agent run in separate containers, the server's process id belongs to another process on the agent's side.
+ * Identifies the local server's process from the server's own status. If the server and the agent run in separate
+ * containers, the reported PID refers to a different process in the agent's namespace.
  */
 
 import { ownPidNamespace, startOfProcess } from '../../core/cli/index.ts';
 import type { Numbers } from '../collectors/numbers.ts';
 import type { ProcessTarget } from './guard-protocol.ts';
 
-/** Returns the reason as a string if no process here is certain to be the server. */
+/** Returns an error message if no local process is certain to be the server. */
 export function serverProcess(numbers: Numbers): ProcessTarget | string {
   const pid = numbers.get('pid') ?? Number.NaN;
-  // For kill(2), 0 and negative numbers mean many processes, and an agent may be allowed to signal them all.
-  if (!Number.isInteger(pid) || pid < 1) return `${pid} is no process of a server`;
+  // kill(2) treats 0 and negative PIDs as groups of processes, which the agent may be allowed to signal.
+  if (!Number.isInteger(pid) || pid < 1) return `${pid} is not a valid server PID`;
   if (pid === 1)
     return 'it is process 1 of its container, which no signal stops; start the container with an init';
   const namespace = ownPidNamespace();
-  // Only Linux has containers with process ids of their own.
+  // Only Linux has PID namespaces.
   if (namespace === null) return { type: 'process', pid };
   const startTicks = numbers.get('process_start_ticks');
   if (startTicks === null) {
-    return 'its server is of an earlier release, which does not tell which process it is; start it again with this one';
+    return 'its server runs an earlier release, which does not identify its process; restart it with this release';
   }
   if (numbers.get('pid_namespace') !== namespace) {
-    return 'its server runs in another container; an agent stops only processes of its own (both need one PID namespace)';
+    return 'its server runs in another container; the agent and the server must share one PID namespace';
   }
   if (startOfProcess(pid) !== startTicks) return `process ${pid} is not its server`;
   return { type: 'process', pid, startTicks };
 }
 
-/** Whether a fault's process is still the same one. A later process may have got its id. */
+/** Whether the PID still refers to the fault's original process, and has not been reused. */
 export function isSame({ pid, startTicks }: ProcessTarget): boolean {
   return startTicks === undefined || startOfProcess(pid) === startTicks;
 }

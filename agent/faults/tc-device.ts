@@ -1,8 +1,8 @@
 /**
- * What tc and netem do on one network device.
+ * Manages the tc and netem state of one network device.
  *
- * Invariants: after a command that failed, nothing of ours is left on the device, or the next `apply` begins by
- * removing it. The root qdisc of another program is never touched.
+ * Invariants: after a failed command, either none of our qdiscs remains on the device, or the next `apply` first
+ * removes them. Another program's root qdisc is never modified.
  */
 
 import { FAULT_KINDS } from '../../core/base/fault-kinds.ts';
@@ -31,7 +31,7 @@ interface Counted extends Qdisc {
 export class TcDevice {
   readonly #device: string;
   readonly #run: typeof runTool;
-  /** Null: the state of the device is not known, and the next `apply` begins by removing what is ours. */
+  /** Null if the device's state is unknown, in which case the next `apply` first removes our qdiscs. */
   #leaves: readonly Leaf[] | null = null;
 
   constructor(device: string, run: typeof runTool) {
@@ -39,7 +39,7 @@ export class TcDevice {
     this.#run = run;
   }
 
-  /** Puts exactly these faults in force. */
+  /** Makes exactly these faults active. */
   async apply(faults: readonly NetworkFault[]): Promise<void> {
     const problem = netemProblem(faults);
     if (problem !== null) throw new Error(problem);
@@ -48,7 +48,7 @@ export class TcDevice {
       const owner = await ownerOf(device, this.#run);
       if (owner === 'other' && faults.length > 0) {
         throw new Error(
-          `${device} has a queueing discipline that bramble did not make, which is left alone; see: tc qdisc show dev ${device}`,
+          `${device} has a queueing discipline that bramble did not create and will not replace; see: tc qdisc show dev ${device}`,
         );
       }
       if (owner === 'bramble') await clearDevice(device, this.#run);
@@ -56,7 +56,7 @@ export class TcDevice {
     }
     const wanted = leaves(faults);
     try {
-      // Another program may have put another root there since, so this checks first whose it is.
+      // Another program may have replaced the root in the meantime, so this checks the owner first.
       if (wanted.length === 0) await clearDevice(device, this.#run);
       else for (const args of steps(device, this.#leaves, wanted)) await this.#run('tc', args);
       this.#leaves = wanted;
@@ -68,7 +68,7 @@ export class TcDevice {
     }
   }
 
-  /** Datagrams that each fault has hit, by id; null if the kernel does not tell them apart. */
+  /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
   async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
     const shown = await this.#run('tc', ['-s', '-j', 'qdisc', 'show', 'dev', this.#device]);
     const qdiscs = JSON.parse(shown) as Counted[];
@@ -87,7 +87,7 @@ export class TcDevice {
   }
 }
 
-/** The errors of tc if there can be nothing of ours. Any other error, such as a timeout, proves nothing. */
+/** tc errors which prove that none of our qdiscs exists. Other errors, such as a timeout, prove nothing. */
 const NOTHING_THERE = /Cannot find device|it is not installed/;
 
 async function ownerOf(device: string, run: typeof runTool): Promise<ReturnType<typeof rootOwner>> {
@@ -99,7 +99,7 @@ async function ownerOf(device: string, run: typeof runTool): Promise<ReturnType<
   }
 }
 
-/** Removes what is ours. If the device is gone, or clean already, there is nothing to do. */
+/** Removes our root qdisc, if the device exists and has one. */
 async function clearDevice(device: string, run: typeof runTool): Promise<void> {
   if ((await ownerOf(device, run)) === 'bramble') await run('tc', ['qdisc', 'del', 'dev', device, 'root']);
 }

@@ -1,6 +1,6 @@
 /**
- * Carries out network faults by tc, each on the devices that lead to its peers. With cable and Wi-Fi in one
- * network, a server's address does not tell through which of them its datagrams leave.
+ * Injects network faults with tc, on the device of the route to each peer. With Ethernet and Wi-Fi on one subnet, a
+ * server's address does not determine the outgoing device.
  */
 
 import { runTool } from './run-tool.ts';
@@ -14,12 +14,12 @@ export class TcHand {
     this.#run = run;
   }
 
-  /** Call this if an earlier guard has left something on the device: the next `apply` begins by removing it. */
+  /** Adopts a device on which a previous guard may have left qdiscs. The next `apply` first removes them. */
   inherit(device: string): void {
     this.#devices.set(device, new TcDevice(device, this.#run));
   }
 
-  /** Puts exactly these faults in force. */
+  /** Makes exactly these faults active. */
   async apply(faults: readonly NetworkFault[]): Promise<void> {
     for (const { peer, target } of faults) {
       const meant = peer === null ? Object.keys(target.peers) : [peer];
@@ -40,7 +40,7 @@ export class TcHand {
     if (failed !== undefined) throw failed.reason;
   }
 
-  /** Datagrams that each fault has hit, by id; null if the kernel does not tell them apart. */
+  /** Returns the number of affected datagrams by fault id, or null where the kernel has no separate counter. */
   async packets(faults: readonly NetworkFault[]): Promise<Map<string, number | null>> {
     const counts = new Map<string, number | null>();
     for (const [device, hand] of this.#devices) {
@@ -53,7 +53,7 @@ export class TcHand {
   }
 }
 
-/** The faults that have peers behind a device, each with these peers alone. */
+/** Returns the faults with peers that are routed through `device`, each restricted to those peers. */
 function behind(device: string, faults: readonly NetworkFault[]): NetworkFault[] {
   return faults.flatMap((fault) => {
     const { peer, target } = fault;

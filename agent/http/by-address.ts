@@ -1,15 +1,15 @@
 /**
- * Finds the IP address of an agent. An agent answers under the names that it knows (own-names.ts), and always under
- * its address.
+ * Resolves an agent's host name. An agent accepts only known host names (own-names.ts), but always accepts its IP
+ * address.
  */
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 
-/** The status of an agent's answer if the request has a host name that the agent does not know. */
+/** The HTTP status with which an agent rejects an unknown host name. */
 export const MISDIRECTED = 421;
 
-/** The same base URL with the IP address in place of the name. Null if it has no name, or one that leads nowhere. */
+/** Replaces the host name in a base URL with its IP address. Returns null if it has no name or the lookup fails. */
 export async function byAddress(url: string): Promise<string | null> {
   const { hostname, port } = new URL(url);
   if (isIP(hostname.replace(/^\[|\]$/g, '')) !== 0) return null;

@@ -1,14 +1,14 @@
 /**
- * Decides which connections stay when there are too many. Does no IO.
+ * Chooses which connection to evict when the connection limit is reached. No IO.
  *
- * Invariants: at the limit, the address with the most connections gives one up, so that it cannot keep other
- * addresses out. It gives up an idle connection before its newest one. A connection that holds a lock stays, unless such
- * connections leave too little room for all others.
+ * Invariants: the address with the most connections loses one, so it cannot lock out other addresses. Its idle
+ * connections are evicted before its newest one. A connection that holds a lock is kept, unless such connections leave
+ * too little room for all others.
  */
 
 /**
- * `idle`: the client has sent no request, or has its response. `answering`: the response is ready, but not yet read.
- * `holding`: closing the connection would release a lock.
+ * `idle`: no request is in flight. `working`: a request is being handled. `answering`: the response is ready, but the
+ * client has not read it. `holding`: closing the connection would release a lock.
  */
 export type State = 'idle' | 'working' | 'answering' | 'holding';
 
@@ -18,7 +18,7 @@ interface Known {
 }
 
 export const CONNECTIONS_MAX = 256;
-/** The share of the limit that holders cannot keep from other addresses. */
+/** The fraction of the limit that lock holders cannot take from other addresses. */
 const SHARE_OF_OTHERS = 1 / 8;
 
 export class Connections<Connection> {
@@ -34,10 +34,7 @@ export class Connections<Connection> {
     return this.#known.size;
   }
 
-  /**
-   * Adds a connection. Returns the one that must close for it, which may be the new one itself; null: there is
-   * room.
-   */
+  /** Adds a connection. Returns the connection to evict, which may be the new one, or null if there is room. */
   add(connection: Connection, from: string): Connection | null {
     this.#known.set(connection, { from, state: 'idle' });
     return this.#known.size <= this.#max ? null : this.#victim(connection, from);
@@ -67,8 +64,7 @@ export class Connections<Connection> {
     const there = candidates.filter(([one, known]) => known.from === crowd && one !== newest);
     const first = (state: State): Connection | undefined =>
       there.find(([, known]) => known.state === state)?.[0];
-    // A request in flight is worth more than one more connection from the same address, but less than the first one
-    // from another address.
+    // A request in flight outranks another connection from the same address, but not the first from a new address.
     const busy = crowd === from ? undefined : (first('working') ?? first('holding'));
     return first('idle') ?? first('answering') ?? busy ?? newest;
   }

@@ -1,9 +1,8 @@
 /**
- * `GET /api/events`: server-sent events. The number of readers is limited, and so is the data that waits for a slow
- * reader.
+ * `GET /api/events`: server-sent events. The number of subscribers and the data buffered for each are bounded.
  *
- * Invariant: at the limit, the address with the most readers gives one up for an address that has fewer, so that no
- * address keeps the others from watching.
+ * Invariant: at the limit, the address with the most subscribers loses one to an address with fewer, so no address can
+ * lock out the others.
  */
 
 import type { ServerResponse } from 'node:http';
@@ -15,11 +14,11 @@ import type { Stream } from './server.ts';
 
 export const EVENTS_TYPE = 'text/event-stream';
 
-/** Enough for a school class with two pages each. */
+/** Enough for a classroom with two tabs per student. */
 const READERS_MAX = 64;
-/** A reader that is further behind is cut off. It reconnects by itself and asks for what it missed. */
+/** A subscriber with a larger backlog is disconnected. It reconnects and requests the events it missed. */
 const WAITING_BYTES_MAX = 1_048_576;
-/** A reader is also cut off if it has not caught up for this long. */
+/** A subscriber is also disconnected if it has not caught up for this long. */
 const BEHIND_MS_MAX = 20_000;
 
 export class Events {
@@ -29,20 +28,20 @@ export class Events {
   /** The readers of each address, the oldest first. */
   readonly #readers = new Map<string, ServerResponse[]>();
 
-  /** `labCommand`: starts the lab again that this agent is part of; null: it is part of none. */
+  /** `labCommand` restarts the lab that this agent belongs to, or is null outside a lab. */
   constructor(watch: Watch, clock: Clock, labCommand: string | null = null) {
     this.#watch = watch;
     this.#clock = clock;
     this.#labCommand = labCommand;
   }
 
-  /** `lastId`: the id of the last happening that the reader has; null: none. `from`: the reader's address. */
+  /** `lastId` is the last event that the client has received, if any. `from` is the client's address. */
   open(lastId: number | null, from: string): Stream {
     const all = [...this.#readers.values()];
     if (all.flat().length >= READERS_MAX) {
       const most = all.reduce((crowd, one) => (one.length > crowd.length ? one : crowd));
       if ((this.#readers.get(from)?.length ?? 0) + 1 >= most.length) {
-        throw new ApiProblem(429, 'too-many-readers', `${READERS_MAX} readers follow the events already`);
+        throw new ApiProblem(429, 'too-many-readers', `The limit of ${READERS_MAX} event stream readers is reached`);
       }
       most[0]?.destroy();
     }
@@ -79,7 +78,7 @@ export class Events {
     write('retry: 1000\n\n');
     if (this.#labCommand !== null)
       write(`event: lab\ndata: ${JSON.stringify({ again: this.#labCommand })}\n\n`);
-    // The view goes first: the reader needs its clock to place the missed happenings in time.
+    // Send the view first: the client needs its clock to timestamp the missed events.
     view(this.#watch.view());
     for (const missed of this.#watch.timeline.after(lastId ?? 0)) happening(missed);
     const stop = this.#watch.listen({ view, happening });

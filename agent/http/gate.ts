@@ -1,6 +1,6 @@
 /**
- * Decides which clients may change something, and how often. A client shows a proof of the token or the token
- * itself, and each address has a limited number of tries.
+ * Authenticates and rate-limits mutating requests. A client presents the agent token or an HMAC proof of it, and each
+ * address has a token bucket of attempts.
  */
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
@@ -12,7 +12,7 @@ import type { Request } from './server.ts';
 
 const TRIES_PER_SECOND = 20;
 const TRIES_AT_ONCE = 60;
-/** The gate remembers the tries of this many addresses. If there are more, it forgets those that came first. */
+/** The number of addresses with a rate limit bucket. Beyond it, the oldest bucket is evicted. */
 const ADDRESSES_MAX = 1_000;
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
@@ -20,21 +20,18 @@ const digest = (text: string): Buffer => createHash('sha256').update(text).diges
 export class Gate {
   readonly #token: string | null;
   readonly #nonces: Nonces;
-  /**
-   * The tries of each address. They are counted apart, so that a stranger who tries tokens cannot keep other
-   * clients from ending a fault.
-   */
+  /** Attempts are limited per address, so that a client guessing tokens cannot stop others from clearing a fault. */
   readonly #tries = new Map<string, { readonly left: number; readonly at: number }>();
   readonly #clock: Clock;
 
-  /** If `token` is null, no client may change anything. */
+  /** If `token` is null, all mutating requests are refused. */
   constructor(token: string | null, clock: Clock) {
     this.#clock = clock;
     this.#token = token;
     this.#nonces = new Nonces(clock);
   }
 
-  /** Throws unless the client knows the token. Wrong tries count too, so that no client can make many. */
+  /** Throws unless the client knows the token. Failed attempts count towards the rate limit too. */
   async pass(request: Request): Promise<void> {
     const { headers, from } = request;
     const token = this.#token;
@@ -49,7 +46,7 @@ export class Gate {
         'Changes need the header "authorization: Bearer TOKEN", or a proof of the token as the bramble program sends it';
       throw unauthorized('token-required', words, this.#nonces.make());
     }
-    if (!this.#mayTry(from)) throw tooMany(`More than ${TRIES_PER_SECOND} changes a second; wait`);
+    if (!this.#mayTry(from)) throw tooMany(`More than ${TRIES_PER_SECOND} changes per second; retry later`);
     const isRight =
       proof === null
         ? timingSafeEqual(digest(bearer ?? ''), digest(token))
@@ -62,7 +59,7 @@ export class Gate {
     );
   }
 
-  /** Whether a request contains the token itself, even if it needs none. */
+  /** Whether a request carries the correct bearer token, even if its route needs none. */
   async knowsToken(request: Request): Promise<boolean> {
     if (!/^Bearer /i.test(request.headers.authorization ?? '')) return false;
     return this.pass(request).then(
@@ -77,14 +74,14 @@ export class Gate {
   ): Promise<boolean> {
     const body = await bytes();
     if (!this.#nonces.isGood(nonce)) {
-      const words = 'This proof was used before, or is more than a minute old; ask again';
+      const words = 'This proof was used before, or is more than a minute old; retry with a new nonce';
       throw unauthorized('stale-proof', words, this.#nonces.make());
     }
     const hmac = createHmac('sha256', token)
       .update(signedHead(nonce, method, target))
       .update(body);
     if (!timingSafeEqual(digest(proof.toLowerCase()), digest(hmac.digest('hex')))) return false;
-    if (!this.#nonces.use(nonce)) throw tooMany('Too many changes within a minute; wait');
+    if (!this.#nonces.use(nonce)) throw tooMany('Too many changes within a minute; retry later');
     return true;
   }
 

@@ -1,17 +1,17 @@
-/** The headers of a page that contains its own script and style and needs nothing but the agent. */
+/** Security headers for a self-contained HTML page with one inline script and one inline style sheet. */
 
 import { createHash } from 'node:crypto';
 
 const sha256 = (data: string): string => createHash('sha256').update(data).digest('base64');
 
-/** The text between the tags of an element that the document contains once. */
+/** Returns the content of an element that occurs once in the document. */
 function inside(html: string, element: 'script' | 'style'): string {
   return html.slice(html.indexOf(`<${element}>`) + element.length + 2, html.lastIndexOf(`</${element}>`));
 }
 
 /**
- * The browser runs only the page's own script and style, and lets it talk only to its own agent. `more` allows the
- * page's script more than that: each item is a directive's name and what is added to it.
+ * The Content-Security-Policy allows only the page's own script and style, and connections only to its agent.
+ * `extraSources` adds sources, by directive name.
  */
 export function headersOf(
   html: string,

@@ -1,20 +1,19 @@
 /**
- * Nonces: numbers that are good for one proof each, for a minute. Strangers may ask for any number of them, so the
- * agent does not keep those that it has given out. It knows its own by their seal, and remembers only those that
- * were used.
+ * Single-use nonces that are valid for one minute. Unauthenticated clients can request any number of them, so the agent
+ * does not store the nonces it issues. It recognizes them by their MAC, and stores only the used ones.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Clock } from 'bramble';
 
 const GOOD_FOR_MS = 60_000;
-/** Only clients with the token use nonces up, and the gate lets each address do so twenty times a second. */
+/** Only clients with the token consume nonces, at no more than 20 per second and address. */
 const USED_MAX = 20_000;
 
 export class Nonces {
   readonly #clock: Clock;
   readonly #key = randomBytes(32);
-  /** Each used nonce, with the time from which it is refused for its age. In the order of their use. */
+  /** Maps each used nonce to its expiry time, in order of use. */
   readonly #used = new Map<string, number>();
 
   constructor(clock: Clock) {
@@ -26,7 +25,7 @@ export class Nonces {
     return `${text}.${this.#seal(text)}`;
   }
 
-  /** Whether a nonce is one of this agent's, not too old and not yet used. */
+  /** Whether a nonce was issued by this agent, has not expired and has not been used. */
   isGood(nonce: string): boolean {
     const text = nonce.slice(0, nonce.lastIndexOf('.'));
     const expected = Buffer.from(`${text}.${this.#seal(text)}`);
@@ -35,10 +34,7 @@ export class Nonces {
     return isOwn && Number.parseInt(text, 10) > this.#clock.now() && !this.#used.has(nonce);
   }
 
-  /**
-   * Marks a nonce as used. Returns false if too many were used within the last minute; this one is then refused as
-   * well.
-   */
+  /** Marks a nonce as used. Returns false, which rejects it, if too many were used within the last minute. */
   use(nonce: string): boolean {
     const now = this.#clock.now();
     for (const [one, endsAt] of this.#used) {

@@ -1,7 +1,6 @@
 /**
- * The host names under which browsers may reach this agent. A foreign web page can make its own name lead here (DNS
- * rebinding), and could then read the names of locks. But it can use neither an IP address as its name nor one of
- * these.
+ * The host names that this agent accepts, as a defence against DNS rebinding. A malicious page could point its own name
+ * at the agent and read lock names, but its origin can be neither an IP address nor one of these names.
  */
 
 import { readFileSync } from 'node:fs';
@@ -16,7 +15,7 @@ export interface OwnNamesOptions {
   readonly more: readonly string[];
 }
 
-/** The domains that the network adds to short names, such as `fritz.box` (resolv.conf(5)). */
+/** The DNS search domains, such as `fritz.box` (resolv.conf(5)). */
 function searchDomains(): readonly string[] {
   try {
     const lines = readFileSync('/etc/resolv.conf', 'utf8').matchAll(/^\s*(?:search|domain)\s+(.*)$/gm);
@@ -26,7 +25,7 @@ function searchDomains(): readonly string[] {
   }
 }
 
-/** A name in the form in which names are compared: without its port, its brackets and its final dot. */
+/** Normalizes a host for comparison: lowercase, without port, brackets or trailing dot. */
 function plain(host: string): string {
   return host
     .toLowerCase()
@@ -35,7 +34,7 @@ function plain(host: string): string {
     .replace(/\.$/, '');
 }
 
-/** Returns a function that says whether a `Host` header means this agent. */
+/** Returns a predicate for whether a `Host` header refers to this agent. */
 export function ownNames({ node, addresses, more }: OwnNamesOptions): (host: string) => boolean {
   const machine = hostname().toLowerCase();
   const short = [node, machine.replace(/\..*/, '')];

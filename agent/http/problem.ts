@@ -1,4 +1,4 @@
-/** An error as the client is told it: a status, a word for programs and a sentence for people. */
+/** An API error: an HTTP status, a machine-readable code and a message. */
 
 import type { ApiError } from '../api.ts';
 
@@ -6,7 +6,7 @@ export class ApiProblem extends Error {
   override readonly name = 'ApiProblem';
   readonly status: number;
   readonly code: string;
-  /** The headers that belong to the status: which methods are allowed, how to authenticate, or when to try again. */
+  /** Headers that the status requires, such as `allow`, `www-authenticate` or `retry-after`. */
   readonly headers: Readonly<Record<string, string>>;
 
   constructor(status: number, code: string, message: string, headers: Readonly<Record<string, string>> = {}) {
@@ -23,7 +23,7 @@ export class ApiProblem extends Error {
 
 export const badRequest = (message: string): ApiProblem => new ApiProblem(400, 'bad-request', message);
 export const notFound = (message: string): ApiProblem => new ApiProblem(404, 'not-found', message);
-/** RFC 9110, section 11.6.1: a 401 names the ways to authenticate. `nonce`: for the proof that proof.ts describes. */
+/** RFC 9110, section 11.6.1: a 401 lists the authentication schemes. `nonce` is the challenge for proof.ts. */
 export const unauthorized = (code: string, message: string, nonce: string | null = null): ApiProblem =>
   new ApiProblem(401, code, message, {
     'www-authenticate': nonce === null ? 'Bearer' : `Bearer, Bramble nonce="${nonce}"`,

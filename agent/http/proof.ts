@@ -1,26 +1,22 @@
 /**
- * How a client changes something at an agent without sending the token. It first sends the request without its
- * body, and gets a nonce: a number that is good for one proof. Then it sends the whole request with a proof: an
- * HMAC-SHA256 of nonce and request, keyed by the token.
+ * Challenge-response authentication, with which a client proves that it knows the agent token without sending it. The
+ * client first sends the request without a body and receives a single-use nonce. It then sends the full request with a
+ * proof: an HMAC-SHA256 of the nonce and the request, keyed with the token.
  *
  *     POST /api/faults                     401, www-authenticate: Bearer, Bramble nonce="NONCE"
  *     POST /api/faults                     authorization: Bramble nonce="NONCE", proof="HMAC in hex"
  *
- * The HMAC covers `bramble-agent-1`, the nonce, the method, the path with its query, and the body, with a newline
- * between each two. The command line, the agents and the console's page share this file, so it uses nothing but
- * `fetch`.
+ * The HMAC covers `bramble-agent-1`, the nonce, the method, the path with its query, and the body, joined by newlines.
+ * The CLI, the agents and the console share this file, so it depends only on `fetch`.
  */
 
 /** Returns the HMAC in hex. */
 export type Hmac = (key: string, text: string) => string;
 
-/** The token as a client holds it. */
+/** A client's credentials. */
 export interface Secret {
   readonly token: string;
-  /**
-   * Whether the client may send the token itself, in clear text, to agents of earlier releases, which know no
-   * proof.
-   */
+  /** Whether the token may be sent in clear text to agents of earlier releases, which do not support proofs. */
   readonly mayBeSent: boolean;
 }
 
@@ -30,17 +26,17 @@ export interface Change {
   readonly signal: AbortSignal;
 }
 
-/** The signed text that stands before the body. */
+/** The part of the signed string that precedes the body. */
 export function signedHead(nonce: string, method: string, target: string): string {
   return `bramble-agent-1\n${nonce}\n${method}\n${target}\n`;
 }
 
-/** The agent is of an earlier release and takes the token only in clear text, which the client may not send. */
+/** The agent runs an earlier release that needs the token in clear text, which the client may not send. */
 export class EarlierAgentError extends Error {
   override readonly name = 'EarlierAgentError';
 }
 
-/** Resolves to the agent's answer, whatever it is. */
+/** Sends an authenticated request. Resolves to the response, whatever its status. */
 export async function askForChange(url: URL, change: Change, secret: Secret, hmac: Hmac): Promise<Response> {
   const { method, signal, body = '' } = change;
   const asked = await fetch(url, { method, signal });
@@ -51,9 +47,9 @@ export async function askForChange(url: URL, change: Change, secret: Secret, hma
       .clone()
       .json()
       .catch(() => null)) as { readonly error?: { readonly code?: string } } | null;
-    // An agent that was started without a token takes no proof either.
+    // An agent that was started without a token accepts no proof either.
     if (answer?.error?.code !== 'token-required') return asked;
-    if (!secret.mayBeSent) throw new EarlierAgentError('it takes the token only in clear text');
+    if (!secret.mayBeSent) throw new EarlierAgentError('it accepts the token only in clear text');
   }
   const proof = (given: string): string =>
     hmac(secret.token, `${signedHead(given, method, url.pathname + url.search)}${body}`);

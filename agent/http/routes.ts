@@ -1,4 +1,4 @@
-/** Which request gets which answer from the agent; agent/api.ts has the shapes. */
+/** The agent's HTTP routes. agent/api.ts defines the request and response types. */
 
 import type { HolderPauses } from '../cluster/holder-pauses.ts';
 import type { Recordings } from '../cluster/recordings.ts';
@@ -18,11 +18,11 @@ export interface RoutesOptions {
   readonly recordings: Recordings;
   readonly events: Events;
   readonly gate: Gate;
-  /** Whether a `Host` header means this agent. */
+  /** Whether a `Host` header refers to this agent. */
   readonly isOwnName: (host: string) => boolean;
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
   readonly console: () => Answer;
-  /** `encodings`: those that the client accepts. */
+  /** `encodings` is the request's `accept-encoding` header. */
   readonly playground: (encodings: string | undefined) => Promise<Answer>;
 }
 
@@ -44,7 +44,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   '/api/scenario': ['PUT'],
   '/api/paused-holder': ['POST'],
 };
-/** These paths tell no names of locks or clients. Programs ask for them, under whatever host name they know. */
+/** These paths reveal no lock or client names, so monitoring tools may use any host name. */
 const FOR_ANY_HOST = ['/metrics', '/healthz', '/readyz'];
 const ONE_FAULT = /^\/api\/faults\/([^/]+)$/;
 
@@ -52,12 +52,12 @@ export function routes(options: RoutesOptions): Route {
   return async (request) => {
     const { method, path, host } = request;
     const isOwn = host === null || FOR_ANY_HOST.includes(path) || options.isOwnName(host);
-    // No web page knows the token, so a request that contains it may have any host name. Commands of the first
-    // release send the token with every request.
+    // A malicious page cannot know the token, so a request that carries it may use any host name. The CLI of the first
+    // release sends the token with every request.
     if (!isOwn && !(await options.gate.knowsToken(request))) throw misdirected(host);
     const methods = METHODS[path] ?? (ONE_FAULT.test(path) ? ['DELETE'] : null);
     if (methods === null) throw notFound(`There is no ${path}`);
-    // This comes before the check of the token, because no token makes such a method possible.
+    // Check the method before the token: no token would make it valid.
     if (!methods.includes(method)) {
       const allow = methods.join(', ');
       throw new ApiProblem(405, 'not-allowed', `${path} does not take ${method}, only ${allow}`, { allow });
@@ -68,7 +68,7 @@ export function routes(options: RoutesOptions): Route {
 
 function misdirected(host: string): ApiProblem {
   const name = JSON.stringify(host.replace(/:\d*$/, '').slice(0, 200));
-  const words = `This agent does not answer to the name ${name}; use its address, or start it with --host-names`;
+  const words = `This agent does not accept the host name ${name}; use its address, or start it with --host-names`;
   return new ApiProblem(MISDIRECTED, 'other-host', words);
 }
 
@@ -99,7 +99,7 @@ async function look(
     case '/api/recording':
       return { ...json(200, null), body: await recordings.json({ here: query.get('here') === '1' }) };
     case '/api/events': {
-      // A HEAD request gets no stream: its client would not read the events, and so would never end them.
+      // A HEAD request gets no stream, because its client would never read or close it.
       if (method === 'HEAD') return { status: 200, headers: { 'content-type': EVENTS_TYPE }, body: '' };
       const last = Number(headers['last-event-id'] ?? query.get('after') ?? Number.NaN);
       return events.open(Number.isSafeInteger(last) && last >= 0 ? last : null, from);
@@ -109,14 +109,14 @@ async function look(
   }
 }
 
-/** Ready means: the node's server answers, knows a leader, and has applied nearly all that is committed. */
+/** The node is ready if its server responds, knows a leader, and has applied nearly all committed entries. */
 function readiness(watch: Watch): Answer {
   const { node, leader } = watch.report();
   const newest = Math.max(...watch.view().nodes.map(({ commitIndex }) => commitIndex));
   const lag = newest - node.appliedIndex;
   const problem =
     node.role === 'unknown'
-      ? 'the server does not answer'
+      ? 'the server is not responding'
       : leader === null
         ? 'no leader is known'
         : lag > LAG_ENTRIES_MAX

@@ -1,5 +1,5 @@
-// Makes the table of metrics in agent/README.md from the code. A test compares the two, and
-// `node_modules/.bin/node agent/metrics/document.ts` updates the document.
+// Generates the metrics table in agent/README.md. A test checks that it is current; run `node_modules/.bin/node
+// agent/metrics/document.ts` to update it.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { METRICS, type Metric } from './table.ts';
@@ -16,7 +16,7 @@ function table(): string {
   return ['| metric | type | |', '|---|---|---|', ...rows].join('\n');
 }
 
-/** The document with the present table between its two marks. */
+/** Returns the document with the current table between its two markers. */
 export function withMetrics(document: string): string {
   const begin = document.indexOf(BEGIN);
   const end = document.indexOf(END);

@@ -1,7 +1,6 @@
 /**
- * Exports the metrics in Prometheus' text format by prom-client. At each scrape, its registry asks every metric of
- * the table for its values. They come from the agent's last look, so what the server has counted is passed on and
- * not counted again.
+ * Exports the metrics in the Prometheus text format with prom-client. On each scrape, the registry collects every
+ * metric from the agent's latest sample, so the server's counters are passed through unchanged.
  */
 
 import { type Metric as PromMetric, Registry } from 'prom-client';

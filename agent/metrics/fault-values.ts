@@ -1,7 +1,6 @@
 /**
- * The metrics of faults, which outlive the faults for a while. A fault that has ended is exported as 0 in two more
- * scrapes, so that Prometheus sees its end and not a gap. A fault that came and went between two scrapes is still
- * exported once.
+ * Fault metrics. An ended fault is exported as 0 for two more scrapes, so that Prometheus records its end instead of a
+ * gap. A fault that started and ended between two scrapes is still exported once.
  */
 
 import type { FaultView } from '../api.ts';
@@ -15,17 +14,17 @@ export interface FaultValue {
 
 const SCRAPES_AFTER = 2;
 /**
- * A fault that ended longer ago is forgotten, even if it was never exported. No Prometheus scrapes as rarely, and
- * one that has just begun needs no old faults.
+ * An ended fault is dropped after this long, even if it was never exported. Scrape intervals are shorter, and a newly
+ * started Prometheus does not need old faults.
  */
 const UNTOLD_MS_MAX = 300_000;
 
 interface Remembered {
   fault: FaultView;
   stands: boolean;
-  /** When the fault was last seen in force. */
+  /** When the fault was last seen active. */
   stoodAt: number;
-  /** Whether the fault was exported as in force at least once. */
+  /** Whether the fault was exported as active at least once. */
   told: boolean;
   scrapesLeft: number;
 }
@@ -39,10 +38,10 @@ function labelsOf({ kind, peer, direction, hand }: FaultView): Labels {
 
 export class FaultValues {
   readonly #faults = new Map<string, Remembered>();
-  /** Datagrams that all faults so far have hit, by kind and peer. */
+  /** Total datagrams affected by faults, by kind and peer. */
   readonly #packets = new Map<string, { readonly labels: Pick<Labels, 'kind' | 'peer'>; count: number }>();
 
-  /** Takes in the faults that are in force at `nowMs` of a monotonic clock. */
+  /** Records the faults that are active at `nowMs` on a monotonic clock. */
   observe(standing: readonly FaultView[], nowMs: number): void {
     const ids = new Set(standing.map(({ id }) => id));
     for (const [id, known] of this.#faults) {
@@ -74,7 +73,7 @@ export class FaultValues {
     const values = new Map<string, FaultValue>();
     const put = (name: MetricName, value: number, labels: FaultValue['labels']): void => {
       const key = JSON.stringify([name, labels]);
-      // If two faults have the same labels and one of them is over, the one in force counts.
+      // If an active and an ended fault have the same labels, the active one wins.
       values.set(key, { name, labels, value: Math.max(value, values.get(key)?.value ?? value) });
     };
     for (const [id, known] of this.#faults) {
@@ -93,7 +92,7 @@ export class FaultValues {
     return [...values.values(), ...this.#effects()];
   }
 
-  /** What the faults in force add up to, towards each peer. */
+  /** The combined delay and packet loss of the active faults, per peer. */
   #effects(): FaultValue[] {
     const delays = new Map<string, number>();
     const arrivals = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Turns what the agent knows into the values of the table's metrics. Does no IO. */
+/** Converts the agent's state to values for the metrics in table.ts. No IO. */
 
 import type { ServerStatus } from 'bramble';
 import type { ScenarioView } from '../api.ts';
@@ -18,14 +18,14 @@ export interface Value {
 
 export interface SampleInput {
   readonly answers: boolean;
-  /** The server's latest status. Its numbers are not exported while the server is silent. */
+  /** The server's latest status. It is not exported while the server is unresponsive. */
   readonly status: ServerStatus | null;
   readonly numbers: Numbers;
   readonly socketDrops: number | null;
   readonly faults: readonly FaultValue[];
   readonly scenario: ScenarioView | null;
   readonly pi: PiHealth;
-  /** The numbers of the node's gateway; null: it does not answer. Absent: the agent knows none. */
+  /** The gateway's metrics: null if it is unresponsive, absent if none is configured. */
   readonly gateway?: Numbers | null;
 }
 
@@ -40,7 +40,7 @@ export class Sample {
     this.values.set(name, values);
   }
 
-  /** Passes on the server's buckets as they are, because they are cumulative already. */
+  /** Copies the server's buckets unchanged, because they are already cumulative. */
   putHistogram(name: MetricName, numbers: Numbers, prefix: string): void {
     const count = numbers.get(`${prefix}.count`);
     if (count === null) return;
@@ -90,7 +90,7 @@ function putGateway(sample: Sample, numbers: Numbers | null): void {
 
 const ROLES = ['leader', 'follower', 'candidate', 'learner'] as const;
 
-/** Metrics that are one of the server's numbers, with the factor that converts its unit to the metric's. */
+/** Metrics that map to a single status metric of the server, with a unit conversion factor. */
 const PLAIN: readonly (readonly [MetricName, string, number])[] = [
   ['bramble_server_memory_bytes', 'memory_bytes', 1],
   ['bramble_server_loop_lag_seconds', 'loop_lag_ms', 0.001],
@@ -134,7 +134,7 @@ function putServer(sample: Sample, status: ServerStatus, numbers: Numbers): void
     sample.put('bramble_table_used', used, { table });
     sample.put('bramble_table_limit', numbers.get(`table_limit.${table}`), { table });
   }
-  // The server does not report a counter that never moved: its value is 0.
+  // The server omits counters that are still 0.
   sample.put('bramble_internal_errors_total', numbers.get('internal-errors') ?? 0);
   sample.put('bramble_lease_expiries_total', numbers.get('grant.expired') ?? 0);
   sample.put('bramble_late_appends_refused_total', numbers.get('append.refused') ?? 0);
@@ -157,7 +157,7 @@ const PEER_NUMBERS: readonly (readonly [MetricName, string])[] = [
   ['bramble_peer_datagrams_reordered_total', 'peer_reordered'],
 ];
 
-/** A peer counts as unreachable if the server has not heard it for this long. */
+/** A peer counts as unreachable if no datagram has arrived from it for this long. */
 const SILENT_MS = 1_000;
 
 function putPeers(sample: Sample, status: ServerStatus, numbers: Numbers): void {

@@ -15,7 +15,7 @@ export type MetricType = 'gauge' | 'counter' | 'histogram';
 
 export interface Metric {
   readonly type: MetricType;
-  /** What it measures, its unit and where it comes from. */
+  /** The HELP line of the metric. */
   readonly help: string;
   readonly labels?: readonly string[];
   /** The upper bounds of a histogram's buckets, in the metric's unit. */
@@ -36,79 +36,79 @@ const REQUEST_BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 const ELECTION_BUCKETS = [0.1, 0.2, 0.3, 0.5, 0.75, 1, 1.5, 2, 5, 10, 30];
 
 export const METRICS = {
-  // --- the server, as it answers its agent ---------------------------------------------------------------------------
-  bramble_server_up: gauge('1 if the server answered its agent the last time, 0 if not.'),
-  bramble_server_info: gauge('1, with the version of the server.', 'version'),
-  bramble_server_uptime_seconds: gauge('Since the server started.'),
-  bramble_server_role: gauge('1 for the role that the server has, 0 for the others.', 'role'),
-  bramble_server_insecure: gauge('1 if the server takes datagrams without a key.'),
+  // --- the server ------------------------------------------------------------------------------------------------
+  bramble_server_up: gauge('1 if the server responded to the last poll by its agent, 0 if not.'),
+  bramble_server_info: gauge('Always 1; the label has the server version.', 'version'),
+  bramble_server_uptime_seconds: gauge('Time since the server started.'),
+  bramble_server_role: gauge('1 for the current Raft role of the server, 0 for the other roles.', 'role'),
+  bramble_server_insecure: gauge('1 if the server accepts unencrypted datagrams.'),
   bramble_server_memory_bytes: gauge('Resident memory of the server.'),
-  bramble_server_loop_lag_seconds: gauge('p99 of how late the loop of the server recently ran its timers.'),
+  bramble_server_loop_lag_seconds: gauge('Recent p99 event loop lag of the server.'),
   bramble_term: gauge('Raft term of the server.'),
   bramble_has_leader: gauge('1 if the server knows a leader.'),
-  bramble_leader_changes_total: counter('Times that the server saw another leader than before.'),
+  bramble_leader_changes_total: counter('Leader changes seen by the server.'),
   bramble_election_duration_seconds: histogram(
-    'From losing a leader until the server knew the next one.',
+    'Time from losing a leader until the server learned of the next one.',
     ELECTION_BUCKETS,
   ),
-  bramble_voters: gauge('Voters of the cluster, as the server knows them.'),
-  bramble_voters_reachable: gauge('Voters that the leader hears, itself included. Only from the leader.'),
+  bramble_voters: gauge('Voting members in the cluster configuration of the server.'),
+  bramble_voters_reachable: gauge('Voters that the leader can reach, including itself. Reported only by the leader.'),
   bramble_commit_index: gauge('Last log index known to be committed.'),
   bramble_applied_index: gauge('Last log index applied to the state machine.'),
-  bramble_last_index: gauge('Last log index that the server has.'),
+  bramble_last_index: gauge('Index of the last entry in the Raft log of the server.'),
   bramble_snapshot_index: gauge('Log index of the last snapshot.'),
-  bramble_log_bytes: gauge('Write-ahead log since the last snapshot.'),
+  bramble_log_bytes: gauge('Size of the write-ahead log since the last snapshot.'),
   bramble_snapshot_bytes: gauge('Size of the last snapshot, without the logs that it refers to.'),
-  bramble_proposals_total: counter('Proposals of this server as leader, by what became of them.', 'outcome'),
+  bramble_proposals_total: counter('Proposals made by this server as leader, by outcome.', 'outcome'),
   bramble_request_duration_seconds: histogram(
-    'From the arrival of a numbered request at the leader to its answer, waits for locks excepted.',
+    'Latency of session requests at the leader, from arrival to response, excluding lock waits.',
     REQUEST_BUCKETS,
   ),
-  bramble_fsync_duration_seconds: histogram('fdatasync of the write-ahead log.', SYNC_BUCKETS),
-  bramble_disk_stalled_seconds: gauge('How long the present disk operation has been under way.'),
+  bramble_fsync_duration_seconds: histogram('Latency of fdatasync on the write-ahead log.', SYNC_BUCKETS),
+  bramble_disk_stalled_seconds: gauge('How long the current disk operation has been in flight.'),
   bramble_disk_written_bytes_total: counter('Bytes that the server wrote to its data directory.'),
-  bramble_disk_free_bytes: gauge('Free space where the data directory lies.'),
-  bramble_disk_space_state: gauge('0: enough room; 1: appends are refused; 2: nothing can be written.'),
+  bramble_disk_free_bytes: gauge('Free space on the file system of the data directory.'),
+  bramble_disk_space_state: gauge('0: enough space; 1: appends are refused; 2: all writes are refused.'),
   bramble_sessions: gauge('Open client sessions.'),
-  bramble_locks_held: gauge('Grants of locks that stand.'),
+  bramble_locks_held: gauge('Lock grants that are currently held.'),
   bramble_lock_waiters: gauge('Requests that wait for a lock.'),
   bramble_table_used: gauge(
-    'Use of a table that has a limit: bytes for values and idempotency-keys, entries for the others.',
+    'Usage of a bounded table: bytes for values and idempotency-keys, entries for the others.',
     'table',
   ),
-  bramble_table_limit: gauge('The limit of that table, at which it refuses new entries.', 'table'),
+  bramble_table_limit: gauge('Capacity of a bounded table, at which it refuses new entries.', 'table'),
   bramble_internal_errors_total: counter('Client requests that failed because of a bug in the server.'),
-  bramble_lease_expiries_total: counter('Locks taken from a holder whose lease was over.'),
+  bramble_lease_expiries_total: counter('Locks taken from a holder whose lease had expired.'),
   bramble_late_appends_refused_total: counter(
-    'Appends and writes to keys refused because their fencing token was out of date.',
+    'Appends and key writes refused because of a stale fencing token.',
   ),
 
   // --- the network between servers, by peer --------------------------------------------------------------------------
-  bramble_peer_reachable: gauge('1 if the server has heard the peer within the last second.', 'peer'),
-  bramble_peer_round_trip_seconds: gauge('Smoothed round trip to the peer.', 'peer'),
+  bramble_peer_reachable: gauge('1 if the server received a datagram from the peer within the last second.', 'peer'),
+  bramble_peer_round_trip_seconds: gauge('Smoothed round-trip time to the peer.', 'peer'),
   bramble_peer_datagram_bytes: gauge('The largest datagram that is known to reach the peer.', 'peer'),
   bramble_peer_datagrams_sent_total: counter('Datagrams sent to the peer.', 'peer'),
   bramble_peer_datagrams_received_total: counter('Datagrams received from the peer.', 'peer'),
-  bramble_peer_datagrams_lost_total: counter('Datagrams of the peer that never arrived here.', 'peer'),
-  bramble_peer_fragments_resent_total: counter('Fragments sent to the peer again.', 'peer'),
-  bramble_peer_datagrams_duplicated_total: counter('Datagrams of the peer that arrived twice.', 'peer'),
-  bramble_peer_datagrams_reordered_total: counter('Datagrams of the peer overtaken by later ones.', 'peer'),
-  bramble_socket_buffer_bytes: gauge('Socket buffer that the kernel granted.', 'direction'),
+  bramble_peer_datagrams_lost_total: counter('Datagrams from the peer that never arrived.', 'peer'),
+  bramble_peer_fragments_resent_total: counter('Fragments retransmitted to the peer.', 'peer'),
+  bramble_peer_datagrams_duplicated_total: counter('Duplicate datagrams received from the peer.', 'peer'),
+  bramble_peer_datagrams_reordered_total: counter('Datagrams received from the peer out of order.', 'peer'),
+  bramble_socket_buffer_bytes: gauge('Socket buffer size granted by the kernel.', 'direction'),
   bramble_socket_drops_total: counter(
-    'Datagrams that the kernel dropped before the server read them: no room in its buffer, or damaged.',
+    'Datagrams dropped by the kernel because of a full socket buffer or a bad checksum.',
   ),
-  bramble_datagrams_refused_total: counter('Datagrams that were refused: forged, damaged, replayed.'),
+  bramble_datagrams_refused_total: counter('Datagrams rejected as forged, corrupt or replayed.'),
 
   // --- faults, as observed -------------------------------------------------------------------------------------------
   bramble_fault_active: gauge(
-    '1 while a fault is in force, 0 for two scrapes after it.',
+    '1 while a fault is active, then 0 for two scrapes.',
     'kind',
     'peer',
     'direction',
     'hand',
   ),
   bramble_fault_expires_seconds: gauge(
-    'Until the fault ends by itself; below 0: it is past its deadline.',
+    'Time until the fault expires; negative if it is overdue.',
     'kind',
     'peer',
     'direction',
@@ -116,31 +116,31 @@ export const METRICS = {
   ),
   bramble_fault_packets_total: counter('Datagrams that faults dropped, delayed or changed.', 'kind', 'peer'),
   bramble_fault_delay_seconds: gauge('Delay that faults add towards the peer.', 'peer'),
-  bramble_fault_loss_ratio: gauge('Share of datagrams to the peer that faults drop, 0 to 1.', 'peer'),
+  bramble_fault_loss_ratio: gauge('Fraction of datagrams to the peer that faults drop, from 0 to 1.', 'peer'),
 
   // --- the node's gateway, if its agent knows one --------------------------------------------------------------------
-  bramble_gateway_up: gauge('1 if the gateway answered its agent, 0 if not.'),
+  bramble_gateway_up: gauge('1 if the gateway responded to its agent, 0 if not.'),
   bramble_gateway_connections: gauge('Open connections.'),
-  bramble_gateway_streams: gauge('Answers that stand: locks, and readers that follow.'),
+  bramble_gateway_streams: gauge('Open streaming responses: held locks and followers.'),
   bramble_gateway_requests_total: counter('Requests by outcome: ok, refused, unknown.', 'outcome'),
-  bramble_gateway_readers_cut_total: counter('Readers that were cut off because they took nothing.'),
-  bramble_gateway_connections_refused_total: counter('Connections closed because there were too many.'),
+  bramble_gateway_readers_cut_total: counter('Streaming clients disconnected because they stopped reading.'),
+  bramble_gateway_connections_refused_total: counter('Connections closed because of the connection limit.'),
 
   // --- a scenario of bramble chaos or bramble lab --------------------------------------------------------------------
   bramble_scenario_running: gauge('1 while a scenario runs against the cluster and reports to this agent.'),
   bramble_scenario_operations_total: counter('Operations of the scenario by outcome.', 'scenario', 'outcome'),
-  bramble_scenario_violations: gauge('Broken promises that the last scenario found.'),
-  bramble_scenario_recovery_seconds: gauge('From the last fault to the next acknowledged write.'),
+  bramble_scenario_violations: gauge('Safety violations found by the last scenario.'),
+  bramble_scenario_recovery_seconds: gauge('Time from the last fault to the next acknowledged write.'),
 
   // --- the Raspberry Pi, what node_exporter lacks --------------------------------------------------------------------
   bramble_pi_info: gauge(
-    '1, with the board and what it boots from and keeps its data on.',
+    'Always 1; the labels have the board model and the boot and data media.',
     'model',
     'boot',
     'data',
   ),
   bramble_pi_throttled: gauge('1 while the firmware reports the condition.', 'condition'),
-  bramble_pi_throttled_total: counter('Times that the condition began.', 'condition'),
+  bramble_pi_throttled_total: counter('Times that the firmware raised the condition.', 'condition'),
 } as const satisfies Readonly<Record<string, Metric>>;
 
 export type MetricName = keyof typeof METRICS;

@@ -1,18 +1,18 @@
-/** Decides which faults cannot be in force together, whatever hand carries them out. Does no IO. */
+/** Decides which faults cannot be active at the same time, regardless of backend. No IO. */
 
 import { FAULT_KINDS } from '../../../core/base/fault-kinds.ts';
 import type { FaultView } from '../../api.ts';
 import type { Fault } from './request.ts';
 
-/** Why a fault cannot be added to those of its node; null if it can. */
+/** Returns why a fault conflicts with the active faults of its node, or null if it does not. */
 export function conflict(fault: Fault, standing: readonly FaultView[]): string | null {
   for (const other of standing) {
     if (other.node !== fault.node) continue;
     if (FAULT_KINDS[other.kind].place === 'process') {
-      return `Cannot add ${fault.kind} to ${fault.node}: its server is under ${other.kind} (${other.id}) and could not be asked; end that first`;
+      return `Cannot add ${fault.kind} to ${fault.node}: its server is stopped by ${other.kind} (${other.id}); clear that fault first`;
     }
     if (other.kind === fault.kind && sameLink(fault, other)) {
-      return `Cannot add ${fault.kind} to ${fault.node}: there is one already (${other.id}) on the same way; end it first`;
+      return `Cannot add ${fault.kind} to ${fault.node}: the same link already has one (${other.id}); clear it first`;
     }
   }
   return null;

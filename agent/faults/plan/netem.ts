@@ -1,14 +1,13 @@
 /**
- * Network faults as tc(8) carries them out. A prio qdisc stands at the root. Its first three bands serve all other
- * traffic as before. Each peer has a band of its own, with a netem behind it. This file computes the exact commands
- * and runs none.
+ * Computes the tc(8) commands for network faults, without running them. The root qdisc is a prio qdisc whose first
+ * three bands carry all other traffic unchanged. Each peer has its own band with a netem qdisc.
  *
- * Only datagrams from this server's port to the peer's port go through a netem. Those of ssh, HTTP and clients never
- * match. tc acts on datagrams that leave. The peer's agent shapes those that come back.
+ * Only datagrams from this server's port to the peer's port pass through netem; SSH, HTTP and client traffic never
+ * matches. tc shapes outgoing traffic only, so the peer's agent shapes the other direction.
  *
- * Invariants: the root is made once and does not change while a fault is in force, since a change drops what is
- * queued. A netem that changes is deleted and added again, since `change` keeps old parameters. Only our own
- * handles are touched.
+ * Invariants: the root is created once and does not change while a fault is active, because a change drops queued
+ * packets. A netem qdisc is replaced rather than changed, because `change` keeps old parameters. Only our own handles
+ * are modified.
  */
 
 import {
@@ -21,21 +20,21 @@ import {
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
 import { type Way, ways } from './route.ts';
 
-/** The handle of the root. No other program is likely to use it, so it tells our qdisc from a foreign one. */
+/** The root's handle. It is unusual enough to distinguish our qdisc from another program's. */
 export const ROOT_HANDLE = 'b7a:';
 const BANDS = 16;
-/** Bands 1 to 3 serve all other traffic, by the kernel's own map of priorities. */
+/** Bands 1 to 3 carry all other traffic, using the kernel's default priority map. */
 export const FIRST_BAND = 4;
 export const PEERS_MAX = BANDS - FIRST_BAND + 1;
 const PRIOMAP = '1 2 2 2 1 2 0 0 1 1 1 1 1 1 1 1'.split(' ');
-/** The most datagrams that wait in one netem. The server's own shaper has the same limit. */
+/** The queue limit of one netem qdisc. The server's own shaper has the same limit. */
 export const WAITING_DATAGRAMS_MAX = 10_000;
 
 /** One peer's band: which datagrams go there, and what happens to them. */
 export interface Leaf {
   readonly band: number;
   readonly match: readonly string[];
-  /** The policer that drops datagrams for a narrow line before they wait. */
+  /** The policer of a rate limit, which drops excess datagrams before they are queued. */
   readonly police: readonly string[];
   readonly netem: readonly string[];
 }
@@ -43,14 +42,14 @@ export interface Leaf {
 type NetworkFault = GuardedFault & { readonly target: NetworkTarget };
 
 /**
- * All peers in the order of their bands. A peer may have joined the cluster after a fault began, which then does
- * not know it.
+ * Returns all peers in band order. It merges the peers of all faults, because a fault does not know peers that joined
+ * after it started.
  */
 export function banded(faults: readonly NetworkFault[]): Way[] {
   return ways(Object.assign({}, ...faults.map(({ target }) => target.peers)));
 }
 
-/** The bands that the faults of one device need together. */
+/** Returns the bands for all faults on one device. */
 export function leaves(faults: readonly NetworkFault[]): Leaf[] {
   const target = faults[0]?.target;
   if (target === undefined) return [];
@@ -93,8 +92,8 @@ function netemOf(faults: readonly NetworkFault[]): string[] {
 const classOf = (band: number): string => `${ROOT_HANDLE}${band.toString(16)}`;
 
 /**
- * The commands that lead from one state of a device to the next, each as the arguments of tc. `after` has at least
- * one band. When the last fault ends, the root is deleted as a whole instead, after a check that it is ours.
+ * Returns the tc argument lists that take a device from `before` to `after`. `after` must have at least one band: when
+ * the last fault ends, the caller instead verifies that the root is ours and deletes it.
  */
 export function steps(device: string, before: readonly Leaf[], after: readonly Leaf[]): string[][] {
   const dev = ['dev', device];
@@ -128,14 +127,14 @@ export function steps(device: string, before: readonly Leaf[], after: readonly L
   return commands;
 }
 
-/** Why the kernel cannot carry out these faults together, in words; null if it can. */
+/** Returns why the kernel cannot combine these faults, or null if it can. */
 export function netemProblem(faults: readonly NetworkFault[]): string | null {
   const planned = leaves(faults);
   const peers = banded(faults).length;
-  if (peers > PEERS_MAX) return `${peers} peers, where tc can tell ${PEERS_MAX} apart`;
+  if (peers > PEERS_MAX) return `${peers} peers, but tc supports at most ${PEERS_MAX}`;
   const lone = faults.find(({ kind }) => FAULT_KINDS[kind].tc?.needsOnlyNetem);
   if (planned.length > 1 && lone !== undefined) {
-    return `${lone.kind} cannot stand beside faults towards another peer (the kernel refuses such a tree)`;
+    return `${lone.kind} cannot be combined with faults towards another peer (the kernel refuses such a tree)`;
   }
   return null;
 }

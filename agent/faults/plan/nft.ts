@@ -1,11 +1,11 @@
 /**
- * Partitions as nft(8) carries them out. One table of our own has sets of the peers that are cut off. Each peer has
- * a timeout there, after which the kernel itself lets it in again. This file computes the script and runs nothing.
+ * Computes the nft(8) script for partitions, without running it. A dedicated table holds sets of partitioned peers.
+ * Each element has a timeout, after which the kernel removes it.
  *
- * Only datagrams between this server's port and the peer's port are dropped. Those of ssh, HTTP and clients never
- * match.
+ * Only datagrams between this server's port and the peer's port are dropped; SSH, HTTP and client traffic never
+ * matches.
  *
- * Invariant: the script replaces the whole table in one transaction, so that the other partitions never pause.
+ * Invariant: the script replaces the whole table in one transaction, so other partitions are never interrupted.
  */
 
 import type { GuardedFault, NetworkTarget } from '../guard-protocol.ts';
@@ -39,7 +39,7 @@ export function cuts(fault: Partition): { readonly set: string; readonly way: Wa
   );
 }
 
-/** `now`: the present time, on the clock of the faults' `endsAt`. */
+/** `now` is the current time on the same clock as the faults' `endsAt`. */
 export function nftScript(faults: readonly Partition[], now: number): string {
   const port = faults[0]?.target.port;
   if (port === undefined) return `${REMOVE.join('\n')}\n`;
@@ -86,8 +86,8 @@ export interface NftListing {
 }
 
 /**
- * Datagrams that a partition has dropped since the table was last replaced; null if the kernel has let all peers in
- * again.
+ * Returns how many datagrams a partition has dropped since the table was last replaced, or null if the kernel has
+ * expired all its elements.
  */
 export function droppedBy(fault: Partition, listing: NftListing): number | null {
   const meant = new Set(cuts(fault).map(({ set, way }) => `${set} ${way.host} ${way.port}`));

@@ -1,6 +1,5 @@
 /**
- * Turns the body of `POST /api/faults` into a fault with all its defaults, or into a sentence that says what is
- * wrong with it. Does no IO.
+ * Validates the body of `POST /api/faults`. Returns a fault with its defaults filled in, or an error message. No IO.
  */
 
 import type { ServerFault } from 'bramble';
@@ -8,21 +7,21 @@ import { FAULT_KINDS, PARAMETER_RANGES, type Parameter, valuesOf } from '../../.
 import type { FaultKind, FaultRequest, FaultView, Sides } from '../../api.ts';
 import { readSides, readSplit } from './sides.ts';
 
-/** A complete fault before it gets its hand and its id. */
+/** A validated fault that has no backend or id yet. */
 export interface Fault extends Omit<FaultView, 'id' | 'hand' | 'expiresInMs' | 'packets'> {
   readonly ttlSeconds: number;
 }
 
 export const TTL_SECONDS_DEFAULT = 60;
-/** A pause may end sooner: a service manager's watchdog may take the silent server for dead and start it again. */
+/** A pause may end sooner, because the service manager's watchdog may restart the unresponsive server. */
 export const TTL_SECONDS_MAX = 3_600;
 
 const FIELDS = ['kind', 'node', 'peer', 'direction', 'sides', 'ttlSeconds', ...Object.keys(PARAMETER_RANGES)];
-/** What one agent tells another about a cut between two sides. */
+/** An internal field with which one agent tells another the split that a cut belongs to. */
 const SPLIT = 'split';
 const NODE = /^[a-z0-9-]{1,32}$/;
 
-/** `node`: the agent's own node, used if the body names none. A returned string says what is wrong. */
+/** `node` is the default target node. Returns an error message if the body is invalid. */
 export function readFault(body: unknown, node: string): Fault | string {
   if (typeof body !== 'object' || body === null || Array.isArray(body))
     return 'The body must be a JSON object';
@@ -58,7 +57,7 @@ function readPlace(
   const node = given.node ?? self;
   const peer = given.peer ?? null;
   if (typeof node !== 'string' || !NODE.test(node))
-    return `"node" is ${JSON.stringify(node)}, which is no id`;
+    return `"node" is ${JSON.stringify(node)}, which is not a node id`;
   if (peer !== null && (typeof peer !== 'string' || !NODE.test(peer))) {
     return `"peer" is ${JSON.stringify(peer)}; it must be a node's id, or null for all`;
   }
@@ -68,7 +67,7 @@ function readPlace(
     return `"direction" is ${JSON.stringify(direction)}; it must be in, out or both`;
   }
   if (FAULT_KINDS[kind].place !== 'network' && (peer !== null || direction !== 'both')) {
-    return `A ${kind} acts on a node as a whole: leave "peer" and "direction" out`;
+    return `A ${kind} affects the whole node: omit "peer" and "direction"`;
   }
   return { node, peer, direction };
 }
@@ -98,7 +97,7 @@ function readParameters(
   return read;
 }
 
-/** Reads a request that splits the servers into two sides. A returned string says what is wrong. */
+/** Validates a request that partitions the servers into two sides. Returns an error message if it is invalid. */
 export function readSideRequest(
   body: object,
 ): { readonly sides: Sides; readonly ttlSeconds: number } | string {
@@ -106,14 +105,14 @@ export function readSideRequest(
   const { kind } = rest;
   if (kind !== 'partition') return `"sides" belongs to a partition, not to ${JSON.stringify(kind)}`;
   const place = ['node', 'peer', 'direction', SPLIT].find((name) => name in rest);
-  if (place !== undefined) return `"sides" says where the fault acts: leave "${place}" out`;
+  if (place !== undefined) return `"sides" already selects the links: omit "${place}"`;
   const sides = readSides(given);
   if (typeof sides === 'string') return sides;
   const fault = readFault(rest, sides[0][0] as string);
   return typeof fault === 'string' ? fault : { sides, ttlSeconds: fault.ttlSeconds };
 }
 
-/** The fault as a server understands it; only for kinds that a server can carry out itself. */
+/** Converts a fault to the server's wire form. Only for kinds that a server can inject itself. */
 export function asServerFault(fault: Fault): ServerFault {
   return {
     kind: fault.kind as ServerFault['kind'],

@@ -1,4 +1,4 @@
-/** The way to a peer, as the kernel's tools match it: its server's IP address and UDP port. Does no IO. */
+/** A peer's endpoint as tc and nft match it: its server's IP address and UDP port. No IO. */
 
 export interface Way {
   readonly node: string;
@@ -7,12 +7,12 @@ export interface Way {
   readonly isIpv6: boolean;
 }
 
-/** A text that nft reads as an address and a port, and as nothing else. */
+/** Matches only strings that nft parses as an address and a port. */
 const ADDRESS = /^(?:[\d.]+|\[[0-9a-fA-F:.]+\]):\d+$/;
 
 /**
- * Parses the `host:port` of each node, and sorts by node. Throws if one is not an IP address. The addresses come
- * from whatever answers as the server, and they become part of the commands for the kernel's tools.
+ * Parses each node's `host:port`, sorted by node. Throws unless each is an IP address, because the addresses come from
+ * the network and are interpolated into tc and nft commands.
  */
 export function ways(peers: Readonly<Record<string, string>>): Way[] {
   return Object.entries(peers)

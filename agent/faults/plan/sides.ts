@@ -1,6 +1,6 @@
 /**
- * Splits the servers into two sides: reads such a request, makes the cuts that it takes, and makes one fault of them
- * again for people. Does no IO.
+ * Two-sided partitions (splits): validates the request, expands it into link cuts, and merges the cuts into one fault
+ * for display. No IO.
  */
 
 import type { FaultRequest, FaultView, Sides, Split } from '../../api.ts';
@@ -10,7 +10,7 @@ const ID = /^split-[a-z0-9]{1,16}$/;
 
 export const isSplitId = (id: string): boolean => ID.test(id);
 
-/** A returned string says what is wrong. */
+/** Returns an error message if the value is invalid. */
 export function readSides(given: unknown): Sides | string {
   const isSide = (side: unknown): side is string[] =>
     Array.isArray(side) && side.length > 0 && side.every((id) => typeof id === 'string' && NODE.test(id));
@@ -22,7 +22,7 @@ export function readSides(given: unknown): Sides | string {
   return double === undefined ? (given as unknown as Sides) : `${double} can be on one side only`;
 }
 
-/** Reads what an agent tells another about a split that it has a part in. */
+/** Validates the `split` field that one agent forwards to another. */
 export function readSplit(given: unknown): Split | string {
   const { id, sides } = (given ?? {}) as Partial<Record<keyof Split, unknown>>;
   if (typeof id !== 'string' || !isSplitId(id)) return '"split" needs an "id" such as split-8k2vq';
@@ -39,7 +39,7 @@ export function cutsOf(split: Split, ttlSeconds: number): (FaultRequest & { read
   );
 }
 
-/** The faults as people count them: the cuts between two sides are one, under the id of the split. */
+/** Merges the cuts of each split into one fault with the split's id. */
 export function folded(faults: readonly FaultView[]): readonly FaultView[] {
   const wholes = new Map<string, FaultView>();
   for (const fault of faults) {
