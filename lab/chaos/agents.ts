@@ -1,4 +1,4 @@
-/** The agents as chaos and the lab use them: they start and end faults, and take a scenario's reports. */
+/** The agent operations that chaos and the lab need: injecting and clearing faults, and reporting scenario state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FaultRequest, FaultView, ScenarioAnswer, ScenarioView } from '../../agent/api.ts';
@@ -6,7 +6,7 @@ import type { AgentsClient } from '../../agent/faults/agents-client.ts';
 import { CommandError, EXIT } from '../../core/cli/index.ts';
 
 const LOOK_EVERY_MS = 100;
-/** An agent that does not answer for longer than this counts as lost. */
+/** An agent that is unresponsive for longer than this fails the run. */
 const AWAY_MS_MAX = 30_000;
 
 export class Agents {
@@ -16,13 +16,13 @@ export class Agents {
     this.#client = client;
   }
 
-  /** Resolves to the fault once it is in force. */
+  /** Resolves to the fault once it is active. */
   async inject(fault: FaultRequest & { readonly node: string }): Promise<FaultView> {
     const { url } = await this.#client.for(fault.node);
     return this.#client.ask(`${url}/api/faults`, 'POST', fault);
   }
 
-  /** Ends a fault early. A fault that is already over is no error. */
+  /** Clears a fault early. It is not an error if the fault has already ended. */
   async clear({ id, node }: Pick<FaultView, 'id' | 'node'>): Promise<void> {
     const { url } = await this.#client.for(node);
     await this.#client.ask(`${url}/api/faults/${id}`, 'DELETE').catch((error: unknown) => {
@@ -30,13 +30,13 @@ export class Agents {
     });
   }
 
-  /** Resolves when the agents no longer see the fault in force. */
+  /** Resolves when the agents no longer report the fault as active. */
   async over({ id, node }: Pick<FaultView, 'id' | 'node'>, signal: AbortSignal): Promise<void> {
     let heardAt = performance.now();
     while (!signal.aborted) {
       try {
         const agent = await this.#client.for(node);
-        // The node's own agent has the latest state; the other agents only know what it told them.
+        // The node's own agent has the latest state; the others have only its last report.
         const which = agent.node === node ? '?here=1' : '';
         const { faults } = await this.#client.ask<{ faults: readonly FaultView[] }>(
           `${agent.url}/api/faults${which}`,
@@ -51,8 +51,8 @@ export class Agents {
   }
 
   /**
-   * Reports to one agent, from which the others learn it. The run goes on if no agent answers. Resolves to the lock whose
-   * holder a person wants to be paused, or to null.
+   * Reports to one agent, which shares the state with the others. The run continues if no agent responds. Resolves to
+   * the lock whose holder a user has requested to pause, or to null.
    */
   async report(scenario: ScenarioView): Promise<string | null> {
     try {

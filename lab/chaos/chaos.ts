@@ -1,7 +1,4 @@
-/**
- * The command line of `bramble chaos`. It loads run-chaos.ts only when it runs, so that other commands start
- * faster.
- */
+/** Definition of `bramble chaos`. It imports run-chaos.ts lazily, so that other commands start faster. */
 
 import { AGENTS_FLAGS } from '../../agent/commands/agents-flags.ts';
 import { type Command, EXIT, JSON_FLAG } from '../../core/cli/index.ts';
@@ -9,15 +6,15 @@ import { type Command, EXIT, JSON_FLAG } from '../../core/cli/index.ts';
 export const CHAOS: Command = {
   words: ['chaos'],
   family: 'client',
-  summary: 'Inject faults while clients work, and check that the cluster keeps its promises',
+  summary: 'Inject faults under a client workload, and check the cluster’s safety guarantees',
   details: [
-    'Clients lock, append, read and change keys while SCENARIO injects faults through the agents. Then chaos checks the answers, as bramble check does. --list names the scenarios; the default is the one called random.',
-    'It works on the lab of --dir, or on the cluster of --servers and --agents (the environment may name them). With neither it starts a lab of its own. Its locks, logs and keys have names of their own and are deleted at the end.',
-    'Ctrl-C ends the faults at once. If this program is killed, each fault ends when its time is over.',
+    'Clients lock, append, read and change keys while SCENARIO injects faults through the agents. Chaos then checks the history for linearizability, as bramble check does. --list shows the scenarios; the default is random.',
+    'It runs against the lab in --dir, or against the cluster given by --servers and --agents or their environment variables. With neither, it starts its own lab. Its locks, logs and keys have a unique prefix and are deleted at the end.',
+    'Ctrl-C clears the faults immediately. If this program is killed, each fault expires by itself.',
   ],
   positionals: [{ name: 'SCENARIO', optional: true }],
   flags: [
-    { name: 'list', type: 'switch', help: 'name the scenarios' },
+    { name: 'list', type: 'switch', help: 'list the scenarios' },
     { name: 'dir', type: 'text', placeholder: 'DIR', help: 'the folder of a running bramble lab' },
     {
       name: 'servers',
@@ -29,43 +26,43 @@ export const CHAOS: Command = {
       name: 'key-file',
       type: 'text',
       placeholder: 'FILE',
-      help: 'the key to talk to the servers with',
+      help: 'the encryption key for the servers',
     },
     {
       name: 'insecure',
       type: 'switch',
-      help: 'use no key; the servers must run with --insecure, too',
+      help: 'run without an encryption key; the servers must also run with --insecure',
     },
     ...AGENTS_FLAGS,
     {
       name: 'duration',
       type: 'duration',
       placeholder: 'TIME',
-      help: 'begin no new round of faults after this time',
+      help: 'start no new round of faults after this time',
       default: '10s',
     },
     {
       name: 'seed',
       type: 'integer',
       placeholder: 'N',
-      help: 'repeat the choices of an earlier run (default: a new seed, which the report and the scenario random show)',
+      help: 'the random seed, to repeat an earlier run (default: a new seed, shown in the report and by the random scenario)',
     },
     {
       name: 'report',
       type: 'text',
       placeholder: 'FILE.html',
-      help: 'write a page with the time line, and with what was wrong',
+      help: 'write an HTML report with the timeline and any violations',
     },
     {
       name: 'history',
       type: 'text',
       placeholder: 'FILE',
-      help: 'keep what the clients asked and were told (without it, kept only if it is not linearizable)',
+      help: 'save the history of client operations (default: saved only if the run does not pass)',
     },
     JSON_FLAG,
   ],
   exits: [EXIT.no, EXIT.unknown, EXIT.refused, EXIT.unreachable],
-  exitNotes: ['0 all promises were kept · 1 one was broken · 3 the checker could not tell'],
+  exitNotes: ['0 no violation · 1 a guarantee was violated · 3 the check was inconclusive'],
   examples: [
     'bramble chaos leader-killed',
     'bramble chaos --dir ./lab --report report.html',

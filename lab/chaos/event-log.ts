@@ -1,7 +1,4 @@
-/**
- * What happened during a run, for the report's time line: messages, faults with their times, and which node led
- * when.
- */
+/** The events of a run, for the report's timeline: messages, fault periods and leadership periods. */
 
 import type { FaultHand, StandstillView } from '../../agent/api.ts';
 
@@ -13,7 +10,7 @@ export interface Entry {
 
 export interface FaultSpan {
   readonly what: string;
-  /** Null: the fault struck a client of the run. */
+  /** Null if the fault affected a client. */
   readonly node: string | null;
   readonly hand: FaultHand | 'client';
   readonly fromMs: number;
@@ -22,7 +19,7 @@ export interface FaultSpan {
   stillMs: number | null;
 }
 
-/** A time during which a node led or was silent. */
+/** A period during which a node was the leader or was unresponsive. */
 export interface NodeSpan {
   readonly node: string;
   readonly state: 'leads' | 'silent';
@@ -34,7 +31,7 @@ export class Chronicle {
   readonly entries: Entry[] = [];
   readonly faults: FaultSpan[] = [];
   readonly nodes: NodeSpan[] = [];
-  /** Around the faults that the cluster has survived last; null: none yet. */
+  /** The write stall of the faults that the cluster most recently recovered from, if any. */
   standstill: StandstillView | null = null;
 
   told(atMs: number, event: string, text: string, node: string | null): void {

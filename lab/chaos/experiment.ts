@@ -1,7 +1,7 @@
 /**
- * One run of a scenario: clients work, faults strike, and the checker judges the answers that the clients got.
+ * One run of a scenario: runs a workload, injects faults, and checks the resulting history.
  *
- * Invariant: the run's locks, logs and keys have new names, because the checker assumes that they begin empty.
+ * Invariant: the run's locks, logs and keys have unique names, because the checker assumes that they start empty.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -27,15 +27,15 @@ const PAUSE_MS = [20, 80] as const;
 const ANSWER_MS_MAX = 20_000;
 const CHECK_MS_MAX = 30_000;
 const REPORT_EVERY_MS = 1_000;
-/** The run gives up deleting its logs and keys after this time. */
+/** Timeout for deleting the run's logs and keys. */
 const TIDY_MS_MAX = 5_000;
-/** Time before the first fault, which shows how the cluster behaves without one. */
+/** A fault-free period before the first fault, as a baseline. */
 const QUIET_MS = 1_000;
 
 export interface ExperimentOptions {
   readonly access: Access;
   readonly agents: Agents;
-  /** The program's own file; null in a single binary. */
+  /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
   readonly scenario: Scenario;
   readonly seed: number;
@@ -44,7 +44,7 @@ export interface ExperimentOptions {
   /** Stops the run: it clears its faults and gives no verdict. */
   readonly signal: AbortSignal;
   readonly say: Say;
-  /** Checks the servers' files at the end, if they are within reach. Returns a sentence for each problem. */
+  /** Checks the servers' files at the end, if they are local. Returns a message for each problem. */
   readonly inspect?: (logs: readonly string[]) => Promise<readonly string[]>;
 }
 
@@ -53,7 +53,7 @@ export interface Result {
   readonly seed: number;
   readonly passed: boolean;
   readonly verdict: Verdict;
-  /** Broken promises that the history does not show. */
+  /** Violations that are not visible in the history. */
   readonly problems: readonly string[];
   readonly tally: Tally;
   readonly chronicle: Chronicle;
@@ -88,7 +88,7 @@ class Experiment {
   readonly #chronicle = new Chronicle();
   readonly #prefix = `chaos-${randomBytes(4).toString('hex')}-`;
   #state: ScenarioView['state'] = 'running';
-  #text = 'begins';
+  #text = 'starting';
 
   constructor(options: ExperimentOptions, client: Client, nodes: readonly string[]) {
     this.#options = options;
@@ -121,7 +121,7 @@ class Experiment {
       workload.start();
       const problems = await this.#play(history, watcher);
       this.#state = 'checking';
-      this.#say('checking', 'the clients stop, and everything is read once more');
+      this.#say('checking', 'stopping the clients and reading the final state');
       finish.abort();
       await workload.ended();
       await readAll(this.#client, history, names);
@@ -149,7 +149,7 @@ class Experiment {
     };
   }
 
-  /** Plays the scenario round after round. Resolves to the problems that it saw. */
+  /** Runs rounds of the scenario until the duration has elapsed. Resolves to the violations that it observed. */
   async #play(history: History, watcher: Watcher): Promise<readonly string[]> {
     const { scenario, seed } = this.#options;
     const stage = new Stage({
@@ -171,8 +171,7 @@ class Experiment {
       while (stage.goesOn);
       return stage.problems;
     } catch (error) {
-      // If the cluster broke a promise, the scenario ends and the verdict follows. Any other error leaves no
-      // verdict.
+      // A violation ends the scenario and leads to a verdict. Any other error aborts the run without one.
       if (this.#options.signal.aborted || error instanceof CommandError) throw error;
       if (!(error instanceof BrambleError) && !(error instanceof Stalled)) throw error;
       return [...stage.problems, error.message];
@@ -209,7 +208,7 @@ class Experiment {
       for await (const { key } of this.#client.kv.list(this.#prefix)) await this.#client.kv.delete(key);
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
-      this.#options.say('left', `what begins with ${this.#prefix} could not be deleted: ${error.message}`);
+      this.#options.say('left', `cannot delete the logs and keys with prefix ${this.#prefix}: ${error.message}`);
     }
   }
 

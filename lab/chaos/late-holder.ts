@@ -1,6 +1,6 @@
 /**
- * Pauses a lock's holder for longer than its lease, while another client waits for the lock. The other client gets
- * the lock. When the first holder wakes, its late append must be refused and leave nothing in the log.
+ * Pauses a lock holder until its lease has expired and a waiting client has acquired the lock. When the first holder
+ * resumes, its append has a stale fencing token, so it must be refused and leave nothing in the log.
  */
 
 import { type Client, RefusedError } from 'bramble';
@@ -23,12 +23,12 @@ export interface LateHolderOptions {
   readonly lock: string;
   readonly log: string;
   readonly say: Say;
-  /** Called when the holder is stopped, and when it is awake again. */
+  /** Called when the holder is paused. `onAwake` is called when it resumes. */
   readonly onPaused: () => void;
   readonly onAwake: () => void;
 }
 
-/** Resolves to the broken promise in words, or to null if all was right. */
+/** Resolves to a description of the violation, or to null if there was none. */
 export async function pauseHolder(options: LateHolderOptions): Promise<string | null> {
   const { client, history, lock, log, say } = options;
   const holder = new StoppedHolder({ ...options, name: 'the paused holder' });
@@ -39,7 +39,7 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
     options.onPaused();
     const successor = new RecordedClient(client, history);
     const next = await successor.lock(lock, { waitMs: WAIT_MS_MAX });
-    say('granted', `its lease is over: the next one has the lock (token ${next.token})`);
+    say('granted', `its lease has expired: the next client holds the lock (token ${next.token})`);
     await successor.append(log, `next, token ${next.token}\n`, { token: { lock, token: next.token } });
     await awake;
     options.onAwake();
@@ -54,13 +54,13 @@ export async function pauseHolder(options: LateHolderOptions): Promise<string | 
       },
     );
     if (refused !== null)
-      say('refused', `the first one wakes; its late append is refused with code ${refused.code}`);
+      say('refused', `the first holder resumes; its late append is refused with code ${refused.code}`);
     await successor.record({ op: 'release', key: lock, arg: { token: next.token } }, () => next.release());
     const exit = await holder.exited;
     if (refused === null) {
-      return `log ${log} took an append under token ${late} although token ${next.token} held the lock`;
+      return `log ${log} accepted an append with token ${late} although token ${next.token} held the lock`;
     }
-    return exit === LOCK_LOST ? null : `the paused holder ended with ${exit} instead of ${LOCK_LOST}`;
+    return exit === LOCK_LOST ? null : `the paused holder exited with ${exit} instead of ${LOCK_LOST}`;
   } finally {
     holder.end();
   }

@@ -1,4 +1,4 @@
-/** The report's time line as SVG: a row for each server, and below them how long the clients waited. */
+/** Draws the report's timeline as SVG: one row per server, and a plot of request latency below. */
 
 import { humanDuration } from '../../core/cli/index.ts';
 import { escaped } from '../../sim/index.ts';
@@ -22,7 +22,7 @@ export function reportTimeline(result: Result): string {
   const x = (ms: number): number => LEFT + (Math.min(ms, tookMs) / tookMs) * (WIDTH - LEFT - RIGHT);
   const plotTop = HEAD + nodes.length * ROW + 8;
   const height = plotTop + PLOT + 8;
-  return `<svg class="run" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img" aria-label="Leaders, faults and waiting times over the run">
+  return `<svg class="run" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img" aria-label="Leaders, faults and latency over the run">
 ${axis(x, tookMs, height)}
 ${nodes.map((node, index) => row(result, node, { x, top: HEAD + index * ROW })).join('\n')}
 ${plot(tally.samples, { x, top: plotTop, tookMs })}
@@ -30,7 +30,7 @@ ${verdict.finding === null ? '' : impossible(x(tally.at(String(verdict.finding.i
 </svg>`;
 }
 
-/** Marks the operation that cannot be right. */
+/** Marks the operation that violates linearizability. */
 function impossible(at: number, height: number): string {
   return `<g class="broken"><line x1="${round(at)}" x2="${round(at)}" y1="18" y2="${height}"/><text x="${round(at + 4)}" y="${HEAD + 4}">✗</text></g>`;
 }
@@ -96,7 +96,7 @@ function plot(
   const at = (index: number): number => round(x(((index + 0.5) / BUCKETS) * tookMs));
   const medians = buckets.map((bucket, index) => {
     const median = bucket.sort((a, b) => a - b)[bucket.length >> 1];
-    // The line has a gap where clients asked for nothing.
+    // The line has a gap where no requests were sent.
     const connected = (buckets[index - 1]?.length ?? 0) > 0;
     return median === undefined ? '' : `${connected ? 'L' : 'M'}${at(index)} ${round(y(median))}`;
   });

@@ -1,7 +1,6 @@
 /**
- * A run as one HTML page that needs no other file and runs no script. It shows the verdict, a time line (leaders,
- * faults, how long clients waited), a table of the faults, and the operations that contradict each other, if any.
- * It follows the reader's light or dark setting.
+ * Renders a run as a self-contained HTML page without scripts. It shows the verdict, a timeline (leaders, faults and
+ * latency), a table of the faults, and any conflicting operations. It supports light and dark mode.
  */
 
 import { HANDS } from '../../agent/faults/describe.ts';
@@ -34,20 +33,20 @@ export function report(result: Result): string {
 </header>
 <p>${escaped(meaning(result))}</p>
 ${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
-${verdict.finding === null ? '' : `<h2>What cannot be right together</h2>\n${figure(verdict.finding)}`}
+${verdict.finding === null ? '' : `<h2>Conflicting operations</h2>\n${figure(verdict.finding)}`}
 <h2>The run</h2>
 <p>${escaped(operations(result))} ${escaped(longestStill(result) ?? '')}</p>
 <figure><div class="scroll">${reportTimeline(result)}</div>
-<figcaption>Each row is a server: <span class="key leads"></span> it leads, <span class="key silent"></span> it is silent,
-<span class="key fault"></span> a fault, by its number below${verdict.finding === null ? '' : ', ✗ where the promise was seen broken'}. Under them, how long the clients waited for their answers
-(waits for a lock excepted): the line is the median, dots are the slowest, <span class="key doubt"></span> an answer that never
-came. An operation stands where it was asked for.</figcaption></figure>
+<figcaption>Each row is a server: <span class="key leads"></span> leader, <span class="key silent"></span> unresponsive,
+<span class="key fault"></span> a fault, numbered as in the table${verdict.finding === null ? '' : ', ✗ the violation'}. The plot shows request latency
+(excluding lock waits): the line is the median, dots are the maximum, and <span class="key doubt"></span> marks an unknown
+outcome. Each operation is plotted at its start time.</figcaption></figure>
 ${faultTable(result)}
-<details><summary>Everything that was told (${chronicle.entries.length} lines)</summary>
+<details><summary>Event log (${chronicle.entries.length} lines)</summary>
 <div class="scroll"><table class="told"><tbody>
 ${chronicle.entries.map(({ atMs, text }) => `<tr><td class="number">${seconds(atMs)}</td><td>${escaped(text)}</td></tr>`).join('\n')}
 </tbody></table></div></details>
-<p class="about">The same choices again: <code>bramble chaos ${scenario.name} --seed ${seed}</code></p>
+<p class="about">To repeat this run: <code>bramble chaos ${scenario.name} --seed ${seed}</code></p>
 </main>
 </body>
 </html>
@@ -65,7 +64,7 @@ function faultTable({ chronicle }: Result): string {
       `<td class="number">${lasted}</td><td>${by}</td><td class="number">${still}</td></tr>`
     );
   });
-  return `<div class="scroll"><table class="faults"><thead><tr><th></th><th class="number">at</th><th>fault</th><th class="number">lasted</th><th>done by</th><th class="number">writes still for</th></tr></thead>
+  return `<div class="scroll"><table class="faults"><thead><tr><th></th><th class="number">at</th><th>fault</th><th class="number">lasted</th><th>injected by</th><th class="number">write stall</th></tr></thead>
 <tbody>${rows.join('\n')}</tbody></table></div>`;
 }
 

@@ -31,17 +31,17 @@ export async function runChaos(context: Context): Promise<number> {
   const scenario = scenarioNamed(positionals[0] ?? 'random');
   const historyFile = settings.text('history');
   const reportFile = settings.text('report');
-  // Reports a path that cannot be written before any fault strikes.
+  // Report an unwritable path before any fault is injected.
   for (const name of [historyFile, reportFile]) {
     if (name === null) continue;
     const path = resolve(context.folder, name);
     const isNew = !existsSync(path);
     await appendFile(path, '').catch(cannotWrite(path));
-    // The run may never begin, and would leave an empty file.
+    // Do not leave an empty file behind if the run never starts.
     if (isNew) await unlink(path);
   }
   const stop = new Stop();
-  // The run must clear its faults and delete its names before the program ends.
+  // The run must clear its faults and delete its logs and keys before the program exits.
   context.outliveStdout(stop.unread);
   const options = {
     scenario,
@@ -67,7 +67,7 @@ export async function runChaos(context: Context): Promise<number> {
   }
 }
 
-/** The cluster that the flags or the environment name; null: they name none. */
+/** Returns the cluster given by flags or environment variables, or null if there is none. */
 async function findTarget(context: Context): Promise<Target | null> {
   const { settings, folder } = context;
   const dir = settings.text('dir');
@@ -82,7 +82,7 @@ async function findTarget(context: Context): Promise<Target | null> {
   return { access: await wholeCluster(given), agents: new Agents(openAgents(context)), servers: [] };
 }
 
-/** Asks the given servers for the addresses of all members. */
+/** Expands the given servers to the addresses of all members. */
 async function wholeCluster(access: Target['access']): Promise<Target['access']> {
   const client = await connectTo(access, STATUS_MS_MAX);
   try {

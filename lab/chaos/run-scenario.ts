@@ -1,4 +1,4 @@
-/** Runs one scenario and reports how it ended: the summary, the HTML report and the exit code. */
+/** Runs one scenario and produces its summary, HTML report and exit code. */
 
 import { rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -33,9 +33,9 @@ export interface RunOptions {
   readonly scenario: Scenario;
   readonly durationMs: number;
   readonly seed: number;
-  /** Null: a temporary file, kept only if the run did not pass. */
+  /** If null, the history goes to a temporary file that is kept only if the run does not pass. */
   readonly historyFile: string | null;
-  /** Null: no report. */
+  /** If null, no report is written. */
   readonly reportFile: string | null;
 }
 
@@ -52,7 +52,7 @@ export function agentsOf({ agents }: LabDescription, token: string): Agents {
   );
 }
 
-/** Handles the error of writing to a path that the user gave. */
+/** Returns an error handler for writes to a user-supplied path. */
 export function cannotWrite(path: string) {
   return (error: Error): never => {
     throw wrongUsage(`Cannot write ${path}: ${error.message}`);
@@ -121,5 +121,5 @@ async function print(
     await output.line(line === last ? output.colour(colours[last], line) : line);
   }
   if (historyFile !== null)
-    output.message(`What the clients were told is in ${historyFile}; bramble check draws it.`);
+    output.message(`The history is in ${historyFile}; bramble check can visualize it.`);
 }

@@ -1,4 +1,4 @@
-/** The scenarios of `bramble chaos` by name. Each describes one round, which the run repeats until its time is over. */
+/** The scenarios of `bramble chaos`. Each defines one round, which the run repeats until its duration has elapsed. */
 
 import { FAULT_KINDS, kindsWhere } from '../../core/base/fault-kinds.ts';
 import { wrongUsage } from '../../core/cli/index.ts';
@@ -20,20 +20,20 @@ const scenario = (name: string, summary: string, round: (stage: Stage) => Promis
 export const SCENARIOS: readonly Scenario[] = [
   scenario(
     'paused-holder',
-    'A lock’s holder sleeps past its lease; its late append must be refused',
+    'A lock holder is paused past its lease; its late append must be refused',
     (stage) => stage.pauseHolder(),
   ),
-  scenario('lost-reply', 'Answers get lost, so a client asks again; nothing may be done twice', (stage) =>
+  scenario('lost-reply', 'Responses are lost, so a client retries; nothing may be applied twice', (stage) =>
     stage.loseReplies(),
   ),
   scenario(
     'leader-killed',
-    'kill -9 of the leader; another takes over, the first comes back',
+    'kill -9 of the leader; another server takes over, and the old leader rejoins',
     async (stage) => stage.suffer({ kind: 'kill', node: await stage.leader(), ttlSeconds: 3 }),
   ),
   scenario(
     'one-way-partition',
-    'The leader speaks but does not hear, then hears but cannot speak; it must step down',
+    'The leader can send but not receive, then receive but not send; it must step down',
     async (stage) => {
       for (const direction of ['in', 'out'] as const) {
         const node = await stage.leader();
@@ -44,7 +44,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ),
   scenario(
     'majority-lost',
-    'So many servers are cut off that no majority is left; nothing may be acknowledged until it is back',
+    'A partition leaves no quorum; no write may be acknowledged until it heals',
     async (stage) => {
       const leader = await stage.leader();
       // With two of three servers cut off, the third is alone as well.
@@ -62,7 +62,7 @@ export const SCENARIOS: readonly Scenario[] = [
   }),
   scenario(
     'slow-disk',
-    'A follower’s disk is slow, which clients should not notice; then the leader’s stalls, and it hands over',
+    'A follower’s disk is slow, which clients should not notice; then the leader’s disk stalls, and it transfers leadership',
     async (stage) => {
       const leader = await stage.leader();
       const [follower = leader] = stage.others(leader);
@@ -70,7 +70,7 @@ export const SCENARIOS: readonly Scenario[] = [
       await stage.suffer({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
     },
   ),
-  scenario('full-disk', 'The leader’s disk is full, then a follower’s; the others go on', async (stage) => {
+  scenario('full-disk', 'The leader’s disk is full, then a follower’s; the other servers continue', async (stage) => {
     const leader = await stage.leader();
     await stage.suffer({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
     const next = await stage.leader();
@@ -79,7 +79,7 @@ export const SCENARIOS: readonly Scenario[] = [
   }),
   scenario(
     'rolling-restart',
-    'Each server in turn hands its leadership over, is stopped and started again',
+    'Each server in turn transfers leadership, stops and restarts',
     async (stage) => {
       for (const node of stage.nodes) {
         if (stage.nodes.length > 1 && (await stage.leader()) === node) await stage.handOver();
@@ -87,10 +87,10 @@ export const SCENARIOS: readonly Scenario[] = [
       }
     },
   ),
-  scenario('random', 'Faults of all kinds by chance, up to three at a time', randomRound),
+  scenario('random', 'Random faults of all kinds, up to three at a time', randomRound),
   scenario(
     'smoke',
-    'One fault of each kind, one after the other, and a lock’s holder that sleeps past its lease',
+    'One fault of each kind in sequence, then a lock holder that is paused past its lease',
     smokeRound,
   ),
 ];
@@ -123,7 +123,7 @@ async function randomRound(stage: Stage): Promise<void> {
   await stage.calm(random.between(0, 1_000));
 }
 
-/** Every fault strikes the leader, where it does most harm. */
+/** Every fault targets the leader, where it has the most impact. */
 async function smokeRound(stage: Stage): Promise<void> {
   for (const kind of NETWORK) {
     const node = await stage.leader();

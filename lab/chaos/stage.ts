@@ -1,9 +1,7 @@
 /**
- * The tools of a scenario: it injects faults through the agents, waits until they are over, and waits until the
- * cluster has recovered.
+ * The API that scenarios use to inject faults through the agents, wait for them to end, and wait for recovery.
  *
- * Invariants: every fault of a scenario is cleared when the scenario ends, however it ends. Every wait ends when
- * the run is stopped.
+ * Invariants: all of a scenario's faults are cleared when it ends, for any reason. Stopping the run aborts every wait.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,9 +19,9 @@ import type { Agents } from './agents.ts';
 import type { Chronicle, FaultSpan } from './event-log.ts';
 import { pauseHolder } from './late-holder.ts';
 
-/** A node that does not answer for this long after its fault counts as lost. */
+/** The cluster must recover within this time after its faults end. */
 const BACK_MS_MAX = 60_000;
-/** A cluster that has just been founded needs some of this time. */
+/** Allows for the startup of a newly bootstrapped cluster. */
 const READY_MS_MAX = 20_000;
 const LOOK_EVERY_MS = 50;
 const ANSWER_MS_MAX = 20_000;
@@ -42,13 +40,13 @@ export interface StageOptions {
   readonly chronicle: Chronicle;
   readonly random: Prng;
   readonly durationMs: number;
-  /** The names of the run's locks, logs and keys begin with this. */
+  /** Prefix of the run's lock, log and key names. */
   readonly prefix: string;
   readonly say: Say;
   readonly signal: AbortSignal;
 }
 
-/** The cluster did not recover although all faults were over. */
+/** The cluster did not recover after all faults had ended. */
 export class Stalled extends Error {
   override readonly name = 'Stalled';
 }
@@ -58,19 +56,19 @@ type Timed = FaultRequest & { readonly node: string; readonly ttlSeconds: number
 interface Standing {
   readonly id: string;
   readonly node: string;
-  /** The fault ends by itself at this time at the latest, even if the run sees it later. */
+  /** The latest time at which the fault expires, even if the run notices later. */
   readonly endsMs: number;
   readonly span: FaultSpan;
 }
 
 export class Stage {
-  /** Broken promises that the scenario itself saw. The checker judges the history separately. */
+  /** Violations that the scenario observed directly. The history is checked separately. */
   readonly problems: string[] = [];
   readonly #options: StageOptions;
   readonly #endMs: number;
   readonly #injecting = new Set<Promise<unknown>>();
   #standing: readonly Standing[] = [];
-  /** The ids of faults that are over, until the cluster has recovered from them. */
+  /** The ids of ended faults from which the cluster has not yet recovered. */
   readonly #ended: string[] = [];
   #holders = 0;
 
@@ -106,7 +104,7 @@ export class Stage {
     return watcher.leader;
   }
 
-  /** Resolves when the fault is in force. */
+  /** Resolves when the fault is active. */
   inject(request: Timed): Promise<void> {
     const injected = this.#inject(request).finally(() => this.#injecting.delete(injected));
     this.#injecting.add(injected);
@@ -119,7 +117,7 @@ export class Stage {
     const fromMs = tally.now();
     const { id, hand, node, kind } = await agents.inject(request);
     const what = faultWords({ ...request, kind });
-    // Only now, because the agent may have refused the fault.
+    // Log only after the injection, because the agent may refuse the fault.
     say('fault', `${what}, for ${humanDuration(request.ttlSeconds * 1_000).replace('.0', '')}`, {
       fault: request,
     });
@@ -129,7 +127,7 @@ export class Stage {
     chronicle.faults.push(span);
   }
 
-  /** Resolves when none of the injected faults is in force any more. */
+  /** Resolves when all injected faults have ended. */
   async over(): Promise<void> {
     const { agents, signal, tally } = this.#options;
     await Promise.all(this.#standing.map((fault) => agents.over(fault, signal)));
@@ -139,7 +137,7 @@ export class Stage {
     this.#standing = [];
   }
 
-  /** Ends all faults that are in force or about to be. */
+  /** Clears all faults, including those still being injected. */
   async clear(): Promise<void> {
     const { agents, tally } = this.#options;
     await Promise.allSettled(this.#injecting);
@@ -150,8 +148,8 @@ export class Stage {
   }
 
   /**
-   * Waits until all nodes answer, one leads, and writes are acknowledged. Resolves to null, or to what is still
-   * missing after `withinMs`.
+   * Waits until all nodes respond, there is a leader, and a write is acknowledged. Resolves to null, or to the
+   * condition that is still unmet after `withinMs`.
    */
   async #healthy(withinMs: number): Promise<string | null> {
     const { watcher, signal, tally } = this.#options;
@@ -160,7 +158,7 @@ export class Stage {
     const missing = (): string | null => {
       if (watcher.leader === null) return 'there is no leader';
       const silent = watcher.awaited(sinceMs);
-      if (silent.length > 0) return `${silent.join(', ')} does not answer`;
+      if (silent.length > 0) return `${silent.join(', ')} not responding`;
       if (write === 'none') {
         write = 'awaited';
         void tally.nextWrite().then(() => {
@@ -179,7 +177,7 @@ export class Stage {
   /** Waits for a healthy cluster: the run shows the effect of its faults only if nothing was wrong before. */
   async begin(): Promise<void> {
     const missing = await this.#healthy(READY_MS_MAX);
-    if (missing !== null) throw new CommandError(`Cannot begin: ${missing}`, EXIT.unreachable);
+    if (missing !== null) throw new CommandError(`Cannot start the scenario: ${missing}`, EXIT.unreachable);
   }
 
   /** Resolves when the cluster is as healthy as before the faults. */
@@ -187,7 +185,7 @@ export class Stage {
     const { tally, chronicle, say } = this.#options;
     const missing = await this.#healthy(BACK_MS_MAX);
     if (missing !== null) {
-      throw new Stalled(`${humanDuration(BACK_MS_MAX)} after the faults were over, ${missing}`);
+      throw new Stalled(`${humanDuration(BACK_MS_MAX)} after the faults ended, ${missing}`);
     }
     const survived = chronicle.faults.filter(({ stillMs, toMs }) => stillMs === null && toMs !== null);
     if (survived.length === 0) return;
@@ -198,10 +196,10 @@ export class Stage {
       const what = survived.map((span) => span.what).join(', ');
       chronicle.standstill = { ms: Math.round(longest), faults: ended, what };
     }
-    say('over', `over; meanwhile ${stillWords(longest)}`);
+    say('over', `recovered; meanwhile ${stillWords(longest)}`);
   }
 
-  /** Injects one fault, waits until it is over, and waits until the cluster has recovered. */
+  /** Injects one fault, and waits until it has ended and the cluster has recovered. */
   async suffer(request: Timed): Promise<void> {
     await this.inject(request);
     await this.over();
@@ -213,7 +211,7 @@ export class Stage {
   }
 
   async handOver(): Promise<void> {
-    this.#options.say('transfer', `${this.#options.watcher.leader} hands the leadership over`);
+    this.#options.say('transfer', `${this.#options.watcher.leader} transfers leadership`);
     await this.#options.client.members.transferLeader();
   }
 
@@ -239,7 +237,7 @@ export class Stage {
     if (broken !== null) this.problems.push(broken);
   }
 
-  /** Records a fault of a client for the report. Call the returned function when the fault is over. */
+  /** Records a client-side fault for the report. Call the returned function when the fault ends. */
   #befallClient(what: string, hand: FaultSpan['hand']): () => void {
     const { tally, chronicle } = this.#options;
     const span: FaultSpan = { what, node: null, hand, fromMs: tally.now(), toMs: null, stillMs: null };
@@ -250,7 +248,7 @@ export class Stage {
     };
   }
 
-  /** Lets a client miss the answers to its append, so that it sends the request again. */
+  /** Drops the responses to a client's append, so that the client retransmits it. */
   async loseReplies(): Promise<void> {
     const { access, history, prefix, say, signal } = this.#options;
     let deaf = false;
@@ -266,8 +264,8 @@ export class Stage {
     try {
       for (let record = 1; record <= 3; record++) {
         deaf = true;
-        const over = this.#befallClient('a client hears nothing', 'client');
-        const data = `record ${record}, asked for again and again\n`;
+        const over = this.#befallClient('responses to a client dropped', 'client');
+        const data = `record ${record}, retransmitted\n`;
         const appended = recorded.append(log, data);
         // If the run is stopped meanwhile, nothing awaits this promise, and its rejection must not end the process.
         appended.catch(() => {});
@@ -276,7 +274,7 @@ export class Stage {
           over();
         });
         const { offset } = await appended;
-        say('retried', `${lost} answers to an append were lost; asked again, it stands at offset ${offset}`);
+        say('retried', `${lost} responses to an append were lost; after retries, the record is at offset ${offset}`);
         lost = 0;
       }
       await recorded.read(log, { from: 0, limit: 100 });

@@ -1,18 +1,18 @@
-/** Describes a finished run in plain words, for the terminal and for the report. */
+/** Summarizes a finished run, for the terminal and the report. */
 
 import { humanDuration } from '../../core/cli/index.ts';
 import type { Result } from './experiment.ts';
 
 /** What a linearizable history proves about the faults. */
 export const HARMLESS =
-  'nothing that was acknowledged got lost, was done twice or changed its place, and no lock had two holders';
+  'no acknowledged write was lost, duplicated or reordered, and no lock had two holders';
 
 export function meaning({ passed, verdict, problems }: Result): string {
   if (passed) return `Linearizable: ${HARMLESS}.`;
   if (verdict.verdict === 'unknown' && problems.length === 0) {
-    return 'The checker could not tell whether the answers fit together.';
+    return 'The checker could not determine whether the history is linearizable.';
   }
-  return 'A promise was broken.';
+  return 'A guarantee was violated.';
 }
 
 export function word({ passed, verdict, problems }: Result): 'PASSED' | 'FAILED' | 'UNKNOWN' {
@@ -29,11 +29,11 @@ export function operations({ tally, clients, tookMs }: Result): string {
   );
 }
 
-/** The fault during which writes stood still for longest, in words; null: there was no fault. */
+/** Describes the longest write stall and its fault, or returns null if there was no fault. */
 export function longestStill({ chronicle }: Result): string | null {
   const [longest] = [...chronicle.faults].sort((a, b) => (b.stillMs ?? 0) - (a.stillMs ?? 0));
   if (longest === undefined || longest.stillMs === null) return null;
-  return `Writes stood still for ${humanDuration(longest.stillMs)} at most (${longest.what}).`;
+  return `Writes stalled for ${humanDuration(longest.stillMs)} at most (${longest.what}).`;
 }
 
 export function summary(result: Result): string[] {

@@ -1,14 +1,14 @@
-/** The servers that the clients of the lab and of chaos talk to, and the key that they use. */
+/** Connection settings for the clients of the lab and of chaos. */
 
 import { type Client, type ConnectOptions, connect } from 'bramble';
 
 export interface Access {
   readonly servers: readonly string[];
-  /** Null: the clients have no key, and neither do the servers. */
+  /** Null if the cluster runs with --insecure. */
   readonly keyFile: string | null;
 }
 
-/** `loseArriving` and `name` as in connect(). The first simulates a network that loses answers. */
+/** `loseArriving` and `name` are options of connect(). The first simulates lost responses. */
 export function connectTo(
   { servers, keyFile }: Access,
   timeoutMs: number,

@@ -1,13 +1,13 @@
 /**
- * The history of a run: what each client asked and was told. It has one JSON object a line, with times in
- * nanoseconds of one monotonic clock. Our checker and outside checkers read the same lines.
+ * Records the history of a run: every client operation and its result, as JSON lines with nanosecond times from one
+ * monotonic clock. Our checker and external checkers read the same format.
  *
- * An operation's line is written when the operation ends. Until then it has none, though other clients may have
- * seen its effect. So each line says since when the oldest such operation has been under way. A program that reads
- * a part of a history can then tell up to which time that part is complete.
+ * An operation's line is written when it completes, although other clients may see its effect earlier. Each line
+ * therefore carries the start time of the oldest operation in flight, which tells a reader up to what time a prefix of
+ * the history is complete.
  *
- * Invariants: a client number has at most one operation under way. An operation whose outcome is unknown is never
- * completed, and its client number is not used again.
+ * Invariants: a client number has at most one operation in flight. An operation with an unknown outcome never
+ * completes, and its client number is not reused.
  */
 
 import { createReadStream, createWriteStream, renameSync, type WriteStream, writeFileSync } from 'node:fs';
@@ -18,11 +18,11 @@ import { HistoryRecorder, type LostLine, type OperationLine } from '../../sim/in
 export type Operation = OperationLine;
 
 export type HistoryLine = (Operation | LostLine) & {
-  /** When the oldest operation began that had no line when this one was written; absent if all had theirs. */
+  /** The start of the oldest operation that was in flight when this line was written, if any. */
   readonly underWaySinceNs?: string;
 };
 
-/** Empties a history's file. The old content stays in the file whose path is returned, until the next call. */
+/** Rotates a history file. Returns the path of the old content, which the next rotation overwrites. */
 export function setAside(historyFile: string): string {
   const before = join(dirname(historyFile), 'history-before.jsonl');
   renameSync(historyFile, before);
@@ -34,7 +34,7 @@ export class History extends HistoryRecorder {
   readonly path: string;
   readonly #stream: WriteStream;
   readonly #listener: (line: HistoryLine) => void;
-  /** Each with an unknown outcome, in the order of their invocations. */
+  /** Operations in flight, in order of invocation, each marked with an unknown outcome. */
   readonly #underWay = new Set<Operation>();
   #lines = 0;
   #sizeBytes = 0;
@@ -70,8 +70,8 @@ export class History extends HistoryRecorder {
   }
 
   /**
-   * Everything until now, for a check that runs while the clients go on. An operation under way may have had its
-   * effect, and other clients may have seen it. So it is included, with an unknown outcome.
+   * Streams the history so far, for a check that runs concurrently with the clients. Operations in flight are included
+   * with an unknown outcome, because other clients may have seen their effects.
    */
   async *soFar(): AsyncGenerator<Buffer | string> {
     const underWay = Array.from(this.#underWay, lineOf);
@@ -84,7 +84,7 @@ export class History extends HistoryRecorder {
     yield underWay.join('');
   }
 
-  /** Writes what is still under way as unknown, since it may happen or not. Its end is not written any more. */
+  /** Writes the operations still in flight with an unknown outcome. Their later results are discarded. */
   async close(): Promise<void> {
     for (const begun of this.#underWay) this.#end(begun, begun);
     await new Promise<void>((resolve) => this.#stream.end(resolve));
@@ -106,10 +106,7 @@ function lineOf(line: HistoryLine): string {
   return `${JSON.stringify(line)}\n`;
 }
 
-/**
- * The outcome of an operation. A comparison that did not match is an answer, not a refusal. So is the answer that a
- * key to delete was not there.
- */
+/** Classifies an operation. A failed comparison and the deletion of a missing key are results, not refusals. */
 export function outcomeOf({ op, definite, code }: Operation): 'ok' | 'refused' | 'unknown' {
   if (!definite) return 'unknown';
   const wasAbsent = op === 'delete' && code === 1;

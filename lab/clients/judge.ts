@@ -1,4 +1,4 @@
-/** The verdict on a run: checks its history, and compares the plain files of the servers. */
+/** Verifies a run: checks its history, and compares the servers' plain-file copies of the logs. */
 
 import { createReadStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HistoryReader, judge, type Verdict } from '../../sim/index.ts';
 
-/** The checker works for this long between two turns of the event loop, so that Ctrl-C has its turn. */
+/** The checker yields to the event loop this often, so that Ctrl-C is handled. */
 const TURN_MS = 50;
 /** A server must have written the plain files of what it has applied within this time. */
 const FILES_MS_MAX = 10_000;
@@ -27,8 +27,7 @@ export async function judgeHistory(path: string, timeoutMs: number): Promise<Ver
 }
 
 /**
- * Waits until the plain files of `logs` are the same on all servers. Returns a sentence about each that stays
- * different.
+ * Waits until the plain files of `logs` are identical on all servers. Returns a message for each that still differs.
  */
 export async function compareFiles(
   servers: readonly { readonly id: string; readonly dataDir: string }[],

@@ -1,6 +1,6 @@
 /**
- * A process of its own that gets a lock and is then stopped for longer than its lease, as when its machine is overloaded.
- * It wakes by itself, also if this program is killed meanwhile.
+ * A child process that acquires a lock and is then paused for longer than its lease, as on an overloaded machine. It
+ * resumes automatically, even if this program is killed.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -13,16 +13,16 @@ import type { Access } from './access.ts';
 const PAUSE_MS = 2_600;
 
 export interface StoppedHolderOptions {
-  /** The program's own file; null in a single binary. */
+  /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
   readonly access: Access;
   readonly lock: string;
-  /** What people see as the lock's holder. */
+  /** The holder's client name. */
   readonly name: string;
 }
 
 export class StoppedHolder {
-  /** Resolves to its token when it has the lock; rejects if it does not get it. */
+  /** Resolves to the fencing token once the lock is acquired, and rejects if the acquire fails. */
   readonly token: Promise<number>;
   /** Resolves to its exit code. */
   readonly exited: Promise<number | null>;
@@ -36,13 +36,13 @@ export class StoppedHolder {
     this.token = new Promise((resolve, reject) => {
       readLines(holder.stdout, (line) => resolve((JSON.parse(line) as { token: number }).token));
       holder.on('error', reject);
-      holder.on('exit', (code) => reject(new Error(`bramble lock ended with ${code}`)));
+      holder.on('exit', (code) => reject(new Error(`bramble lock exited with ${code}`)));
     });
-    // The caller may end it before it asks for the token.
+    // The caller may kill the process without ever awaiting the token.
     this.token.catch(() => {});
   }
 
-  /** Stops it now. `awake` resolves when it runs again. */
+  /** Pauses the process. `awake` resolves when it has resumed. */
   stop(): { readonly awake: Promise<unknown> } {
     const pid = this.#process.pid as number;
     const script = `sleep ${PAUSE_MS / 1_000}; kill -CONT ${pid}`;

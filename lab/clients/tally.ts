@@ -1,4 +1,4 @@
-/** Sums up the clients' operations: counts, how long each took, and how long writes stood still after a fault. */
+/** Statistics of the clients' operations: counts, latencies and write stalls. */
 
 import { type HistoryLine, type Operation, outcomeOf } from './history.ts';
 
@@ -34,13 +34,13 @@ export class Tally {
     return Number(ns) / 1e6 - this.#startMs;
   }
 
-  /** Takes every line of the history. */
+  /** Call this with every line of the history. */
   add(line: HistoryLine): void {
     if (line.op === 'lost') return;
     const outcome = outcomeOf(line);
     this.counts[outcome]++;
     const atMs = this.at(line.invokeNs);
-    // An acquire takes as long as other clients hold the lock, which says nothing about the service's speed.
+    // An acquire's latency depends on other lock holders, so it does not measure the service.
     if (line.op === 'acquire') return;
     const endMs = line.completeNs === null ? this.now() : this.at(line.completeNs);
     this.samples.push({ atMs, tookMs: endMs - atMs, outcome });

@@ -1,11 +1,11 @@
-/** Says which server leads, and which servers stop and begin to answer. Asks each of them a few times a second. */
+/** Polls every server several times per second, and reports leader changes, outages and recoveries. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServerStatus } from 'bramble';
 import { type Access, connectTo } from './access.ts';
 
 const ASK_EVERY_MS = 150;
-/** A server that has not answered for this long counts as silent. */
+/** A server that takes longer to respond counts as unresponsive. */
 const ANSWER_MS_MAX = 1_000;
 
 export type Say = (event: string, text: string, fields?: Readonly<Record<string, unknown>>) => void;
@@ -13,14 +13,14 @@ export type Say = (event: string, text: string, fields?: Readonly<Record<string,
 interface View {
   readonly id: string;
   readonly status: ServerStatus | null;
-  /** When the server was asked, on the clock of `performance`. */
+  /** When the request was sent, on the `performance` clock. */
   readonly askedMs: number;
 }
 
-/** The latest answers of the servers, and the news in them. */
+/** Tracks the servers' latest status and reports changes. */
 export class Watcher {
   readonly #say: Say;
-  /** By address. A status of null means that the server is silent. */
+  /** By address. The status of an unresponsive server is null. */
   readonly #views = new Map<string, View>();
   readonly #lost = new Set<string>();
   #leader: string | null = null;
@@ -36,8 +36,7 @@ export class Watcher {
   }
 
   /**
-   * The servers that have not yet answered a request sent after `sinceMs`, or whose answer did not name the present
-   * leader.
+   * Returns the servers that have not yet confirmed the current leader in response to a request sent after `sinceMs`.
    */
   awaited(sinceMs: number): string[] {
     return [...this.#views.values()].flatMap(({ id, status, askedMs }) => {
@@ -46,14 +45,14 @@ export class Watcher {
     });
   }
 
-  /** Takes in the answer to a request that was sent at `askedMs`. `status` is null if the answer did not come in time. */
+  /** Records the response to a request sent at `sentAtMs`. `status` is null after a timeout. */
   see(address: string, status: ServerStatus | null, askedMs: number): void {
     const before = this.#views.get(address);
     const id = status?.node ?? before?.id ?? address;
     this.#views.set(address, { id, status, askedMs });
     if (status === null && before?.status != null) {
       this.#lost.add(address);
-      this.#say('node-lost', `${id} is silent`, { node: id });
+      this.#say('node-lost', `${id} is unresponsive`, { node: id });
     }
     if (status !== null && this.#lost.delete(address)) {
       this.#say('node-back', `${id} is back`, { node: id });
@@ -66,9 +65,9 @@ export class Watcher {
     const term = Math.max(this.#term, ...heard.map((status) => status.term));
     const leader = heard.find((status) => status.term === term && status.leader !== null)?.leader ?? null;
     if (leader !== null && (leader !== this.#leader || term !== this.#term)) {
-      this.#say('leader', `${leader} leads, term ${term}`, { node: leader, term });
+      this.#say('leader', `${leader} is leader, term ${term}`, { node: leader, term });
     } else if (leader === null && this.#leader !== null) {
-      this.#say('no-leader', `no leader (${this.#leader} led)`, { last: this.#leader });
+      this.#say('no-leader', `no leader (was ${this.#leader})`, { last: this.#leader });
     }
     this.#leader = leader;
     this.#term = term;

@@ -1,6 +1,6 @@
 /**
- * Real clients that do the simulator's ordinary work, and write what they asked and were told into the history. The
- * clients go on through every fault. After an unknown outcome, a client goes on under a new client number.
+ * Runs the simulator's workload on real clients and records their operations in the history. The clients continue
+ * through every fault. After an unknown outcome, a client continues under a new client number.
  */
 
 import { randomInt } from 'node:crypto';
@@ -16,19 +16,19 @@ export interface WorkloadOptions {
   readonly names: Names;
   /** How many clients work at once. */
   readonly clients: number;
-  /** What the clients are called, such as `lab client`; each has its number behind it. */
+  /** Prefix of the client names, such as `lab client`. Each client's number is appended. */
   readonly title: string;
-  /** The pause between two rounds of a client: a random time in this range, so that the machine stays usable. */
+  /** The range of the random pause between a client's operations, which keeps the machine responsive. */
   readonly pauseMs: readonly [number, number];
-  /** Ends the work. */
+  /** Stops the clients. */
   readonly signal: AbortSignal;
 }
 
-/** Longer than any fault that heals, so that a client seldom has to give up with an unknown outcome. */
+/** Longer than any injected fault, so that few operations end with an unknown outcome. */
 const ANSWER_MS_MAX = 20_000;
 const MIX: Mix = { locks: 6, appends: 0, keys: 3, reads: 1 };
 
-/** Makes the logs that are missing. */
+/** Creates the logs that do not exist yet. */
 export async function makeLogs(access: Access, { locks }: Names, timeoutMs = ANSWER_MS_MAX): Promise<void> {
   await using client = await connectTo(access, timeoutMs);
   const present = new Set((await client.logs.list()).map((log) => log.name));
@@ -81,7 +81,7 @@ export class Workload {
   }
 }
 
-/** Reads everything that the clients wrote, so that the history shows what is there at the end. */
+/** Reads all logs and keys, so that the history includes the final state. */
 export async function readAll(client: Client, history: History, names: Names): Promise<void> {
   const reader = new RecordedClient(client, history);
   const limit = 500;

@@ -1,9 +1,9 @@
 /**
- * The lab's own verdict on the faults that people cause, here or by hand. When the faults are over, the checker
- * judges everything that the clients were told so far. It runs in a process of its own, while the clients go on.
+ * Checks the lab's history after each fault, whether it was injected or caused manually. The checker runs in a child
+ * process while the clients continue.
  *
- * Invariants: the lab reports a broken promise only if a second check, of a longer history, finds it too. It never
- * takes that report back.
+ * Invariants: a violation is reported only if a second check, of a longer history, confirms it. Once reported, it is
+ * never retracted.
  */
 
 import { setPriority } from 'node:os';
@@ -16,9 +16,9 @@ import { HARMLESS } from '../chaos/summary.ts';
 import type { History } from '../clients/history.ts';
 import { withoutOwnSettings } from '../local/child.ts';
 
-/** Time after the last fault. By then the clients have the answers to what they asked during the fault. */
+/** Delay between the last fault and the check, which lets requests sent during the fault complete. */
 const SETTLED_MS = 2_000;
-/** The checker runs at this lower priority, because the clients' work comes first. */
+/** The checker runs at a lower priority than the clients. */
 const NICE = 10;
 
 export interface Judgement {
@@ -42,8 +42,7 @@ export async function judgeSoFar(
     detached: true,
     signal,
   });
-  // A check that was stopped has no verdict. If it died for another reason, its verdict is unknown, so that it does
-  // not pass for a good one.
+  // An aborted check has no verdict. A check that crashed has the verdict `unknown`, so it cannot pass as a success.
   const nothing = (): Judgement | null =>
     signal.aborted ? null : { verdict: 'unknown', operations: history.lines, why: [] };
   child.on('error', () => {});
@@ -66,10 +65,7 @@ export class Audit {
   #isOwed = false;
   #disturbedAtMs = Number.NEGATIVE_INFINITY;
   #seenAtMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The leader and the silent servers at the last look; null until all servers answer and one leads for the first
-   * time.
-   */
+  /** The leader and the unresponsive servers at the last observation. Null until the cluster is first healthy. */
   #seen: string | null = null;
   #judging: Promise<void> | null = null;
   #last: Judgement | null = null;
@@ -79,10 +75,7 @@ export class Audit {
     this.#say = say;
   }
 
-  /**
-   * What the history is still needed for: a verdict that is to come, one that is being reached, or a failure to
-   * show.
-   */
+  /** Whether the history is still needed: a check is due (`owed`) or running (`judging`), or it found a violation. */
   get standing(): 'settled' | 'owed' | 'judging' | 'failed' {
     if (this.#judging !== null) return 'judging';
     if (this.#last?.verdict === 'not-linearizable') return 'failed';
@@ -90,9 +83,8 @@ export class Audit {
   }
 
   /**
-   * Takes in the present state of the cluster. A person may also kill a server by hand. So another leader, or a
-   * server that falls silent or comes back, counts as a fault. `isElsewhere`: a scenario runs, which has a verdict
-   * of its own.
+   * Records the current state of the cluster. A user may kill a server manually, so a leader change, an outage or a
+   * recovery also counts as a fault. `isScenarioRunning` postpones the check while a chaos scenario runs.
    */
   see(
     { faults, leader, nodes }: Pick<ClusterView, 'faults' | 'leader' | 'nodes'>,
@@ -101,7 +93,7 @@ export class Audit {
   ): void {
     const silent = nodes.filter(({ role }) => role === 'unknown').map(({ id }) => id);
     const seen = [leader, ...silent].join(' ');
-    // The checker itself may hold up a weak machine. If that counted as a fault, the checks would never end.
+    // The checker itself can stall a slow machine. Counting that as a fault would trigger checks forever.
     const isChanged = this.#seen !== null && seen !== this.#seen && this.#judging === null;
     const isHurt = faults.length > 0 || isChanged;
     if ((leader !== null && silent.length === 0) || this.#seen !== null) this.#seen = seen;
@@ -113,21 +105,21 @@ export class Audit {
     this.#seenAtMs = nowMs;
   }
 
-  /** Something else than the cluster suffered, such as a client. */
+  /** Records a fault outside the cluster, such as a paused client. */
   disturbed(nowMs: number): void {
     this.#isOwed = true;
     if (this.#last?.verdict !== 'not-linearizable') this.#last = null;
     this.#disturbedAtMs = nowMs;
   }
 
-  /** Checks the history if that is due; resolves when the check is done. */
+  /** Runs a check if one is due, and resolves when it is done. */
   async turn(): Promise<void> {
-    // A fault is over only if the lab saw it end: the agent may be away, or the machine was asleep.
+    // A fault counts as ended only once that was observed: the agent may be down, or the machine suspended.
     const isDue = this.#isOwed && this.#seenAtMs - this.#disturbedAtMs >= SETTLED_MS;
     if (isDue && this.#judging === null) await this.#check();
   }
 
-  /** Reaches the verdict that is still to come, although the fault may last. The clients have ended. */
+  /** Runs any outstanding check, even during a fault. Call this after the clients have stopped. */
   async finish(): Promise<void> {
     await this.#judging;
     if (this.#isOwed) await this.#check();
@@ -146,12 +138,12 @@ export class Audit {
     const first = await this.#judge();
     const judgement = first?.verdict === 'not-linearizable' ? await this.#judge() : first;
     if (judgement === null) return;
-    // If a fault began meanwhile, its own verdict is still to come.
+    // If another fault started in the meantime, this result is already outdated.
     if (!this.#isOwed || judgement.verdict === 'not-linearizable') this.#last = judgement;
     this.#say(judgement, wordsOf(judgement));
   }
 
-  /** What the console shows beside the clients' counts. `work`: what the clients do. */
+  /** Returns the status for the console. `work` describes the workload. */
   report(work: string): Pick<ScenarioView, 'state' | 'text' | 'violations'> {
     if (this.#last !== null) {
       const states = { linearizable: 'passed', 'not-linearizable': 'failed', unknown: 'unknown' } as const;
@@ -161,10 +153,10 @@ export class Audit {
     }
     const next =
       this.#judging !== null
-        ? 'what they were told is being checked'
+        ? 'checking the history'
         : this.#isOwed
-          ? 'what they are told will be checked when the fault is over'
-          : 'after each fault, what they were told is checked';
+          ? 'the history will be checked when the fault ends'
+          : 'the history is checked after each fault';
     return { state: 'running', text: `${work}; ${next}`, violations: 0 };
   }
 }
@@ -174,8 +166,8 @@ function wordsOf({ verdict, operations, why }: Judgement): string {
     case 'linearizable':
       return `${HARMLESS} (${operations} operations checked)`;
     case 'not-linearizable':
-      return `a promise was broken, the answers are not linearizable: ${why.join(' ')}`;
+      return `a guarantee was violated, the history is not linearizable: ${why.join(' ')}`;
     case 'unknown':
-      return `the checker could not tell whether ${operations} answers fit together`;
+      return `the checker could not determine whether ${operations} operations are linearizable`;
   }
 }

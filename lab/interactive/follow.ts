@@ -1,11 +1,11 @@
-/** Follows an agent's events for as long as the lab runs: what happens in the cluster, and its present state. */
+/** Subscribes to an agent's event stream (cluster views and timeline events) while the lab runs. */
 
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterView, Happening } from '../../agent/api.ts';
 
-/** Time until the lab asks again after the connection to the agent has ended. */
+/** Delay before reconnecting to the agent. */
 const AGAIN_MS = 500;
 
 export interface FollowOptions {
@@ -16,7 +16,7 @@ export interface FollowOptions {
   readonly onView: (view: ClusterView) => void;
 }
 
-/** Resolves when the signal aborts. If the agent was away, it later sends what was missed, as far as it has kept it. */
+/** Resolves when the signal aborts. After a reconnect, the agent replays the missed events that it still has. */
 export async function follow({ url, signal, onHappening, onView }: FollowOptions): Promise<void> {
   let last = 0;
   while (!signal.aborted) {
@@ -34,8 +34,7 @@ export async function follow({ url, signal, onHappening, onView }: FollowOptions
         onHappening(data as Happening);
       }
     } catch (error) {
-      // An agent that was killed or started again comes back. An error that is not about the connection is a bug
-      // here.
+      // Connection errors are expected while an agent restarts. A parse error is a bug.
       if (error instanceof SyntaxError) throw error;
     }
     await sleep(AGAIN_MS, undefined, { signal }).catch(() => {});

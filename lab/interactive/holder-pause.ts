@@ -1,6 +1,6 @@
 /**
- * Pauses a client of the lab while it holds a lock, when a person asks for that in the console. The clients that wait get
- * the lock when its lease is over. Then the paused one wakes and writes under its old token, which must be refused.
+ * Pauses a lab client while it holds a lock, on request from the console. A waiting client acquires the lock when the
+ * lease expires. The paused client then resumes and writes with its stale fencing token, which must be refused.
  */
 
 import { BrambleError } from 'bramble';
@@ -16,7 +16,7 @@ export interface HolderPauseOptions {
   readonly access: Access;
   readonly name: string;
   readonly signal: AbortSignal;
-  /** Called when the holder stands still, and when it is awake again. */
+  /** Called when the holder is paused, and again when it resumes. */
   readonly onChange: () => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -31,7 +31,7 @@ export interface PauseRequest {
 export class HolderPause {
   readonly #options: HolderPauseOptions;
   #underWay: Promise<void> | null = null;
-  /** The holder that stands still now, or null. */
+  /** The currently paused holder, or null. */
   paused: PausedHolderView | null = null;
 
   constructor(options: HolderPauseOptions) {
@@ -47,7 +47,7 @@ export class HolderPause {
     await this.#underWay;
   }
 
-  /** Begins a pause, unless one is under way. */
+  /** Starts a pause, unless one is in progress. */
   begin(request: PauseRequest): void {
     this.#underWay ??= this.#pause(request)
       .catch((error: Error) => {
@@ -65,7 +65,7 @@ export class HolderPause {
     signal.addEventListener('abort', end, { once: true });
     const client = history.newClient();
     try {
-      // The holder does not release its lock. The checker knows that a lease may end silently.
+      // The holder never releases its lock. The checker allows for a lease to expire without a recorded operation.
       const token = await history.record(
         { client, op: 'acquire', key: lock, arg: { shared: false, owner: `${client}.1`, depth: 1 } },
         () => holder.token,
@@ -86,7 +86,7 @@ export class HolderPause {
   }
 }
 
-/** Writes as a program does that does not look at its clock. The servers refuse it, and so the log has no trace of it. */
+/** Appends with the stale token, like a program that ignores its lease. The servers must refuse the write. */
 async function writeLate(
   access: Access,
   history: History,

@@ -1,6 +1,5 @@
 /**
- * `bramble lab`: runs a cluster on this machine, with clients at work, until it is told to stop. With --smoke it
- * runs a test of the cluster instead.
+ * `bramble lab`: runs a local cluster and a workload until it is stopped. With --smoke it runs a smoke test instead.
  */
 
 import { dirname } from 'node:path';
@@ -20,7 +19,7 @@ export async function runLab(context: Context): Promise<number> {
   const smoke = settings.switch('smoke');
   const workload = !settings.switch('no-workload');
   if (smoke && !workload) {
-    throw wrongUsage('bramble lab: --smoke checks the workload; give it without --no-workload');
+    throw wrongUsage('bramble lab: --smoke needs the workload, so it cannot be combined with --no-workload');
   }
   const dir = settings.text('dir');
   const stop = new Stop();
@@ -50,7 +49,7 @@ export async function runLab(context: Context): Promise<number> {
     );
     if (stop.failure !== null) throw new CommandError(`The lab ended: ${stop.failure}`, EXIT.no);
     const code = exit ?? (smoke ? stop.exit : EXIT.fine);
-    // If the checker could not tell, the test has not passed.
+    // An inconclusive check fails the test.
     return code === EXIT.unknown ? EXIT.no : code;
   } finally {
     stop.release();
@@ -77,14 +76,14 @@ function introduction(
     '',
     '  Ctrl-C stops everything. To talk to the cluster, or to break it, from another terminal:',
     '',
-    // A terminal begins in the home folder, and may have no program of that name.
+    // A new terminal starts in the home directory, and may not have `bramble` on its PATH.
     `    bramble() { ${[process.execPath, ...(entry === null ? [] : [entry])].map(shellWord).join(' ')} "$@"; }`,
     `    export BRAMBLE_SERVERS=${cluster.addresses.join(',')} BRAMBLE_KEY_FILE=${shellWord(cluster.keyFile)}`,
     `    export BRAMBLE_AGENTS=${agents.join(',')} BRAMBLE_AGENT_TOKEN_FILE=${shellWord(cluster.tokenFile)}`,
     '    bramble status; bramble chaos leader-killed',
     '',
     ...(workload
-      ? ['  All names are yours but those that begin with lab-: the lab checks its own clients by them.', '']
+      ? ['  Names that begin with lab- are reserved for the lab’s own clients; all others are free to use.', '']
       : []),
   ];
 }

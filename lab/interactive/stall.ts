@@ -1,8 +1,8 @@
 /**
- * Measures how long the clients' writes stood still around the last faults: the longest time between two
- * acknowledgements. Faults that overlap count as one, since the history does not show which of them held a write up.
+ * Measures the write stall of the latest faults: the longest gap between two acknowledged writes. Overlapping faults
+ * count as one, because the history does not show which of them delayed a write.
  *
- * This is the measure of the scenarios (clients/tally.ts), taken while the lab runs, which keeps no list of its writes.
+ * This is the measure of clients/tally.ts, computed incrementally because the lab keeps no list of its writes.
  */
 
 import type { FaultView, StandstillView } from '../../agent/api.ts';
@@ -11,17 +11,17 @@ import { folded } from '../../agent/faults/plan/sides.ts';
 
 export class Standstill {
   #isHurt = false;
-  /** Whether a fault is in force, or no write was acknowledged since it ended. */
+  /** True from the start of a fault until the first acknowledged write after its end. */
   #isOpen = false;
-  /** The faults since it is open, in words, by id. */
+  /** Descriptions of the faults in the current measurement, by id. */
   readonly #faults = new Map<string, string>();
   #wroteAtMs: number | null = null;
-  /** Null: there was no fault yet, or no write was acknowledged since the last one began. */
+  /** Null before the first fault, and until a write is acknowledged after the latest fault started. */
   longestMs: number | null = null;
-  /** What came of the last faults that are over; null: none is. */
+  /** The last completed measurement, if any. */
   last: StandstillView | null = null;
 
-  /** Takes in the faults that are in force now. */
+  /** Records the currently active faults. */
   see(faults: readonly FaultView[]): void {
     this.#isHurt = faults.length > 0;
     if (this.#isHurt && !this.#isOpen) {
@@ -32,7 +32,7 @@ export class Standstill {
     for (const fault of folded(faults)) this.#faults.set(fault.id, faultWords(fault));
   }
 
-  /** Takes in that a write was acknowledged at this time of a monotonic clock. */
+  /** Records an acknowledged write at `atMs` on a monotonic clock. */
   wrote(atMs: number): void {
     if (this.#isOpen && this.#wroteAtMs !== null) {
       this.longestMs = Math.max(this.longestMs ?? 0, atMs - this.#wroteAtMs);

@@ -1,7 +1,4 @@
-/**
- * A lab that runs until it is told to stop: its clients work, and it prints a line for everything that happens in
- * the cluster.
- */
+/** Runs an interactive lab until it is stopped: drives the workload and prints a line for each cluster event. */
 
 import { join } from 'node:path';
 import type { ClusterView, ScenarioView } from '../../agent/api.ts';
@@ -16,7 +13,7 @@ import { follow } from './follow.ts';
 import { Standstill } from './stall.ts';
 import { type Board, work } from './work.ts';
 
-/** The console shows the verdict of a scenario for this long before it shows the lab's own work again. */
+/** How long the console shows a scenario's verdict before it returns to the lab's own workload. */
 const VERDICT_MS = 60_000;
 const NAME = 'lab';
 
@@ -53,16 +50,16 @@ async function startMonitoring({ cluster, directory, printer }: Lab): Promise<()
   return () => monitoring.stop();
 }
 
-/** Prints what the agents see, and reports the lab's work to them while no other scenario runs. */
+/** Prints the agents' events, and reports the lab's workload to them while no other scenario runs. */
 class Stage implements Board {
   readonly #lab: Lab;
   readonly #agents: Agents;
   #shown: ScenarioView | null = null;
   #shownSince = 0;
   readonly #standstill = new Standstill();
-  /** The last message about which server leads. */
+  /** The last leadership message that was printed. */
   #leadership: string | null = null;
-  /** Checks what the lab's own clients were told; null: no clients are at work. */
+  /** Checks the history of the lab's clients. Null without a workload. */
   audit: Audit | null = null;
 
   constructor(lab: Lab) {
@@ -90,21 +87,18 @@ class Stage implements Board {
     const isElsewhere = scenario !== null && scenario.name !== NAME && !isOver(scenario);
     this.audit?.see(view, isElsewhere, performance.now());
     this.#standstill.see(view.faults);
-    // An agent does not report a leader that it found at its first look. For a person, that leader is news.
+    // An agent sends no event for a leader that it finds on its first poll, but the user should still see it.
     if (leader !== null && this.#leadership === null)
-      this.#sayLeadership(`${leader} leads, term ${term}`, leader);
+      this.#sayLeadership(`${leader} is leader, term ${term}`, leader);
     if (scenario?.name !== this.#shown?.name || scenario?.state !== this.#shown?.state) {
       this.#shownSince = performance.now();
     }
-    // A verdict says nothing about a fault that begins later, so the lab's own work may replace it at once.
+    // A verdict does not cover a later fault, so the lab's own status may replace it immediately.
     if (view.faults.length > 0) this.#shownSince = Number.NEGATIVE_INFINITY;
     this.#shown = scenario;
   }
 
-  /**
-   * Prints each leader once. An agent that has just learned of a leader reports it, and then also shows it in its
-   * view.
-   */
+  /** Prints each leader once, although it appears both as an event and in the view. */
   #sayLeadership(text: string, node: string | null): void {
     if (text === this.#leadership) return;
     this.#leadership = text;

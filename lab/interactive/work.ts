@@ -1,12 +1,11 @@
 /**
- * The lab's own clients, which work for as long as the lab runs, and the verdicts on what they were told.
+ * The lab's continuous workload and the checks of its history.
  *
- * Each verdict covers the whole history, so a longer history takes longer to check. Now and then the clients
- * therefore begin a new history, with names that were never used before. If an operation on the old names is late,
- * it has no effect on the new ones.
+ * Each check covers the whole history, so its cost grows over time. The clients therefore rotate to a new history
+ * periodically, with fresh lock, log and key names, which a delayed operation on the old names cannot affect.
  *
- * Invariants: `historyFile` is the history that the clients write now. The one before stands beside it, and older
- * ones are gone. A history that shows a broken promise stays.
+ * Invariants: `historyFile` is the current history. The previous one is kept beside it, and older ones are deleted. A
+ * history with a violation is never rotated.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,35 +20,32 @@ import { Audit, judgeSoFar } from './audit.ts';
 import { HolderPause } from './holder-pause.ts';
 
 const CLIENTS = 6;
-/** The pause between two rounds of a client. It is long, because a lab may run for days beside other work. */
+/** The pause between a client's operations. It is long, because a lab may run in the background for days. */
 const PAUSE_MS = [50, 250] as const;
 const TITLE = 'lab client';
 const WHAT = `${CLIENTS} clients lock, append, read and change keys`;
 /**
- * The clients leave a history with this many lines if no verdict on it is to come. It is the work of twenty
- * minutes, and the checker judges it in a few seconds.
+ * The history is rotated at this size if no check is outstanding. That is about 20 minutes of work, which takes a few
+ * seconds to check.
  */
 const LINES_ENOUGH = 100_000;
-/** While faults never end, no verdict comes. With this many lines, the clients leave the history without one. */
+/** Continuous faults postpone the check indefinitely. At this size, the history is rotated unchecked. */
 const LINES_MAX = 1_000_000;
-/** The names of all locks, logs and keys of the lab's own clients begin with this. */
+/** Prefix of all lock, log and key names of the lab's clients. */
 const PREFIX = 'lab-';
-/** How often the lab tells the agents, and so the console, how the work goes. */
+/** How often the lab reports the workload's status to the agents, and thus to the console. */
 const REPORT_MS = 1_000;
-/** How often the lab prints how the work goes. */
+/** How often the lab prints the throughput. */
 const TELL_MS = 10_000;
-/** The clients have this long to finish what they have begun. */
+/** How long the clients may take to finish their operations in flight. */
 const GOODBYE_MS_MAX = 5_000;
-/**
- * The limit for each request that prepares a new history. The clients work on meanwhile, but the lab reports
- * nothing.
- */
+/** Timeout of each request that prepares a new history. The clients continue meanwhile, but status reports pause. */
 const PREPARE_MS_MAX = 3_000;
 
-/** Where the work is shown. */
+/** Receives the workload's status. */
 export interface Board {
   audit: Audit | null;
-  /** Call this when a write of the clients was acknowledged. */
+  /** Called for each acknowledged write. */
   wrote(): void;
   /** Resolves to the lock whose holder is to be paused, or to null. */
   report(work: Omit<ScenarioView, 'name' | 'recoveredAfterMs' | 'standstill'>): Promise<string | null>;
@@ -61,14 +57,14 @@ export interface WorkOptions {
   };
   readonly board: Board;
   readonly stop: AbortSignal;
-  /** Ends the last check, too, which may follow `stop`. */
+  /** Aborts the final check, which may still run after `stop`. */
   readonly hurry?: AbortSignal;
   readonly linesEnough?: number;
 }
 
 /**
- * Names for the lab's own clients alone. What a person writes in the lab is not in the history. If a client found
- * it under one of its own names, it would look like a broken promise.
+ * Names reserved for the lab's clients. A user's own writes are not in the history, so under these names they would
+ * look like violations.
  */
 function namesOf(history: number): Names {
   const name = (what: string): string => `${PREFIX}${history}-${what}`;
@@ -81,7 +77,7 @@ function namesOf(history: number): Names {
   };
 }
 
-/** Resolves when the work was stopped and the clients have ended. */
+/** Resolves when the workload has been stopped and its clients have finished. */
 export async function work(options: WorkOptions): Promise<void> {
   await new Work(options).run();
 }
@@ -92,7 +88,7 @@ class Work {
   readonly #audit: Audit;
   readonly #holderPause: HolderPause;
   #history: History;
-  /** The number of the present history, from 1. */
+  /** The number of the current history, starting at 1. */
   #number = 1;
   #told = { operations: 0, atMs: performance.now() };
 
@@ -136,11 +132,11 @@ class Work {
     await this.#lastWord();
   }
 
-  /** If the lab was stopped during a fault or before its verdict, that verdict comes now. */
+  /** Runs the outstanding check if the lab was stopped during a fault or before its verdict. */
   async #lastWord(): Promise<void> {
     const { lab, stop, hurry = stop } = this.#options;
     if (hurry.aborted || !['owed', 'judging'].includes(this.#audit.standing)) return;
-    lab.printer.say('checking', 'checking what the clients were told; Ctrl-C again ends the lab without it');
+    lab.printer.say('checking', 'checking the history; press Ctrl-C again to skip the check');
     await this.#audit.finish();
   }
 
@@ -151,7 +147,7 @@ class Work {
     });
   }
 
-  /** Waits until the logs of the new history exist. A person may already have broken the cluster by then. */
+  /** Retries until the logs of the new history exist. A user may already have injected a fault. */
   async #untilReady(): Promise<void> {
     const { lab, stop } = this.#options;
     for (let tries = 1; !stop.aborted; tries++) {
@@ -163,8 +159,8 @@ class Work {
   }
 
   /**
-   * Makes the logs of a history, and deletes what an earlier lab or the history before the last has left. Resolves
-   * to null, or to the error that prevented it.
+   * Creates the logs of a history, and deletes those of an earlier lab or of the history before the previous one.
+   * Resolves to the error, or to null on success.
    */
   async #prepare(number: number): Promise<BrambleError | null> {
     const { access } = this.#options.lab;
@@ -179,7 +175,7 @@ class Work {
     }
   }
 
-  /** Lets the clients work until they are to leave their history, or the lab ends. */
+  /** Runs the clients until the history is due for rotation or the lab stops. */
   async #fill(): Promise<void> {
     const { lab, stop } = this.#options;
     const over = new AbortController();
@@ -201,11 +197,11 @@ class Work {
       this.#tell();
       if (!this.#isEnough() || this.#holderPause.isUnderWay) continue;
       if (this.#history.lines >= LINES_MAX) break;
-      // If the cluster fails while the next logs are made, the clients continue with this history.
+      // If the cluster fails while the next logs are created, the clients continue with this history.
       if ((await this.#prepare(this.#number + 1)) === null && this.#isEnough()) break;
     }
     over.abort();
-    // The clients may wait for an answer that never comes.
+    // The clients may be waiting for a response that never arrives.
     const given = new AbortController();
     await Promise.race([workload.ended(), pause(GOODBYE_MS_MAX, given.signal)]);
     given.abort();
@@ -213,14 +209,14 @@ class Work {
     await this.#history.close();
   }
 
-  /** Reports how the work goes, and pauses a holder if a person has asked for that. */
+  /** Reports the workload's status, and pauses a holder if a user has requested it. */
   async #report(): Promise<void> {
     const { locks } = namesOf(this.#number);
     const { paused, isUnderWay } = this.#holderPause;
     const lock = await this.#options.board.report({
       ...this.#audit.report(WHAT),
       operations: { ...this.#counts },
-      // One at a time: the others must be there to take the lock.
+      // Pause one holder at a time, so that other clients can take over the lock.
       pausable: isUnderWay ? [] : Object.keys(locks),
       ...(paused === null ? {} : { paused }),
     });
@@ -241,9 +237,9 @@ class Work {
     const before = setAside(historyFile);
     this.#history = this.#begin();
     this.#number++;
-    // A fault that is not over will get its verdict on the new history alone.
+    // A fault that is still active will be checked against the new history only.
     const doubt = this.#audit.standing === 'owed' ? ', not checked since the last fault began' : '';
-    const text = `the clients begin a new history, so that it is quickly checked; the one before is ${before}${doubt}`;
+    const text = `started a new history to keep checks fast; the previous one is ${before}${doubt}`;
     printer.say('history', text, { before });
   }
 
@@ -256,14 +252,14 @@ class Work {
     const perSecond = Math.round(((operations - this.#told.operations) / tookMs) * 1_000);
     this.#told = { operations, atMs: nowMs };
     const doubts = unknown === 0 ? '' : `, ${unknown} with unknown outcome`;
-    const text = `${perSecond} operations a second; ${operations} so far, ${refused} refused${doubts}`;
+    const text = `${perSecond} operations per second; ${operations} so far, ${refused} refused${doubts}`;
     this.#options.lab.printer.say('rate', text, { operations, refused, unknown, perSecond });
   }
 
-  /** The history that shows a broken promise is full. The clients have stopped, and the verdict stays visible. */
+  /** Keeps the verdict visible after a history with a violation has filled up and the clients have stopped. */
   async #rest(): Promise<void> {
     const { lab, stop, board } = this.#options;
-    lab.printer.say('workload', 'the history is full: the clients have stopped, the cluster goes on');
+    lab.printer.say('workload', 'the history is full: the clients have stopped, the cluster keeps running');
     while (!stop.aborted) {
       await board.report({ ...this.#audit.report(WHAT), operations: { ...this.#counts } });
       await pause(REPORT_MS, stop);

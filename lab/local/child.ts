@@ -1,6 +1,6 @@
 /**
- * One process of the lab, a server or an agent, which runs this same program. Its stdin is a pipe that only the lab
- * holds open, so it ends with the lab, however the lab ends.
+ * A child process of the lab (server, agent or gateway), which runs this same program. Only the lab holds its stdin
+ * open, so it exits whenever the lab does.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -16,7 +16,7 @@ const STOP_MS_MAX = 5_000;
 
 export interface ChildOptions {
   readonly entry: string | null;
-  /** A pipe that the process keeps open while it lives; null: none. */
+  /** A pipe that the process keeps open while it runs (see folder.ts), or null. */
   readonly hold: Socket | null;
   /** The name of the process in messages, such as `server n1`. */
   readonly what: string;
@@ -24,16 +24,16 @@ export interface ChildOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** The file that gets the process's stderr. */
   readonly logFile: string;
-  /** Called if the process was ready and then ended without being asked to. `how` is `with code 1` or `by SIGKILL`. */
+  /** Called on an unexpected exit after the process was ready. `how` is `with code 1` or `by SIGKILL`. */
   readonly onEnd: (how: string) => void;
 }
 
 /** The process did not become ready; the message says why. */
 export class StartError extends Error {
   override readonly name = 'StartError';
-  /** Whether another program has its port. */
+  /** Whether its port was already in use. */
   readonly portTaken: boolean;
-  /** The signal that killed it; null: it ended by itself. */
+  /** The signal that killed the process, or null if it exited by itself. */
   readonly signal: NodeJS.Signals | null;
   constructor(message: string, signal: NodeJS.Signals | null = null) {
     super(message);
@@ -56,7 +56,7 @@ export class Child {
     return this.#process?.pid ?? 0;
   }
 
-  /** Starts the process and waits until it says that it listens. */
+  /** Starts the process and waits for its `listening` event. */
   async start(): Promise<void> {
     const { what, args, env = {}, entry, hold, logFile, onEnd } = this.#options;
     this.#expected = false;

@@ -1,9 +1,8 @@
 /**
- * The lab's cluster on this machine: a server process and an agent process for each node, and one gateway, on free ports,
- * with a key and a token of their own.
+ * The lab's local cluster: a server and an agent process for each node, and one gateway, on free ports and with their
+ * own encryption key and agent token.
  *
- * Invariants: a process that ends without being asked to is started again, as a service manager would do. Whatever
- * ends the lab ends all its processes.
+ * Invariants: a process that exits unexpectedly is restarted, as by a service manager. All processes exit with the lab.
  */
 
 import { randomBytes, randomInt } from 'node:crypto';
@@ -18,14 +17,14 @@ import { labVariable } from './lab-command.ts';
 import { freePorts, keepPorts, PORT_DEFAULT, portsIn } from './ports.ts';
 
 const HOST = '127.0.0.1';
-/** Time until a process that has ended is started again. */
+/** Delay before a process is restarted. */
 const RESTART_MS = 1_000;
-/** How often the lab tries other ports if another program takes one meanwhile. */
+/** How many port ranges the lab tries if another program takes a port during startup. */
 const PORT_TRIES = 5;
 const PORTS_APART_MAX = 100;
 const HELD_LOOK_MS = 100;
 
-/** The lab's gateway is where people look for one, if that port is free. */
+/** The gateway's default port, used if it is free. */
 const GATEWAY_PORT = 7_780;
 
 /** The content of lab.json. */
@@ -47,12 +46,12 @@ export interface LabDescription {
 export interface ClusterOptions {
   readonly context: Context;
   readonly directory: string;
-  /** A pipe that keeps the directory for as long as any process holds it open; null: the directory stays. */
+  /** The directory is kept while any process holds this pipe open. Null for a permanent directory. */
   readonly hold: Socket | null;
   readonly nodes: number;
-  /** The first node's port; null: the first free one. */
+  /** The first node's port, or null for the first free one. */
   readonly port: number | null;
-  /** Called when something has happened to a process, with the news in words. lab.json is then out of date. */
+  /** Called with a message when a process exits or restarts, which makes lab.json outdated. */
   readonly onChange: (text: string) => void;
   /** Called when a server cannot be kept running. */
   readonly onFailure: (text: string) => void;
@@ -79,7 +78,7 @@ export class LabCluster {
   readonly #options: ClusterOptions;
   readonly keyFile: string;
   readonly tokenFile: string;
-  /** A client that has the token may inject faults. */
+  /** The agent token, which authorizes fault injection. */
   readonly token = randomBytes(16).toString('hex');
   #nodes: readonly Node[] = [];
   #gateway: { readonly url: string; readonly child: Child } | null = null;
@@ -95,12 +94,12 @@ export class LabCluster {
     return this.#nodes.map((node) => node.address);
   }
 
-  /** The URL of the first agent's page. The token stands behind the #, which browsers send to no server. */
+  /** The console URL of the first agent. The token is in the fragment, which browsers never send to a server. */
   get console(): string {
     return `http://${this.#nodes[0]?.address}/#token=${this.token}`;
   }
 
-  /** The URL of the gateway, which asks for no token. */
+  /** The URL of the gateway, which requires no token. */
   get gateway(): string {
     return this.#gateway?.url ?? '';
   }
@@ -123,7 +122,7 @@ export class LabCluster {
     };
   }
 
-  /** Starts all of them; resolves when the servers are ready to take part and the agents answer. */
+  /** Starts all processes, and resolves when they are listening. */
   async start(): Promise<void> {
     const { port, nodes, directory } = this.#options;
     const known = portsIn(directory);
@@ -131,7 +130,7 @@ export class LabCluster {
     for (let tries = 1; ; tries++) {
       const ports = known ?? (await freePorts(first, nodes));
       if (ports.length < nodes) throw new StartError('Too few ports are free; name others with --port');
-      // The ports are saved first, since they show that the keys in this folder are this lab's.
+      // Save the ports first: their file marks the keys in this folder as belonging to a lab.
       keepPorts(directory, ports);
       await this.#makeKey();
       writeFileSync(this.tokenFile, `${this.token}\n`, { mode: 0o600 });
@@ -150,14 +149,14 @@ export class LabCluster {
       if (known !== null || !taken || tries === PORT_TRIES) throw failed[0];
       // The servers may already have formed a cluster, which would look for them at the old ports.
       for (const { dataDir } of this.#nodes) rmSync(dataDir, { recursive: true, force: true });
-      // A random distance, so that two labs that start at once do not meet again.
+      // Use a random offset, so that two labs that start simultaneously do not collide again.
       first = (ports.at(-1) as number) + 1 + randomInt(PORTS_APART_MAX);
     }
   }
 
   async stop(): Promise<void> {
     this.#stopping = true;
-    // The agents stop first, because they end the faults that are still in force.
+    // Stop the agents first, because they clear the active faults.
     await Promise.all([...this.#nodes.map((node) => node.agent.stop()), this.#gateway?.child.stop()]);
     await Promise.all(this.#nodes.map((node) => node.server.stop()));
   }
@@ -167,7 +166,7 @@ export class LabCluster {
     return [...this.#nodes.flatMap(({ server, agent }) => [server, agent]), ...gateway];
   }
 
-  /** `ports`: those of the nodes. */
+  /** `ports` are the nodes' ports. */
   async #makeGateway(ports: readonly number[]): Promise<{ url: string; child: Child }> {
     const { context, directory, hold } = this.#options;
     const free = await freePorts(GATEWAY_PORT, ports.length + 1);
@@ -209,7 +208,7 @@ export class LabCluster {
       logFile: logFile(id),
       onEnd: (how) => void this.#again({ what: `server ${id}`, child: server, agentDir, how }),
     });
-    // The first node's agent tells how the gateway is.
+    // The first node's agent exports the gateway's metrics.
     const gateway = port === ports[0] ? ['--gateway', this.gateway] : [];
     const agent = new Child({
       entry,
@@ -227,11 +226,11 @@ export class LabCluster {
     return { id, address, dataDir, agentDir, server, agent };
   }
 
-  /** Starts a process again. `agentDir`: where the agent notes for how long a server that it killed must stay down. */
+  /** Restarts a process. For a server, first waits for any hold that its agent has recorded in `agentDir`. */
   async #again(ended: Ended): Promise<void> {
     const { what, child, agentDir, how } = ended;
     if (this.#stopping) return;
-    this.#options.onChange(`${what} ended ${how}; it will be started again`);
+    this.#options.onChange(`${what} ended ${how}; restarting it`);
     await sleep(RESTART_MS);
     while (agentDir !== null && !this.#stopping && (await heldForMs(agentDir)) > 0) await sleep(HELD_LOOK_MS);
     if (this.#stopping) return;
@@ -239,7 +238,7 @@ export class LabCluster {
       await child.start();
       this.#options.onChange(`${what} is up again, pid ${child.pid}`);
     } catch (error) {
-      // A kill can also strike while the process starts.
+      // The process can also be killed while it starts.
       if (error instanceof StartError && error.signal !== null)
         await this.#again({ ...ended, how: `by ${error.signal}` });
       else if (!this.#stopping) this.#options.onFailure((error as Error).message);
@@ -251,6 +250,6 @@ export class LabCluster {
     const { context } = this.#options;
     const quiet = { ...context.output, message: () => {}, onClosed: () => {} };
     const exit = await main(['key', 'new', this.keyFile], { ...context, output: quiet });
-    if (exit !== EXIT.fine) throw new Error(`Cannot make the key ${this.keyFile}`);
+    if (exit !== EXIT.fine) throw new Error(`Cannot create the key ${this.keyFile}`);
   }
 }

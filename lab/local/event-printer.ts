@@ -1,4 +1,4 @@
-/** Prints what happens: a line each with the seconds since the start, or with --json an object each. */
+/** Prints events, one per line with the elapsed seconds, or as JSON objects with --json. */
 
 import type { Context } from '../../core/cli/index.ts';
 
@@ -6,10 +6,10 @@ export class EventPrinter {
   readonly #context: Context;
   readonly #json: boolean;
   readonly #startedAt = performance.now();
-  /** Messages from before lab.json's object, which must come first; null once that object is printed. */
+  /** Events buffered until the lab's description, which must come first, is printed. Null afterwards. */
   #early: (() => void)[] | null;
 
-  /** `later`: print nothing before `begin`. */
+  /** With `later`, events are buffered until `begin` is called. */
   constructor(context: Context, options: { readonly later: boolean } = { later: false }) {
     this.#context = context;
     this.#json = context.settings.switch('json');
@@ -28,7 +28,7 @@ export class EventPrinter {
     else this.#early.push(say);
   };
 
-  /** Prints the object with --json, or the lines for a person. The messages that had to wait follow. */
+  /** Prints `object` with --json and `lines` otherwise, followed by the buffered events. */
   async begin(object: unknown, lines: readonly string[]): Promise<void> {
     const { output } = this.#context;
     if (this.#json) await output.json(object);

@@ -1,6 +1,6 @@
 /**
- * A lab's temporary folder. It is removed when the lab and all its processes have ended, however they end. Each
- * process holds a pipe open, and a shell waits for the end of that pipe before it removes the folder.
+ * A lab's temporary folder, which is removed once the lab and all its processes have exited, for any reason. Each
+ * process holds a pipe open, and a shell waits for EOF on that pipe before it removes the folder.
  */
 
 import { spawn } from 'node:child_process';
@@ -10,16 +10,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { badConfiguration } from '../../core/cli/index.ts';
 
-/** A guard that has just woken a server may still be writing, so the shell tries twice. */
+/** A guard that has just resumed a server may still be writing, so the shell tries twice. */
 const KEEPER = 'cat >/dev/null; rm -rf -- "$0" || { sleep 1; rm -rf -- "$0"; }';
 
 export interface TemporaryFolder {
   readonly directory: string;
-  /** The pipe that each process gets if it needs the folder; null: there is no shell to wait for its end. */
+  /** The pipe to pass to each process that needs the folder. Null if the cleanup shell could not be started. */
   readonly hold: Socket | null;
 }
 
-/** Makes a folder whose name begins with `prefix` where this machine keeps temporary files. */
+/** Creates a folder with the given name prefix in the system's temporary directory. */
 export function makeTemporary(prefix: string): string {
   try {
     return mkdtempSync(join(tmpdir(), prefix));
@@ -33,7 +33,7 @@ export function makeTemporary(prefix: string): string {
 
 export function makeFolder(): TemporaryFolder {
   const directory = makeTemporary('bramble-lab-');
-  // The shell has a session of its own, which a terminal's Ctrl-C does not reach.
+  // Detach the shell, so that Ctrl-C in a terminal does not reach it.
   const keeper = spawn('/bin/sh', ['-c', KEEPER, directory], {
     env: { PATH: '/usr/bin:/bin' },
     stdio: ['pipe', 'ignore', 'ignore'],

@@ -1,6 +1,6 @@
 /**
- * The command that starts this lab again. The lab hands it to its agents, so that the console's page can tell it when
- * the lab has stopped.
+ * The command that restarts this lab. The lab passes it to its agents, so that the console can show it after the lab
+ * has stopped.
  */
 
 import process from 'node:process';
@@ -8,7 +8,7 @@ import { shellWord } from '../../core/cli/index.ts';
 
 export const LAB_VARIABLE = 'BRAMBLE_LAB_COMMAND';
 
-/** `argv`: what follows the program's name. `script`: the npm script that was run; absent without npm. */
+/** `argv` are the program's arguments. `script` is the npm script that was run, if any. */
 export function commandAgain(argv: readonly string[], script: string | undefined): string {
   const [lab = 'lab', ...rest] = argv.map(shellWord);
   if (script === 'lab') return ['npm run lab', ...(rest.length > 0 ? ['--', ...rest] : [])].join(' ');
@@ -16,7 +16,7 @@ export function commandAgain(argv: readonly string[], script: string | undefined
   return [program, lab, ...rest].join(' ');
 }
 
-/** The variable for the lab's agents. */
+/** The environment for the lab's agents. */
 export function labVariable(): Readonly<Record<string, string>> {
   return { [LAB_VARIABLE]: commandAgain(process.argv.slice(2), process.env.npm_lifecycle_event) };
 }

@@ -1,9 +1,9 @@
 /**
- * `bramble lab --monitoring`: runs Prometheus, node_exporter and Grafana beside the lab, as far as they are
- * installed. They use the files of dashboards/ as they are; only the list of targets is the lab's own.
+ * `bramble lab --monitoring`: runs Prometheus, node_exporter and Grafana beside the lab, if they are installed. They
+ * use the files in dashboards/ unchanged, except for the list of targets.
  *
- * Invariant: these programs end with the lab, however it ends. Each runs under a shell that ends it when a pipe
- * closes. Only the lab holds that pipe open.
+ * Invariant: these programs exit whenever the lab does. Each runs under a shell that kills it when a pipe closes, and
+ * only the lab holds that pipe open.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -31,7 +31,7 @@ const READY_MS_MAX = 60_000;
 const READY_CHECK_MS = 100;
 const STOP_MS_MAX = 5_000;
 
-/** Runs its arguments, and ends them when file descriptor 3 closes. */
+/** A shell script that runs its arguments as a command, and kills it when file descriptor 3 closes. */
 const KEEPER = '"$@" 3<&- & child=$!; { read -r _ <&3; kill $child; } 2>/dev/null & exec 3<&-; wait $child';
 
 export interface MonitoringOptions {
@@ -53,7 +53,7 @@ interface Launch {
   readonly command: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly url: string;
-  /** A URL that answers with 200 once the program is ready. */
+  /** A URL that returns 200 once the program is ready. */
   readonly ready: string;
 }
 
@@ -67,8 +67,7 @@ export class Monitoring {
   }
 
   /**
-   * Starts the programs that are installed. If one is missing or does not start, the result says so, and the lab
-   * goes on.
+   * Starts the installed programs. One that is missing or fails to start is reported in the result and is not fatal.
    */
   async start(): Promise<Monitor[]> {
     const files = join(import.meta.dirname ?? '', '..', '..', 'dashboards');
@@ -202,7 +201,7 @@ export class Monitoring {
       if (answer?.ok) return { program, url, text: `${program} is at ${url}` };
       await sleep(READY_CHECK_MS);
     }
-    return { program, url: null, text: `${program} did not start; ${logFile} says why` };
+    return { program, url: null, text: `${program} did not start; see ${logFile}` };
   }
 }
 
@@ -241,7 +240,7 @@ function findProgram(name: string): string | null {
   return null;
 }
 
-/** Grafana must be told where its own files are: beside the program, or where packages put them. */
+/** Finds Grafana's home path: relative to the program, or in the packages' location. */
 function grafanaHome(program: string): string | null {
   const above = dirname(dirname(realpathSync(program)));
   const places = [above, join(above, 'share', 'grafana'), '/usr/share/grafana'];

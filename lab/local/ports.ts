@@ -7,17 +7,17 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export const PORT_DEFAULT = 7_710;
-/** How many ports the lab tries, from the first on. */
+/** The size of the port range that is searched. */
 const PORTS_TRIED = 500;
 const HOST = '127.0.0.1';
 const FILE_NAME = 'ports.json';
-/** The processes of a lab that was killed may still be ending for this long. */
+/** How long the processes of a killed lab may take to exit. */
 const ENDING_MS_MAX = 10_000;
 const LOOK_MS = 200;
 
 /**
- * The ports of the cluster in a lab's directory; null: there is none yet. Its servers know each other by these
- * ports.
+ * Returns the ports of the cluster in a lab's directory, or null if it has none yet. They are part of the cluster's
+ * membership.
  */
 export function portsIn(directory: string): readonly number[] | null {
   const file = join(directory, FILE_NAME);
@@ -29,8 +29,8 @@ export function keepPorts(directory: string, ports: readonly number[]): void {
 }
 
 /**
- * Finds `count` ports that are free now, from `first` on; fewer if there are no more. Another program may take one
- * before the caller uses it. The caller then tries again with later ports.
+ * Finds up to `count` currently free ports, starting at `first`. Another program may take one before the caller binds
+ * it, in which case the caller retries with higher ports.
  */
 export async function freePorts(first: number, count: number): Promise<number[]> {
   const ports: number[] = [];

@@ -1,4 +1,4 @@
-/** Ends a lab or a run of chaos: on a signal, when stdout is closed, or when something cannot go on. */
+/** Stops a lab or a chaos run on a signal, when stdout is closed, or after a fatal error. */
 
 import { constants } from 'node:os';
 import process from 'node:process';
@@ -13,13 +13,13 @@ export class Stop {
   #failure: string | null = null;
   #unread = false;
   readonly #onSignal = (signal: NodeJS.Signals): void => {
-    // A person who presses Ctrl-C once may wait for a last word.
+    // After a single Ctrl-C, the final check may still run.
     if (this.#by !== null || signal !== 'SIGINT') this.#hurry.abort();
     this.#by ??= signal;
     this.#controller.abort();
   };
 
-  /** From now on, signals do not end the process. They abort `signal` instead, until `release`. */
+  /** Until `release` is called, signals abort `signal` instead of terminating the process. */
   constructor() {
     for (const signal of SIGNALS) process.on(signal, this.#onSignal);
   }
@@ -28,17 +28,17 @@ export class Stop {
     return this.#controller.signal;
   }
 
-  /** Aborts when nothing more may be waited for: at a second Ctrl-C, and at everything else that ends the work. */
+  /** Aborts when shutdown must not wait any longer: on a second Ctrl-C, or on any other reason to stop. */
   get hurry(): AbortSignal {
     return this.#hurry.signal;
   }
 
-  /** What could not go on, in words; null if nothing failed. */
+  /** The fatal error's message, or null. */
   get failure(): string | null {
     return this.#failure;
   }
 
-  /** The exit code, for work that should have come to an end by itself. */
+  /** The exit code of a run that was stopped before it finished. */
   get exit(): number {
     if (this.#failure !== null) return EXIT.no;
     return this.#unread ? EXIT.unknown : EXIT.signalBase + constants.signals[this.#by ?? 'SIGINT'];
@@ -50,7 +50,7 @@ export class Stop {
     this.#controller.abort();
   }
 
-  /** Call this when stdout is closed (`| head`): no reader would learn the verdict. */
+  /** Call this when stdout is closed (`| head`), because nobody could read the verdict. */
   readonly unread = (): void => {
     this.#unread = true;
     this.#hurry.abort();

@@ -1,8 +1,8 @@
 /**
- * Runs some work in a lab: makes its folder, starts the cluster, describes it, and removes everything at the end.
+ * Runs a function with a lab: creates its folder, starts the cluster, writes lab.json, and cleans up afterwards.
  *
- * Invariant: whatever ends the lab, its processes end too. On a clean stop, the lab stops them. On kill -9, their
- * pipes close, and they end by themselves.
+ * Invariant: the lab's processes never outlive it. On a clean stop, the lab stops them. After kill -9, their pipes
+ * close and they exit by themselves.
  */
 
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,13 +19,13 @@ import { isFree, portsIn, untilFree } from './ports.ts';
 import { type Stop, untilAborted } from './stop.ts';
 
 export interface LabOptions {
-  /** Null: a temporary folder, removed at the end. */
+  /** If null, the lab uses a temporary folder and removes it at the end. */
   readonly dir: string | null;
   readonly nodes: number;
-  /** Null: any free port. */
+  /** If null, the lab uses any free port. */
   readonly port: number | null;
   readonly stop: Stop;
-  /** The lines that a person reads first. */
+  /** Returns the banner that is printed at startup. */
   readonly introduce: (cluster: LabCluster) => readonly string[];
 }
 
@@ -35,7 +35,7 @@ export interface Lab {
   readonly directory: string;
   readonly historyFile: string;
   readonly printer: EventPrinter;
-  /** The program's own file; null in a single binary. */
+  /** The program's entry file, or null in a single-file binary. */
   readonly entry: string | null;
 }
 
@@ -68,14 +68,14 @@ export async function withLab(
   }
 }
 
-/** Whether `directory` has a lab's cluster that can go on there. Throws if something is in its way. */
+/** Whether `directory` contains a lab cluster that can be resumed. Throws if its content conflicts with the options. */
 async function checkCluster(directory: string, { nodes, port }: LabOptions): Promise<boolean> {
   const action = `Cannot start a lab in ${directory}`;
   const ports = portsIn(directory);
   if (ports === null) {
     const found = ['n1', 'cluster.key', 'agent.token'].find((name) => existsSync(join(directory, name)));
     if (found === undefined) return false;
-    throw badConfiguration(`${action}: there is ${found}, which is no lab’s; name another --dir`);
+    throw badConfiguration(`${action}: there is ${found}, which does not belong to a lab; choose another --dir`);
   }
   const [first] = ports;
   if (ports.length !== nodes || (port !== null && port !== first)) {
@@ -101,13 +101,13 @@ async function runIn(
   const labFile = join(directory, 'lab.json');
   const printer = new EventPrinter(context, { later: true });
   let isUp = false;
-  // The file is renamed, so that no reader finds half of it. Only its owner may read it, since the console's
-  // address contains the agents' token.
+  // Write and rename, so that readers never see a partial file. Only the owner may read it, because the console URL
+  // contains the agent token.
   const write = (): void => {
     writeFileSync(`${labFile}.new`, `${JSON.stringify(cluster.describe())}\n`, { mode: 0o600 });
     renameSync(`${labFile}.new`, labFile);
   };
-  // This file would be from a lab that was killed, and name processes that are gone.
+  // An existing file is from a killed lab and lists dead processes.
   rmSync(labFile, { force: true });
   const cluster: LabCluster = new LabCluster({
     ...options,
@@ -115,7 +115,7 @@ async function runIn(
     directory,
     hold,
     onChange: (text) => {
-      // A server that comes back while the lab ends must not bring the file back.
+      // A server that restarts during shutdown must not recreate the file.
       if (isUp) write();
       printer.say('process', text);
     },
