@@ -43,7 +43,9 @@ export interface AgentConfig {
 function readGateway(text: string | null): string | null {
   if (text === null) return null;
   if (/^https?:\/\/[^/]+$/.test(text) && URL.canParse(text)) return text;
-  throw badConfiguration(`--gateway is ${JSON.stringify(text)}; expected a URL such as http://127.0.0.1:7780`);
+  throw badConfiguration(
+    `--gateway is ${JSON.stringify(text)}; expected a URL such as http://127.0.0.1:7780`,
+  );
 }
 
 export function readAgentConfig({ settings, folder }: Context): AgentConfig {

@@ -1,4 +1,4 @@
-/** What a gateway says about itself, without an API token: its index, its description, its Python client, its health. */
+/** Routes that need no API token: the index, the OpenAPI description, the Python client and the health checks. */
 
 import { readFileSync } from 'node:fs';
 import type { Call } from './call.ts';
@@ -10,7 +10,7 @@ import { problem, problemTable } from './problem.ts';
 import { type Form, json, type Route } from './route.ts';
 import { Description, Index, ProblemTable, Readiness, Status, Text } from './schemas.ts';
 
-/** A bundle has the text of bramble.py in place of this name (deploy/build/bundle.ts). */
+/** The bundler replaces this constant with the source of bramble.py (deploy/build/bundle.ts). */
 declare const BRAMBLE_PY: string | undefined;
 
 /** Longer than an election, and shorter than the timeouts of load balancers' checks. */
@@ -36,7 +36,7 @@ function pythonClient(version: string): Reply {
 const PAGE: Form = { word: 'html', type: 'text/html', help: 'a page for a browser' };
 
 function index(call: Call, routes: readonly Route[], version: string): Reply {
-  // Relative, so that they are right below a proxy's path too.
+  // Links are relative, so that they also work under a proxy's path prefix.
   const linked = routes.filter(({ method, path }) => method === 'GET' && /^\/[^{]+$/.test(path));
   if (call.form() !== PAGE) {
     const links = Object.fromEntries(linked.map(({ id, path }) => [id, path.slice(1)]));
@@ -82,7 +82,7 @@ function readiness(): Route['run'] {
 
 const FREE = { method: 'GET', right: null, parameters: [] } as const;
 
-/** `others`: the rest of the table. */
+/** `others` are the remaining routes, which the index and the description list. */
 export function aboutRoutes(
   others: readonly Route[],
   { version, isOpen, numbers }: AboutOptions,
@@ -115,7 +115,7 @@ export function aboutRoutes(
       id: 'getPythonClient',
       path: '/v1/bramble.py',
       summary: 'Get the Python client',
-      details: 'One file without dependencies, of the version that fits this gateway.',
+      details: 'One file without dependencies, in the version that matches this gateway.',
       responses: { 200: { help: 'The file', ...PYTHON, schema: Text } },
       run: async () => pythonClient(version),
     },
@@ -124,7 +124,7 @@ export function aboutRoutes(
       id: 'listProblems',
       path: '/v1/problems',
       summary: 'List the reasons that errors can have',
-      details: 'The `type` of each problem leads here.',
+      details: 'The `type` of each problem links to this list.',
       responses: { 200: { help: 'The reasons of the gateway and of the servers', schema: ProblemTable } },
       run: async () => json(ProblemTable, problemTable()),
     },
@@ -140,7 +140,7 @@ function healthRoutes(version: string, numbers: Numbers): readonly Route[] {
       id: 'getStatus',
       path: '/v1/status',
       summary: 'Check that the gateway runs',
-      details: 'It responds also while no server does. The counters begin at its start.',
+      details: 'Responds even if no server is available. The counters reset when the gateway restarts.',
       responses: { 200: { help: 'Its version and its counters', schema: Status } },
       run: async () => json(Status, { version, numbers: numbers.all() }),
     },

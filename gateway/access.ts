@@ -1,10 +1,10 @@
 /**
- * Decides who may send a request, before anything of it is done.
+ * Authenticates and authorizes a request before it is processed.
  *
  * Invariants:
- * - A web page of an origin that is not allowed is refused, with and without an API token (origins.ts).
- * - Where no API token is needed, the gateway responds only to names that are its own. Otherwise a page could make its
- *   own name lead here (DNS rebinding), and would be of the same origin.
+ * - Requests from a disallowed origin are refused, with or without an API token (origins.ts).
+ * - If no API token is required, the gateway accepts only its own host names. Otherwise a page could point its own name
+ *   at the gateway (DNS rebinding) and pass as same-origin.
  */
 
 import type { Request } from './messages.ts';
@@ -13,9 +13,9 @@ import { type OwnReason, type Problem, problem } from './problem.ts';
 import { ANYBODY, type Holder, type Right, type Tokens } from './tokens.ts';
 
 export interface AccessOptions {
-  /** Null: no API token is needed. */
+  /** Null if no API token is required. */
   readonly tokens: Pick<Tokens, 'find'> | null;
-  /** Whether a `Host` header means this gateway. */
+  /** Whether a `Host` header refers to this gateway. */
   readonly isOwnName: (host: string) => boolean;
   readonly allowedOrigins?: readonly string[];
 }
@@ -32,7 +32,7 @@ export class Access {
     this.origins = new Origins(allowedOrigins, tokens === null ? isOwnName : () => true);
   }
 
-  /** Returns who sends the request, or throws a Problem. `right`: null for what any client may see. */
+  /** Returns the request's principal, or throws a Problem. `right` is null for public routes. */
   admit(head: Head, right: Right | null): Holder {
     this.origins.check(head);
     const { tokens, isOwnName } = this.#options;
@@ -61,7 +61,7 @@ function holderOf(authorization: string, tokens: Pick<Tokens, 'find'>): Holder {
   throw unauthorized('token-unknown', 'This gateway does not know the API token', challenges);
 }
 
-/** Programs that know only names and passwords send the token as the password. */
+/** Clients that support only Basic authentication send the API token as the password. */
 function passwordOf(authorization: string): string | null {
   const basic = /^Basic +(\S+) *$/i.exec(authorization)?.[1];
   if (basic === undefined) return null;
@@ -78,11 +78,11 @@ const unauthorized = (reason: OwnReason, detail: string, challenges: string[]): 
 
 function otherHost(host: string): Problem {
   const name = JSON.stringify(host.slice(0, 200));
-  const words = `This gateway does not answer to the name ${name}; use its address, or start it with --host-names`;
+  const words = `This gateway does not accept the host name ${name}; use its address, or start it with --host-names`;
   return problem('other-host', words);
 }
 
-/** Throws unless the holder has a right. `why` ends the message where the route alone does not explain it. */
+/** Throws unless the principal has the right. `why` is appended to the message if the route does not explain it. */
 export function checkRight({ name, may }: Holder, right: Right, why = ''): void {
   if (may.includes(right)) return;
   throw problem(
@@ -91,13 +91,13 @@ export function checkRight({ name, may }: Holder, right: Right, why = ''): void 
   );
 }
 
-/** Throws unless the holder reaches a name, or every name that begins with it. */
+/** Throws unless a name, or every name with that prefix, is in the principal's scope. */
 export function checkReach({ name: who, prefixes }: Holder, name: string): void {
   if (reaches({ prefixes }, name)) return;
   const under = (prefixes ?? []).map((prefix) => JSON.stringify(prefix)).join(' and ');
   throw problem(
     'not-allowed',
-    `The token "${who}" reaches names under ${under}, not ${JSON.stringify(name)}`,
+    `The token "${who}" is limited to the prefixes ${under}, which exclude ${JSON.stringify(name)}`,
   );
 }
 

@@ -13,7 +13,7 @@ import { badRequest, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { IssuedClientId, Results, validate, WRITES, type Write as WriteSchema, Writes } from './schemas.ts';
 
-/** Larger than what the servers take in one transaction, with its quotes and base64. */
+/** Exceeds the servers' transaction size limit, including JSON quoting and base64. */
 const BODY_BYTES_MAX = 4 * 1_048_576;
 
 const KINDS = Object.keys(WRITES) as (keyof typeof WRITES)[];
@@ -35,10 +35,14 @@ function writeOf(call: Call, given: unknown, at: number): Write {
   return { append, data: encoding === undefined ? data : fromBase64(data, what) };
 }
 
-/** The servers' reason for a wrong size would give 413, which is for content with too many bytes. */
+/**
+ * A `bad-size` refusal with status 400. The default for that reason, 413, applies only to content that is too large.
+ */
 export const sizeRefusal = (detail: string) => refused(CODES.badRequest, 'bad-size', detail, 400);
 
-/** Takes both alphabets, with or without padding and line breaks. Node would skip whatever else it finds. */
+/**
+ * Accepts both base64 alphabets, with or without padding and line breaks. Node would silently skip invalid characters.
+ */
 function fromBase64(text: string, what: string): Buffer {
   const bytes = Buffer.from(text, 'base64');
   const digits = text
@@ -83,7 +87,7 @@ export const BATCH_ROUTES: readonly Route[] = [
     path: '/v1/writes',
     summary: 'Run a transaction: several writes, all or none',
     details:
-      'The writes run in their order and have at most 1 MiB together. If one is refused, none is made.',
+      'The writes are applied in order and may total at most 1 MiB. If one is refused, none is applied.',
     right: 'write',
     parameters: WRITE,
     body: { help: 'The writes', bytesMax: BODY_BYTES_MAX, content: { 'application/json': Writes } },
@@ -94,7 +98,7 @@ export const BATCH_ROUTES: readonly Route[] = [
     id: 'createClientId',
     method: 'POST',
     path: '/v1/clients',
-    summary: 'Get a client id, to number writes with',
+    summary: 'Get a client id for numbered, idempotent writes',
     details:
       'Send the id and a sequence number with each write. The cluster executes each number once, and keeps the responses to the newest ones. An older number is refused with `sequence-too-old`, and an expired id with `client-id-unknown`. Only the API token that got the id can use it. Needs cluster version 5.',
     right: 'write',

@@ -1,8 +1,8 @@
 /**
- * One request as its handler sees it.
+ * A validated request, as passed to a route's handler.
  *
  * Invariant: the whole request is validated before the handler runs. A parameter that the route does not declare is
- * refused, since a misspelt one would change the meaning unnoticed.
+ * refused, because a misspelt one would silently change the request's meaning.
  */
 
 import type { Client, Clock } from 'bramble';
@@ -19,7 +19,7 @@ import type { Form, Parameter, Route } from './route.ts';
 import { shown, validate } from './schemas.ts';
 import type { Holder, Right } from './tokens.ts';
 
-/** The parts of the gateway that handlers use. */
+/** The gateway components that handlers use. */
 export interface Parts {
   readonly client: Client;
   readonly clock: Clock;
@@ -27,7 +27,7 @@ export interface Parts {
   readonly listings: Listings;
   readonly leaseAcquires: LeaseAcquires;
   readonly leaseStreams: LeaseStreams;
-  /** Aborts when this gateway is told to stop. */
+  /** Aborts when the gateway shuts down. */
   readonly stopping: AbortSignal;
 }
 
@@ -40,7 +40,7 @@ export interface CallOptions {
   readonly holder: Holder;
 }
 
-/** Larger than what a program sends by mistake, or because it cannot send a POST without a body. */
+/** Allows for a body that is sent by mistake, or by a client that cannot send a POST without one. */
 const IGNORED_BODY_BYTES_MAX = 262_144;
 
 export class Call {
@@ -54,7 +54,7 @@ export class Call {
   readonly client: Client;
   readonly holder: Holder;
 
-  /** Throws a Problem if the request does not fit the route, or if the holder may not reach what it names. */
+  /** Throws a Problem if the request does not match the route, or names something outside the principal's scope. */
   constructor({ route, request, names, parts, holder }: CallOptions) {
     this.#route = route;
     this.request = request;
@@ -108,19 +108,19 @@ export class Call {
     return this.holder.may.includes(right);
   }
 
-  /** Throws unless the API token reaches the name. */
+  /** Throws unless the name is in the API token's scope. */
   reach(name: string): void {
     checkReach(this.holder, name);
     this.#reached.push(name);
   }
 
-  /** Throws unless the API token, as it is now, still allows this request. */
+  /** Throws unless the API token still allows this request after a reload. */
   checkAgain(access: Access): void {
     const holder = access.admit(this.request, this.#route.right);
     for (const name of this.#reached) checkReach(holder, name);
   }
 
-  /** The form that the client wants: by the parameter `as`, else by its header `Accept`. */
+  /** Returns the response format selected by the `as` parameter, or else by the `Accept` header. */
   form(): Form {
     const { forms = [], hasFallbackForm } = this.#route;
     const word = this.#query.get('as');
@@ -143,7 +143,7 @@ function decoded(text: string): string {
   }
 }
 
-/** URLSearchParams would replace what is not UTF-8, and so select other keys than the client named. */
+/** URLSearchParams would replace invalid UTF-8, and so select different keys than the client named. */
 function parseQuery({ parameters, forms }: Route, query: string): ReadonlyMap<string, string> {
   const known = parameters.filter((one) => one.in === 'query').map((one) => one.name);
   if (forms !== undefined) known.push('as');

@@ -1,4 +1,4 @@
-/** Sequences of items as JSON, piece by piece. */
+/** Streaming JSON encoders for sequences: arrays and JSON lines. */
 
 import { jsonText } from './messages.ts';
 

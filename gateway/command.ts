@@ -1,4 +1,4 @@
-/** The command lines of `bramble gateway` and of the commands for its API tokens. Each loads its code only when it runs. */
+/** Definitions of `bramble gateway` and its API token commands. Each imports its implementation lazily. */
 
 import { CONFIG_FLAG, type Command, type Flag, JSON_FLAG } from '../core/cli/index.ts';
 
@@ -7,8 +7,8 @@ const GATEWAY: Command = {
   family: 'gateway',
   summary: 'Run a gateway: locks, logs and keys over HTTP, for any language',
   details: [
-    'A gateway stands before all servers and keeps nothing, so any number of them may run, and a client can turn to any. GET /v1/openapi.json describes what it takes, and GET /v1/bramble.py is a client for Python.',
-    'Clients need a token of --tokens, a JSON file by name: {"thermostat":{"token":"…","may":["read","write"],"prefixes":["home/"]}}. Changes of the file count at once.',
+    'A gateway is a stateless HTTP front end to the cluster. Any number of gateways may run, and a client can use any of them. GET /v1/openapi.json describes the API, and GET /v1/bramble.py is a Python client.',
+    'Clients need an API token from --tokens, a JSON file keyed by name: {"thermostat":{"token":"…","may":["read","write"],"prefixes":["home/"]}}. The file is reloaded when it changes.',
     'Once ready it prints one line, {"event":"listening","address","pid"}.',
   ],
   positionals: [],
@@ -17,7 +17,7 @@ const GATEWAY: Command = {
       name: 'listen',
       type: 'text',
       placeholder: 'HOST:PORT',
-      help: 'the HTTP address to listen on; port 0 takes any free port',
+      help: 'the HTTP address to listen on; port 0 picks a free port',
       default: '127.0.0.1:7780',
     },
     {
@@ -31,57 +31,57 @@ const GATEWAY: Command = {
       name: 'key-file',
       type: 'text',
       placeholder: 'FILE',
-      help: 'the client’s key (bramble key derive makes it)',
+      help: 'the client encryption key (create it with bramble key derive)',
     },
     {
       name: 'insecure',
       type: 'switch',
-      help: 'use no key; the servers must run with --insecure, too; then no token is needed unless --tokens is given',
+      help: 'run without an encryption key, and without API tokens unless --tokens is given; the servers must also run with --insecure',
     },
     {
       name: 'tokens',
       type: 'text',
       placeholder: 'FILE',
-      help: 'the named tokens, and what each allows',
+      help: 'the file of API tokens and their rights',
       variable: 'BRAMBLE_GATEWAY_TOKENS',
     },
     {
       name: 'open',
       type: 'switch',
-      help: 'let every client that reaches it read, write and administer, without a token',
+      help: 'allow every client to read, write and administer without an API token',
       variable: 'BRAMBLE_GATEWAY_OPEN',
     },
     {
       name: 'tls-cert',
       type: 'text',
       placeholder: 'FILE',
-      help: 'answer HTTPS, with this certificate (PEM)',
+      help: 'serve HTTPS with this certificate (PEM)',
     },
     { name: 'tls-key', type: 'text', placeholder: 'FILE', help: 'the certificate’s key (PEM)' },
     {
       name: 'host-names',
       type: 'list',
       placeholder: 'NAME,…',
-      help: 'without tokens: further host names under which it answers; addresses and the machine’s own names are known',
+      help: 'additional host names to accept when running without API tokens; IP addresses and the machine’s own names are always accepted',
     },
     {
       name: 'allow-origin',
       type: 'list',
       placeholder: 'ORIGIN,…',
-      help: 'let web pages of these origins use it, such as https://app.example; * is all, and needs --tokens',
+      help: 'allowed CORS origins, such as https://app.example; * allows all and requires --tokens',
       variable: 'BRAMBLE_GATEWAY_ALLOW_ORIGIN',
     },
     {
       name: 'timeout',
       type: 'duration',
       placeholder: 'TIME',
-      help: 'how long the servers may take for one answer',
+      help: 'the timeout of each request to the servers',
       default: '10s',
     },
     CONFIG_FLAG,
     JSON_FLAG,
   ],
-  exitNotes: ['1 a failure while running (an address in use); stderr says which.'],
+  exitNotes: ['1 a runtime failure, such as an address in use; see stderr.'],
   examples: [
     'bramble gateway --insecure',
     'bramble gateway --listen 0.0.0.0:7780 --servers 10.0.0.11,10.0.0.12 --key-file gateway.key --tokens tokens.json',
@@ -96,7 +96,7 @@ const TOKENS_FLAG: Flag = {
   name: 'tokens',
   type: 'text',
   placeholder: 'FILE',
-  help: 'the file of tokens',
+  help: 'the file of API tokens',
   variable: 'BRAMBLE_GATEWAY_TOKENS',
   default: 'tokens.json',
 };
@@ -104,9 +104,9 @@ const TOKENS_FLAG: Flag = {
 const TOKEN: Command = {
   words: ['gateway', 'token'],
   family: 'local',
-  summary: 'Make a named token for clients of the gateway, and print it',
+  summary: 'Create a named API token for the gateway, and print it',
   details: [
-    'Puts it into the file of tokens, which is made if there is none. A token of the same name is replaced, which revokes it. Running gateways take the change within a second.',
+    'Adds the token to the tokens file, which is created if necessary. An existing token with the same name is replaced, which revokes it. Running gateways pick up the change within a second.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -115,7 +115,7 @@ const TOKEN: Command = {
       name: 'may',
       type: 'list',
       placeholder: 'RIGHT,…',
-      help: 'what it allows, of read, write and administer',
+      help: 'the token’s rights: any of read, write and administer',
       default: 'read,write',
     },
     {

@@ -36,7 +36,7 @@ export const conditionsOf = ({ headers }: Request): Conditions => ({
 const matches = (tags: Tags, revision: number): boolean =>
   tags === '*' ? revision !== 0 : tags.includes(revision);
 
-/** Returns the header whose condition is false; null: all are true. */
+/** Returns the header whose condition fails, or null if all hold. */
 export function failedCondition({ ifMatch, ifNoneMatch }: Conditions, revision: number): string | null {
   if (ifMatch !== null && !matches(ifMatch, revision)) return 'If-Match';
   return ifNoneMatch !== null && matches(ifNoneMatch, revision) ? 'If-None-Match' : null;

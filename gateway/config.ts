@@ -1,4 +1,4 @@
-/** The configuration of `bramble gateway`, read from its flags. A wrong value ends the gateway with exit code 78. */
+/** Reads the configuration of `bramble gateway` from its flags. An invalid value exits with code 78. */
 
 import { readFileSync } from 'node:fs';
 import {
@@ -13,18 +13,18 @@ import type { Certificate } from './server.ts';
 
 export interface GatewayConfig {
   readonly host: string;
-  /** 0: the system chooses. */
+  /** 0 picks a free port. */
   readonly port: number;
   readonly servers: readonly string[];
-  /** Null: the servers have no key. */
+  /** Null with --insecure. */
   readonly keyFile: string | null;
   readonly timeoutMs: number;
-  /** Null: no token is needed. */
+  /** Null if no API token is required. */
   readonly tokensFile: string | null;
   readonly certificate: CertificateFiles | null;
-  /** Further host names by which browsers may reach the gateway. */
+  /** Additional host names that the gateway accepts in the `Host` header. */
   readonly hostNames: readonly string[];
-  /** The origins of other web pages that may use the gateway, as browsers send them; `*`: all. */
+  /** Allowed CORS origins, in the form that browsers send. `*` allows all. */
   readonly allowedOrigins: readonly string[];
 }
 
@@ -63,7 +63,7 @@ export function readGatewayConfig({ settings, folder }: Context): GatewayConfig 
   }
   if (tokensFile === null && !isOpen && !insecure) {
     throw badConfiguration(
-      'Nothing says who may use this gateway: give --tokens FILE (bramble gateway token makes one), or --open for all who reach it',
+      'No access control is configured: give --tokens FILE (bramble gateway token creates one), or --open to allow every client',
     );
   }
   const certFile = file('tls-cert');

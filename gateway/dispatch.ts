@@ -1,7 +1,7 @@
 /**
- * Finds the route of a request in the table, and runs it for a client that may send it.
+ * Matches a request to its route, authorizes it, and runs the handler.
  *
- * Invariant: a request that waits or streams ends when its API token no longer allows it.
+ * Invariant: a waiting or streaming request is cancelled when its API token no longer allows it.
  */
 
 import type { Access } from './access.ts';
@@ -42,14 +42,14 @@ export class Dispatcher {
     this.#parts = parts;
   }
 
-  /** The headers that every response to this request has, a problem too. */
+  /** The headers for every response to this request, including errors. */
   headersFor(headers: Request['headers']): Headers {
     return this.#access.origins.responseHeaders(headers);
   }
 
   async run(request: Request): Promise<Outcome> {
     const { method } = request;
-    // The base URL of the API has the index too. The index's relative links would be wrong behind a slash.
+    // The API's base URL also serves the index. A trailing slash would break the index's relative links.
     if (request.path === '/v1/') return { status: 308, headers: { location: '../v1' } };
     const path = request.path === '/v1' ? '/' : request.path;
     const isServerWide = method === 'OPTIONS' && path === '*';

@@ -1,8 +1,8 @@
 /**
- * Server-sent events (the HTML standard, section 9.2).
+ * Server-sent events (HTML standard, section 9.2).
  *
- * An EventSource gives up for good after any status but 200. So a stream of events begins, and stays open, while no
- * server responds.
+ * An EventSource stops reconnecting after any status other than 200, so an event stream opens, and stays open, even
+ * while no server is available.
  */
 
 import { type Clock, UnavailableError } from 'bramble';

@@ -1,9 +1,9 @@
 /**
- * One request on the wire and its response.
+ * One HTTP request and its response.
  *
  * Invariants:
- * - A handler runs only after the whole request has arrived, and never after the client was told that it was unreadable.
- * - A download that breaks off shows as broken, also over HTTP/1.0.
+ * - A handler runs only after the whole request has arrived, and never after the request was refused as malformed.
+ * - A client can always detect a truncated download, even over HTTP/1.0.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -16,16 +16,16 @@ import { shown } from './schemas.ts';
 
 const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;
-/** A download is written in pieces of at least this size. One that is smaller is sent whole. */
+/** A download is written in chunks of at least this size. A smaller download is sent as a single reply. */
 const PIECE_BYTES = 65_536;
 /** A closed socket responds to the first write with a reset, which fails the second. */
 const PROBES_AFTER_MS = [0, 200];
 const GONE = new ReaderGone();
 
-/** A browser neither guesses another type nor stores the response. */
+/** Disables MIME sniffing and caching. */
 const COMMON_HEADERS = { 'x-content-type-options': 'nosniff', 'cache-control': 'no-store' };
 
-/** What the exchanges of one server share. */
+/** State shared by all exchanges of one server. */
 export interface Shared {
   readonly clock: Clock;
   readonly slow: SlowReaders;
@@ -42,7 +42,7 @@ export class Exchange {
   readonly #halfClosed = new AbortController();
   #hasBegun = false;
 
-  /** `headers`: for the response, whatever it is. */
+  /** `headers` are added to every response. */
   constructor(request: IncomingMessage, response: ServerResponse, shared: Shared, headers: Headers) {
     this.#request = request;
     this.#response = response;
@@ -64,8 +64,8 @@ export class Exchange {
   }
 
   /**
-   * The connection has bytes that are no HTTP, such as the rest of a body that is longer than its Content-Length.
-   * Returns false if the request has already had its effect or its response.
+   * Aborts the request because invalid HTTP follows it, such as a body longer than its Content-Length. Returns false if
+   * the handler has already started or responded.
    */
   withdraw(reason: Problem): boolean {
     if (!this.#hasBegun && !this.#response.headersSent) {
@@ -103,7 +103,7 @@ export class Exchange {
   async #readBody(bytesMax: number): Promise<Buffer | null> {
     const { headers, httpVersion } = this.#request;
     if (Number(headers['content-length'] ?? 0) > bytesMax) return null;
-    // Only now, so that a client does not upload what its head already rules out.
+    // Send 100 Continue only now, so that a client does not upload a body that its headers already rule out.
     if (headers.expect !== undefined && httpVersion !== '1.0') this.#response.writeContinue();
     let size = 0;
     const refuse = (partBytes: number): Error | null => {
@@ -136,7 +136,7 @@ export class Exchange {
     if (response.destroyed) return;
     const isEmpty = status === 204 || status === 304;
     const length: Headers = isEmpty ? {} : { 'content-length': String(Buffer.byteLength(body)) };
-    // If a body was refused before its end, the rest of it would be taken for the next request.
+    // If a body was refused before its end, the remainder would be parsed as the next request.
     const close: Headers = this.#request.complete ? {} : { connection: 'close' };
     this.#writeHead(status, { ...headers, ...length, ...close });
     const late = this.#shared.clock.after(REPLY_MS_MAX, () => response.destroy());
@@ -145,8 +145,8 @@ export class Exchange {
   }
 
   /**
-   * Reads the beginning of a download, so that an early error has its status. HTTP/1.0 has no chunks, and there the end
-   * of the connection looks like the end of the body. So the whole download is read once to learn its length.
+   * Reads the first chunk of a download, so that an early error still gets its status code. HTTP/1.0 has no chunked
+   * encoding, so a truncated body would look complete; there, the download is read twice to send a Content-Length.
    */
   async prepare(download: Download): Promise<Reply | Stream> {
     const { headers } = download;
@@ -168,10 +168,10 @@ export class Exchange {
     return sending({ 'content-length': String(length) }, []);
   }
 
-  /** Rejects if the stream fails while its reader is there. */
+  /** Rejects if the stream fails while the client is still connected. */
   async stream(stream: Stream, onHolding: () => void): Promise<void> {
     const response = this.#response;
-    // nginx would keep the pieces until it has many of them.
+    // Disable nginx's response buffering.
     this.#writeHead(200, { 'x-accel-buffering': 'no', ...stream.headers });
     if (this.#request.method === 'HEAD') return void response.end();
     response.flushHeaders();
@@ -186,7 +186,7 @@ export class Exchange {
       outlet.destroy();
       if (wasRead) throw error;
     } finally {
-      // A cancelled stream does not wait for a reader that takes nothing.
+      // A cancelled stream does not wait for a client that has stopped reading.
       if (outlet.signal.reason instanceof Problem) this.#shared.clock.after(1_000, () => this.#cutOff());
     }
   }

@@ -1,22 +1,22 @@
 /**
- * Shares what is new among many followers of one log, or of one prefix of keys. Otherwise each of a thousand followers
- * would ask the servers for each new record.
+ * Fans out new items to the followers of one log or key prefix, so that a thousand followers do not each fetch every
+ * item from the servers.
  *
- * A follower begins with an iteration of its own. When that yields an item that the feed has as well, the follower goes on
- * with the feed. If it is too slow for the feed, it returns to an iteration of its own.
+ * A follower starts with its own iterator. Once that reaches an item that the feed has buffered, the follower switches
+ * to the feed. If it falls behind the buffer, it switches back.
  *
  * Invariants:
- * - A follower gets every item behind its beginning once, in order.
- * - The feed keeps at most KEPT_BYTES_MAX, and one item at least. A slow follower keeps no more than one item alive.
+ * - A follower receives every item after its starting position exactly once, in order.
+ * - The feed buffers at most BUFFER_BYTES_MAX, but at least one item. A slow follower retains at most one item.
  */
 
 const KEPT_BYTES_MAX = 1_048_576;
 
 export interface Source<Item> {
-  /** Grows from item to item. */
+  /** Strictly increasing. */
   position(item: Item): number;
   bytes(item: Item): number;
-  /** Iterates over new items for as long as the caller wants; errors end the feed. Calls `onGap` if items are missing. */
+  /** Iterates over new items until the signal aborts. An error ends the feed. Calls `onGap` if items were missed. */
   news(signal: AbortSignal, onGap: () => void): AsyncIterable<Item>;
 }
 
@@ -34,7 +34,7 @@ export class Feed<Item> {
     this.#source = source;
   }
 
-  /** `own`: iterates from behind an item; null: from where this follower begins. */
+  /** `iterate` creates the follower's own iterator, after the given item or, for null, from its starting position. */
   async *follow(
     own: (after: Item | null) => AsyncIterable<Item>,
     signal: AbortSignal,
@@ -68,7 +68,7 @@ export class Feed<Item> {
     return this.#gap.signal;
   }
 
-  /** True if no client follows: the next follower needs a new feed. */
+  /** True once the feed has stopped. The next follower then needs a new feed. */
   get isOver(): boolean {
     return this.#over.signal.aborted || this.#hasEnded;
   }
@@ -103,7 +103,7 @@ export class Feed<Item> {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  /** Whether the feed has this item, or one before it: then it has all behind it. */
+  /** Whether the buffer reaches back to this item, and therefore contains all later ones. */
   #has(item: Item): boolean {
     const [oldest] = this.#items;
     return oldest !== undefined && this.#source.position(oldest) <= this.#source.position(item);
@@ -133,7 +133,7 @@ export class Feed<Item> {
   }
 }
 
-/** A thousand followers share the bytes of one item. */
+/** Caches the encoding of each item, so that all followers share it. */
 export function memoize<Item extends object>(
   bytesOf: (item: Item) => Uint8Array,
 ): (item: Item) => Uint8Array {
@@ -145,11 +145,11 @@ export function memoize<Item extends object>(
   };
 }
 
-/** The feeds of a gateway, by what they are of. */
+/** A gateway's feeds, by log or key prefix. */
 export class Feeds {
   readonly #feeds = new Map<string, Feed<unknown>>();
 
-  /** The feed of this name, or a new one from `source`. */
+  /** Returns the feed with this name, creating it from `source` if necessary. */
   of<Item>(name: string, source: Source<Item>): Feed<Item> {
     for (const [other, feed] of this.#feeds) if (feed.isOver) this.#feeds.delete(other);
     const known = this.#feeds.get(name) as Feed<Item> | undefined;

@@ -9,7 +9,7 @@ import { badRequest, problem } from './problem.ts';
 import type { Route } from './route.ts';
 import { shown } from './schemas.ts';
 
-/** By the names as Node has them. */
+/** Headers that change a request's semantics, keyed by lowercase name. */
 const BEARING = new Map(
   [
     'If-Match',
@@ -29,7 +29,7 @@ const BEARING = new Map(
   ].map((name) => [name.toLowerCase(), name]),
 );
 
-/** Headers that are no lists. Of several lines Node would keep the first, or join them. */
+/** Single-valued headers. If one is repeated, Node would keep the first value or join them. */
 const SINGLE = /^(host|authorization|content-type|idempotency-key|last-event-id|bramble-.*)$/;
 
 export function checkHeaders(
@@ -38,7 +38,7 @@ export function checkHeaders(
 ): void {
   const twice = repeated.find((name) => SINGLE.test(name));
   if (twice !== undefined) throw badRequest(`The header ${twice} is given more than once`);
-  // A read has no effect, so programs may send it the headers of their writes. conditions.ts evaluates its conditions.
+  // A read has no effect, so it tolerates headers meant for writes. conditions.ts evaluates its conditions.
   if (route.method === 'GET') return;
   const coding = headers['content-encoding'];
   if (coding !== undefined && !/^(identity)?$/i.test(coding)) {
@@ -79,11 +79,11 @@ export function checkCharset(headers: Request['headers'], body: Uint8Array): voi
   throw problem('unsupported-content', `Content-Type has the charset ${shown(charset)}; send UTF-8`);
 }
 
-/** Throws if the body does not have a digest that the request states (RFC 9530, and the older Content-MD5). */
+/** Throws if the body does not match a digest in the request (RFC 9530, and the older Content-MD5). */
 export function checkDigests(headers: Request['headers'], body: Uint8Array): void {
   const check = (header: string, algorithm: string, digest: string): void => {
     if (createHash(algorithm).update(body).digest().equals(Buffer.from(digest, 'base64'))) return;
-    throw badRequest(`The body does not have the digest in ${header}`);
+    throw badRequest(`The body does not match the digest in ${header}`);
   };
   const { 'content-md5': md5, 'content-digest': digests = '' } = headers;
   if (md5 !== undefined) check('Content-MD5', 'md5', String(md5));

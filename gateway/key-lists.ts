@@ -1,4 +1,4 @@
-/** The keys below a prefix: as a listing at one revision, or as events that follow their changes. */
+/** Routes for the keys with a prefix: a listing at one revision, or a watch as server-sent events. */
 
 import type { KvChange } from 'bramble';
 import * as z from 'zod';
@@ -46,8 +46,8 @@ const changeBytes = memoize((change: KvChange) =>
 );
 
 /**
- * Sends all changes after `since`, or all keys and then their changes. If the servers no longer keep those changes, or
- * have not reached that revision, the client gets `reset` and then all keys.
+ * Sends all changes after `since`, or all keys followed by their changes. If the servers have compacted that revision
+ * or have not reached it, the client receives `reset` and then all keys.
  */
 async function watch(call: Call, prefix: string, since: number | undefined, outlet: Outlet): Promise<void> {
   const patiently = <T>(attempt: () => Promise<T>) => outlastOutage(call.parts.clock, outlet.signal, attempt);
@@ -58,7 +58,7 @@ async function watch(call: Call, prefix: string, since: number | undefined, outl
   const position = { since: since ?? (await startAgain()) };
   for (;;) {
     await patiently(() => sendUntilGap(call, prefix, position, outlet));
-    // The id 0 replaces the client's, which means nothing any more.
+    // Send id 0 to replace the client's last event id, which is no longer valid.
     position.since = await startAgain('0');
   }
 }
@@ -120,7 +120,7 @@ export const KEY_LIST_ROUTES: readonly Route[] = [
     path: '/v1/kv',
     summary: 'List keys, or watch their changes',
     details:
-      'As events, the stream sends `reset`, all keys that exist, and then each change; the value of a deleted key is null. The id of an event is its revision. After `Last-Event-ID` the stream resumes with the next change. If the servers cannot resume there, it starts again with `reset`: forget the keys that you have.',
+      'As events, the stream sends `reset`, all keys that exist, and then each change; the value of a deleted key is null. The id of an event is its revision. After `Last-Event-ID` the stream resumes with the next change. If the servers cannot resume there, it starts again with `reset`: discard your cached keys.',
     right: 'read',
     parameters: [PREFIX, SINCE, LAST_EVENT_ID, STALE],
     forms: [
@@ -130,7 +130,7 @@ export const KEY_LIST_ROUTES: readonly Route[] = [
     ],
     responses: {
       200: {
-        help: 'The keys in their order',
+        help: 'The keys, sorted',
         headers: { 'Bramble-Revision': 'The revision of a listing. Events `since` it follow without a gap.' },
       },
     },

@@ -1,4 +1,4 @@
-/** Single keys over HTTP: a value is a body, and its revision is the entity tag. */
+/** Routes for single keys. The value is the body, and the revision is the entity tag. */
 
 import { CODES, type PutOptions, RefusedError, type WriteOptions } from 'bramble';
 import { checkRight } from './access.ts';
@@ -30,7 +30,9 @@ import {
 const VALUE_BODY_BYTES_MAX = 262_144;
 /** How often a write that depends on a read is retried while other clients change the key. */
 const ATTEMPTS_MAX = 100;
-/** With larger summands, the refusals of sums that overflow would reveal a number bit by bit. */
+/**
+ * Limits the increments of a write-only token. Larger ones would reveal the value bit by bit through overflow errors.
+ */
 const BLIND_SUMMAND_MAX = 2 ** 32;
 
 const KEY = inPath('key', Key, 'The key. It may contain slashes.', { names: 'one' });
@@ -44,7 +46,7 @@ const IF_CHANGED = inHeader(
   Text,
   'Entity tags, or `*` for any: 304 if the key has one of them.',
 );
-/** A malformed one would match nothing, and so let the write through. */
+/** Validated strictly: a malformed header would match nothing, and so allow the write. */
 const IF_NONE_MATCH = inHeader(
   'If-None-Match',
   EntityTags,
@@ -93,8 +95,8 @@ function textOf({ request, body }: Call): string {
 }
 
 /**
- * Runs a write under the request's conditions. The servers compare with one revision. For other conditions the gateway
- * reads the key, and writes only if it is still unchanged.
+ * Runs a write under the request's conditions. The servers can compare against only one revision. For other conditions,
+ * the gateway reads the key and writes with compare-and-swap on that revision.
  */
 async function conditionally<T>(
   call: Call,
@@ -109,7 +111,7 @@ async function conditionally<T>(
   if (ifMatch?.length === 0) throw conditionFailed(IF_MATCH.name);
   const only = onlyRevision(conditions);
   if (only !== null) return write({ ...options, ifRevision: only });
-  // A retry would read another revision, and the servers would take it for another request.
+  // A retry could read a different revision, and the servers would treat it as a different request.
   if (options.sender !== undefined) {
     throw badRequest(
       'With Idempotency-Key or a client id, give one entity tag in If-Match, or If-None-Match: *',
@@ -140,7 +142,7 @@ async function put(call: Call): Promise<Reply> {
   return json(KeyRevision, { key, revision }, { headers: { etag: etagOf(revision) } });
 }
 
-/** Throws if an API token that may not read could learn a number by adding this. */
+/** Throws if this increment could reveal the value to an API token without the read right. */
 export function checkSummand(call: Call, by: number): void {
   if (Math.abs(by) > BLIND_SUMMAND_MAX)
     checkRight(call.holder, 'read', `, so it adds at most ±${BLIND_SUMMAND_MAX}`);
@@ -189,13 +191,13 @@ export const KEY_ROUTES: readonly Route[] = [
     method: 'PUT',
     path,
     summary: 'Set a key',
-    details: 'The body becomes the value: text in UTF-8. The status is 200 also if the key is new.',
+    details: 'The body becomes the value: text in UTF-8. The status is 200 even if the key is new.',
     right: 'write',
     parameters: [...KEY_AND_CONDITIONS, BOUND, TTL, ...WRITE],
     body: {
       help: 'The value',
       bytesMax: VALUE_BODY_BYTES_MAX,
-      // Some generators know no bodies of plain text.
+      // Some code generators do not support plain-text bodies.
       content: { 'text/plain': Value, 'application/octet-stream': Bytes },
     },
     responses: { 200: { help: 'The key and its new revision', schema: KeyRevision, headers: ETAG } },
@@ -206,7 +208,7 @@ export const KEY_ROUTES: readonly Route[] = [
     method: 'POST',
     path,
     summary: 'Add to a number',
-    details: 'An absent key counts as 0. 412 if the value is no whole number. To store a value, use PUT.',
+    details: 'An absent key counts as 0. 412 if the value is not an integer. To store a value, use PUT.',
     right: 'write',
     parameters: [...KEY_AND_CONDITIONS, ADD, BOUND, TTL, ...WRITE],
     bodyHint: 'use PUT to store a value, or ?add=N to add to a number',
@@ -219,7 +221,7 @@ export const KEY_ROUTES: readonly Route[] = [
     method: 'DELETE',
     path,
     summary: 'Delete a key',
-    details: '404 if there is none.',
+    details: '404 if the key does not exist.',
     right: 'write',
     parameters: [...KEY_AND_CONDITIONS, ...WRITE],
     responses: { 200: { help: 'The key and the revision of its deletion', schema: KeyRevision } },

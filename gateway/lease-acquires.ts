@@ -1,6 +1,6 @@
 /**
- * The acquires of leases that are in flight at one gateway. An acquire whose client has left may still be opening the
- * lease. A release waits for it, or the lease would come back afterwards.
+ * Tracks the lease acquires in flight at one gateway. An acquire whose client has disconnected may still be creating
+ * the lease. A release must wait for it, or the lease would reappear afterwards.
  */
 
 interface Acquire {
@@ -23,7 +23,7 @@ export class LeaseAcquires {
     }
   }
 
-  /** Resolves when the acquires whose clients have left have ended. */
+  /** Resolves when all acquires of disconnected clients have finished. */
   async abandoned(lease: string): Promise<void> {
     const left = [...(this.#inFlight.get(lease) ?? [])].filter(({ hasLeft }) => hasLeft());
     await Promise.allSettled(left.map(({ result }) => result));

@@ -1,8 +1,8 @@
 /**
- * Keeps track of the `?lease=` streams of one gateway, and of the time since which their connections may be broken.
+ * Tracks one gateway's `?lease=` streams, and estimates when a connection broke.
  *
- * A gateway sees a closed connection at once, unless it stalls. The client may have left at any time during a stall,
- * and renewed its lease through another gateway since.
+ * A gateway notices a closed connection immediately, unless it stalls. The client may have disconnected at any time
+ * during a stall, and renewed its lease through another gateway since.
  */
 
 import type { Clock, Timer } from 'bramble';
@@ -21,14 +21,14 @@ export class LeaseStreams {
   #tickedAt: number;
   #stall = { from: 0, until: Number.NEGATIVE_INFINITY };
 
-  /** It ticks also without streams: a request may arrive, and be abandoned, during a stall. */
+  /** Ticks even without streams, because a request may arrive and be abandoned during a stall. */
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#tickedAt = clock.now();
     this.#timer = clock.after(TICK_MS, () => this.#tick());
   }
 
-  /** Returns a function to call when the stream has ended. That returns false if a newer stream is open. */
+  /** Returns a function to call when the stream ends, which reports whether this was the lease's newest stream. */
   attach(lease: string): () => boolean {
     const stream = Symbol();
     this.#streams.set(lease, [...(this.#streams.get(lease) ?? []), stream]);
@@ -45,7 +45,7 @@ export class LeaseStreams {
     this.#timer.cancel();
   }
 
-  /** The earliest time at which a connection may have broken whose end the gateway sees now. */
+  /** The earliest time at which a connection that is seen closing now may have broken. */
   brokeAt(): number {
     const now = this.#look();
     return now - this.#stall.until < BACKLOG_MS ? this.#stall.from : now;

@@ -17,7 +17,7 @@ import { afterEffect, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
 import { decimal, duration, Lease, LeaseName, Name, Positive, ReleasedLease } from './schemas.ts';
 
-/** One call waits for so long, and the next one continues with the same place in the queue. */
+/** The maximum wait of one acquire call. The next call keeps the same position in the queue. */
 const WAIT_MS = 10_000;
 const ABANDONED_MS = 30_000;
 const WAIT_OVER = new Error('The wait is over');
@@ -97,8 +97,8 @@ async function acquire(call: Call): Promise<Reply> {
   const waitMs = Math.min(WAIT_MS, call.get(WAIT) ?? WAIT_MS);
   const { leases } = call.client;
   const lock = call.need(LOCK);
-  // A client that has closed its sending half may have given up, and released the lease since. So the gateway neither
-  // waits for it, nor acquires a lease again that has ended. The close may show only after the first round trip.
+  // A client that has half-closed the connection may have given up and released the lease. The gateway therefore
+  // neither waits nor reacquires a lease that has ended. The half-close may be visible only after the first round trip.
   if (halfClosed.aborted)
     return leaseReply(await leases.acquire(lock, { ...options, waitMs: 0, once: true }));
   const ending = AbortSignal.any([signal, halfClosed]);
@@ -151,7 +151,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     method: 'PUT',
     summary: 'Acquire a lock by a lease, without a connection',
     details:
-      'After 202, send the same request again, to any gateway, to keep the place in the queue. Choose a new lease for each acquisition: one that has ended takes the lock again, with another `token`.',
+      'After 202, send the same request again, to any gateway, to keep the position in the queue. Choose a new lease for each acquisition: one that has ended takes the lock again, with another `token`.',
     parameters: [LOCK, LEASE, WAIT, ...LOCK_OPTIONS],
     responses: HELD_OR_WAITING,
     run: trackedAcquire,
@@ -172,7 +172,7 @@ export const LEASE_ROUTES: readonly Route[] = [
     id: 'releaseLease',
     method: 'DELETE',
     summary: 'Release a lease, or end its wait',
-    details: 'The next client has the lock at once. 409: the lease had ended before.',
+    details: 'The next waiter gets the lock immediately. 409: the lease had already ended.',
     parameters: [LEASE],
     responses: { 200: { help: 'The lease has ended', schema: ReleasedLease } },
     run: release,

@@ -7,12 +7,12 @@ const BYTES_MAX = 64 * 1_048_576;
 const SMALL_BYTES = 262_144;
 
 export class Listings {
-  /** The large listings' bytes by the signals of their requests, the oldest first. */
+  /** The size of each large listing, keyed by its request's signal, oldest first. */
   readonly #large = new Map<AbortSignal, number>();
 
   /**
-   * Counts a listing until the signal aborts. Throws if all listings together are too large, unless this is the oldest:
-   * one listing may have any size.
+   * Accounts for a listing until the signal aborts. Throws if the total is too large, except for the oldest listing,
+   * which may have any size.
    */
   count(signal: AbortSignal, bytes: number): void {
     if (bytes <= SMALL_BYTES || signal.aborted) return;

@@ -1,4 +1,4 @@
-/** What a client reads on a connection that waits for a lock or holds one: a line of JSON at once, and then every second. */
+/** The status stream of a connection that waits for or holds a lock: one JSON line immediately, then one per second. */
 
 import type { Clock, Timer } from 'bramble';
 import type * as z from 'zod';
@@ -31,7 +31,7 @@ export class Lines {
     return this.#state;
   }
 
-  /** Writes a line with `more`, and then repeats the state alone. */
+  /** Writes a line for the new state with the extra fields, then repeats the state as a heartbeat. */
   turn(state: Line['state'], more: Omit<Line, 'lock' | 'state'> = {}): void {
     this.#state = state;
     if (state === 'held' || state === 'leased') this.#outlet.holdsLock();
@@ -78,7 +78,7 @@ export function lockStream(
   };
 }
 
-/** Waits until one of the promises settles, but only briefly: a client takes a gateway without a response for dead. */
+/** Waits briefly for one of the promises to settle. A longer delay would make the client consider the gateway dead. */
 export async function beforeHead(clock: Clock, ...promises: readonly Promise<unknown>[]): Promise<void> {
   const late = Promise.withResolvers<void>();
   const timer = clock.after(HEAD_MS_MAX, late.resolve);

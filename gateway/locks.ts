@@ -1,8 +1,9 @@
 /**
  * Locks over HTTP: a client holds a lock for as long as its connection is open.
  *
- * The response is one JSON object a line, at once and then every second, also while the client waits. Only the line that
- * grants has `token`. So proxies keep the connection, and the gateway soon learns that the client has gone.
+ * The response is a stream of JSON lines, one immediately and then one per second, even while the client waits. The
+ * heartbeat keeps proxies from closing the connection and lets the gateway detect a disconnect. Only the line that
+ * grants the lock has `token`.
  *
  * Invariant: when the connection ends, the gateway releases the lock or cancels the wait.
  */
@@ -54,8 +55,9 @@ async function holdLock(call: Call): Promise<Stream> {
       lines.turn('held', { token: handle.token, mode: handle.mode, ttlMs: handle.ttlMs });
       await untilAborted(outlet.signal, handle.signal);
     } finally {
-      // Durable, since any gateway may be given the token. Not awaited, so that a last line reaches the client before
-      // the next holder has the lock. A lost lock cannot be released.
+      // The release is durable, because the fencing token may be presented to any gateway. It is not awaited, so that
+      // the last line reaches the client before the next holder has the lock. Releasing a lost lock fails, which is
+      // ignored.
       handle.release({ durable: true }).catch(() => {});
     }
   });
@@ -95,7 +97,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     path: '/v1/locks',
     summary: 'List the locks that clients hold or wait for',
     details:
-      '`remainingMs` is what is left of a lease on the leader’s clock. The first in `queue` gets the lock next.',
+      '`remainingMs` is the remaining lease time on the leader’s clock. The first in `queue` gets the lock next.',
     right: 'read',
     parameters: [],
     responses: { 200: { help: 'The locks in the order of their names', schema: Locks } },
@@ -107,7 +109,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     path: '/v1/locks/{lock}',
     summary: 'Wait for a lock, and hold it while the connection is open',
     details:
-      'A line of JSON comes at once and then every second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it with writes as `Bramble-Token`. `lost` and `refused` have a `problem`, and end the response. To release the lock, close the connection.',
+      'The response has one JSON line immediately, and then one per second. `state` is `waiting`, `held`, `lost` or `refused`, and with a lease `leased` in place of `held`. Only the line that grants has `token`: send it with writes as `Bramble-Token`. `lost` and `refused` have a `problem`, and end the response. To release the lock, close the connection.',
     right: 'write',
     parameters: [LOCK, WAIT, LEASE, ...LOCK_OPTIONS],
     isRepeatable: true,
@@ -120,8 +122,8 @@ export const LOCK_ROUTES: readonly Route[] = [
     id: 'forceRelease',
     method: 'DELETE',
     path: '/v1/locks/{lock}',
-    summary: 'Take a lock away from its holders',
-    details: 'The next client has it at once. A holder learns of it with its next renewal.',
+    summary: 'Force-release a lock',
+    details: 'The next waiter gets the lock immediately. A holder finds out at its next renewal.',
     right: 'administer',
     parameters: [LOCK],
     responses: { 200: { help: 'The lock', schema: ReleasedLock } },

@@ -1,4 +1,4 @@
-/** Reads a log over HTTP, to its present end or for as long as the client stays. */
+/** Routes that read a log, either to its current end or following it until the client disconnects. */
 
 import { CODES, type LogRecord, RefusedError, UnavailableError } from 'bramble';
 import * as z from 'zod';
@@ -31,7 +31,7 @@ const TEXT: Form = {
   type: 'text/plain',
   help: 'each record, and a newline unless it ends in one',
 };
-const BYTES: Form = { word: 'bytes', type: 'application/octet-stream', help: 'the records as they are' };
+const BYTES: Form = { word: 'bytes', type: 'application/octet-stream', help: 'the raw records' };
 const ARRAY: Form = {
   word: 'json',
   type: 'application/json',
@@ -56,16 +56,16 @@ const ENCODERS = new Map<Form, (record: LogRecord) => Uint8Array>([
   ],
 ]);
 
-/** Where a read begins. Its first record is read at once, so that an error still has its status. */
+/** The start of a read. The first record is fetched before the headers are sent, so that an error gets its status. */
 interface Start {
   readonly first: readonly LogRecord[];
-  /** Behind `first`. */
+  /** The position after `first`. */
   readonly cursor: string;
-  /** How many records the log had behind `first`. */
+  /** The number of records after `first` at that time. */
   readonly more: number;
 }
 
-/** The place after `Last-Event-ID`; undefined: the request has none. */
+/** Returns the position after `Last-Event-ID`, or undefined if the request has none. */
 function resumedAt(call: Call): { readonly offset: number; readonly from: number | string } | undefined {
   const id = call.get(LAST_EVENT_ID);
   if (!id) return undefined;
@@ -89,7 +89,7 @@ async function startOf(call: Call): Promise<Start> {
   return { first: records, cursor, more: Math.max(0, count - next) };
 }
 
-/** All records behind a cursor, and those to come. */
+/** Yields all records after a cursor, including future ones. */
 function following(
   { client, parts }: Call,
   log: string,
@@ -193,11 +193,11 @@ export const LOG_READ_ROUTES: readonly Route[] = [
     path: '/v1/logs/{log}',
     summary: 'Read a log, or follow it',
     details:
-      'Begins with the first record that is kept. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
+      'Starts at the oldest retained record by default. The id of an event is the record’s offset, `@` and the identity of the log. An offset alone also works as `Last-Event-ID`, which overrides `from` and `last`.',
     right: 'read',
     parameters: [LOG, FROM, LAST, LIMIT, FOLLOW, LAST_EVENT_ID, STALE],
     forms: [TEXT, BYTES, LINES, EVENTS, ARRAY],
-    responses: { 200: { help: 'The records in their order' } },
+    responses: { 200: { help: 'The records in order' } },
     run: read,
   },
 ];

@@ -54,7 +54,7 @@ async function list(call: Call): Promise<Reply> {
   );
 }
 
-/** Undefined: the request says nothing about retention. */
+/** Returns undefined if the request does not specify retention. */
 function keepOf(call: Call): KeepOptions | undefined {
   const keep = { bytes: call.get(KEEP_BYTES), ageMs: call.get(KEEP_AGE) };
   const isLimited = keep.bytes !== undefined || keep.ageMs !== undefined;
@@ -65,7 +65,10 @@ function keepOf(call: Call): KeepOptions | undefined {
 const hasReason = (error: unknown, reason: string): error is RefusedError =>
   error instanceof RefusedError && error.reason === reason;
 
-/** Whether the log exists with the requested guard, and then whether it needs another retention. */
+/**
+ * Compares the existing log with the request: `other` if it is missing or has another guard, `retention` if only that
+ * differs.
+ */
 async function compare(call: Call, keep: KeepOptions | undefined): Promise<'other' | 'same' | 'retention'> {
   const there = (await call.client.logs.list()).find(({ name }) => name === call.need(LOG));
   if (there === undefined || there.guard !== (call.get(GUARD) ?? null)) return 'other';
@@ -74,9 +77,9 @@ async function compare(call: Call, keep: KeepOptions | undefined): Promise<'othe
 }
 
 /**
- * A log that exists as requested is no error. An idempotency key stands for one operation: the creation, or the change
- * of retention. A retry may choose the other one, since the log has changed meanwhile. The servers then refuse it, and
- * the gateway repeats the first.
+ * Creates a log; it is not an error if it already exists as requested. An idempotency key identifies one operation,
+ * either the creation or the retention change. A retry may choose the other one because the log has changed. The
+ * servers then refuse it, and the gateway repeats the original operation.
  */
 async function create(call: Call): Promise<Reply> {
   const { logs } = call.client;
@@ -130,7 +133,7 @@ async function append(call: Call): Promise<Reply> {
   const log = call.need(LOG);
   if (call.body.length === 0) throw sizeRefusal('A record has at least 1 byte, and the body is empty');
   const { offset } = await call.client.append(log, call.body, writeOptionsOf(call));
-  // Relative, so that it is right below a proxy's path too.
+  // The URL is relative, so that it also works under a proxy's path prefix.
   const location = `${log}?from=${offset}&limit=1&as=bytes`;
   return json(Appended, { log, offset }, { status: 201, headers: { location } });
 }
@@ -141,7 +144,7 @@ export const LOG_ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/v1/logs',
     summary: 'List the logs',
-    details: 'The list has the logs that the API token reaches.',
+    details: 'Lists only the logs in the API token’s scope.',
     right: 'read',
     parameters: [STALE],
     responses: { 200: { help: 'The logs in the order of their names', schema: Logs } },

@@ -1,4 +1,4 @@
-/** Requests and responses as the HTTP server and the handlers pass them to each other. */
+/** The request and response types between the HTTP server and the handlers. */
 
 import type { IncomingMessage } from 'node:http';
 import { escapeControls } from '../core/cli/index.ts';
@@ -13,9 +13,9 @@ export interface Request {
   /** Percent-encoded, without the question mark. */
   readonly query: string;
   readonly headers: IncomingMessage['headers'];
-  /** The names of the headers that have several lines. */
+  /** The names of headers that occur more than once. */
   readonly repeated: readonly string[];
-  /** The name or address by which the client reached this gateway; null: the client did not say. */
+  /** The host by which the client reached this gateway, or null if the request names none. */
   readonly host: string | null;
   /** The address of the client, or of its proxy. */
   readonly peer: string;
@@ -25,7 +25,7 @@ export interface Request {
   readonly halfClosed: AbortSignal;
   /** Ends a wait or a stream with this error. */
   cancel(reason: Error): void;
-  /** Resolves to null if the body has more bytes than that. Throws if the request's framing is wrong. */
+  /** Resolves to null if the body exceeds `bytesMax`. Throws if the request's framing is invalid. */
   body(bytesMax: number): Promise<Buffer | null>;
 }
 
@@ -42,12 +42,12 @@ export interface Download {
   pieces(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
-/** A response that continues for as long as its reader stays. */
+/** A response that continues until the client disconnects. */
 export interface Stream {
   readonly headers: Headers;
   /**
-   * Bytes that mean nothing to the reader. After a half-close the server writes them to learn whether the client still
-   * reads. Without them a half-close ends the stream.
+   * Bytes that the client ignores. After a half-close, the server writes them to probe whether the client is still
+   * reading. Without them, a half-close ends the stream.
    */
   readonly filler?: string;
   stream(outlet: Outlet): Promise<void>;

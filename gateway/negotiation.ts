@@ -1,4 +1,4 @@
-/** Selects the form of a response by the `Accept` header (RFC 9110, section 12.5.1). */
+/** Content negotiation by the `Accept` header (RFC 9110, section 12.5.1). */
 
 import type { Form } from './route.ts';
 

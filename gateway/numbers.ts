@@ -1,4 +1,4 @@
-/** What a gateway counts about itself. Its node's agent exports these numbers (agent/metrics/table.ts). */
+/** The gateway's own metrics, which its node's agent exports (agent/metrics/table.ts). */
 
 export class Numbers {
   readonly #counts = new Map<string, number>();
@@ -12,7 +12,7 @@ export class Numbers {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + change);
   }
 
-  /** A number that another part of the gateway keeps. */
+  /** Registers a metric whose value is read from another component. */
   watch(name: string, read: () => number): void {
     this.#watched.set(name, read);
   }

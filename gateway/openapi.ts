@@ -101,12 +101,12 @@ function operationOf(route: Route, isOpen: boolean, components: Components): obj
       requestBody: { required: true, description: body.help, content: Object.fromEntries(content) },
     }),
     responses: { ...Object.fromEntries(responses), default: problem },
-    // The empty requirement makes the others optional.
+    // An empty security requirement makes authentication optional.
     security: right === null ? [] : [{ token: [] }, { password: [] }, ...(isOpen ? [{}] : [])],
   };
 }
 
-/** `isOpen`: the gateway needs no API token. */
+/** `isOpen` is true if the gateway requires no API token. */
 export function openApi(
   routes: readonly Route[],
   options: { version: string; isOpen: boolean },

@@ -1,4 +1,4 @@
-/** Which web pages may use the gateway: those of its own origin, and those of `--allow-origin` (Fetch standard, CORS). */
+/** CORS (Fetch standard): web pages may use the gateway only from its own origin or from those in `--allow-origin`. */
 
 import type { Headers, Request } from './messages.ts';
 import { problem } from './problem.ts';
@@ -15,7 +15,7 @@ export class Origins {
   readonly #allowed: readonly string[];
   readonly #isProxyName: (host: string) => boolean;
 
-  /** `allowed` may have `*`. `isProxyName`: whether a proxy may serve the gateway under this name. */
+  /** `allowed` may contain `*`. `isProxyName` tells whether a proxy may serve the gateway under a host name. */
   constructor(allowed: readonly string[], isProxyName: (host: string) => boolean) {
     this.#allowed = allowed;
     this.#isProxyName = isProxyName;
@@ -34,7 +34,7 @@ export class Origins {
     const forwarded = String(headers['x-forwarded-host']).split(',')[0]?.trim().toLowerCase();
     const isSame = site === undefined ? page === forwarded : site === 'same-origin';
     if (page !== null && isSame && this.#isProxyName(page)) return;
-    const advice = 'start the gateway with --allow-origin to let it';
+    const advice = 'start the gateway with --allow-origin to allow it';
     throw problem(
       'foreign-origin',
       `A web page of ${shown(origin)} may neither read nor write here; ${advice}`,
@@ -44,7 +44,7 @@ export class Origins {
   responseHeaders({ origin }: Request['headers']): Headers {
     if (this.#allowed.length === 0) return {};
     if (origin === undefined || !this.#isAllowed(origin)) return { vary: 'Origin' };
-    // Only a page that is named may use the password that the browser remembers.
+    // Only explicitly listed origins may use the browser's stored credentials.
     const who: Headers = this.#allowed.includes(origin)
       ? { 'access-control-allow-origin': origin, 'access-control-allow-credentials': 'true' }
       : { 'access-control-allow-origin': '*' };

@@ -1,12 +1,12 @@
 /**
- * What a stream writes to: one reader, who may be slow or gone.
+ * Writes a streaming response to one client, with backpressure.
  *
  * Invariants:
- * - A writer waits until its reader has room, so that a slow reader makes the gateway keep one piece, not many.
- * - The gateway cuts off a reader that takes nothing for LOOKS_MAX looks. The reader can resume where it was.
- * - If slow readers together keep more than BEHIND_BYTES_MAX, the gateway cuts sooner. Their number alone is no reason:
- *   many of them use up the kernel's memory for sockets, and the kernel then delays good readers for seconds, too.
- * - The gateway counts looks, not time. Its own stall therefore costs a reader one look at most.
+ * - A write waits until the client has drained the previous one, so a slow client costs one chunk of memory.
+ * - A client that reads nothing for STALLED_CHECKS_MAX checks is disconnected. It can resume where it was.
+ * - If slow clients together buffer more than BEHIND_BYTES_MAX, they are disconnected sooner. Their number alone is no
+ *   reason: many of them exhaust the kernel's socket memory, which then delays healthy clients for seconds too.
+ * - The limit counts checks, not time, so a stall of the gateway itself costs a client at most one check.
  */
 
 import { once } from 'node:events';
@@ -19,24 +19,24 @@ const LOOKS_MAX = 20;
 const CROWDED_LOOKS_MAX = 2;
 const BEHIND_BYTES_MAX = 96 * 1_048_576;
 
-/** The reader has gone, or was cut off. */
+/** The client disconnected, or was disconnected for being too slow. */
 export class ReaderGone extends Error {
   override readonly name = 'ReaderGone';
-  /** True if the connection timed out. It then broke long before the gateway knew. */
+  /** True if the connection timed out, in which case it broke long before the gateway noticed. */
   readonly isUnresponsive: boolean;
 
   constructor(isUnresponsive = false) {
-    super('The client has gone');
+    super('The client has disconnected');
     this.isUnresponsive = isUnresponsive;
   }
 }
 
-/** The readers of one gateway that have not yet taken what was written to them. */
+/** Tracks the clients that have not yet read what was written to them. */
 export class SlowReaders {
-  /** The bytes that wait for each reader. */
+  /** The bytes buffered for each client. */
   readonly #behind = new Map<Outlet, number>();
   #bytes = 0;
-  /** How many readers were cut off. */
+  /** How many clients were disconnected for being too slow. */
   cut = 0;
 
   add(outlet: Outlet, bytes: number): void {
@@ -66,7 +66,7 @@ export class Outlet {
   readonly #clock: Clock;
   readonly #slow: SlowReaders;
   readonly #gone = new AbortController();
-  /** Call this once the connection holds a lock: a full gateway then closes it last. */
+  /** Call this once the connection holds a lock, so that it is evicted last at the connection limit. */
   readonly holdsLock: () => void;
 
   constructor(response: ServerResponse, clock: Clock, slow: SlowReaders, onHolding = (): void => {}) {
@@ -75,7 +75,7 @@ export class Outlet {
     this.#clock = clock;
     this.#slow = slow;
     response.on('close', () => this.end());
-    // The reader may have left before the answer began.
+    // The client may have disconnected before the response started.
     if (response.destroyed) this.end();
   }
 
@@ -85,12 +85,12 @@ export class Outlet {
     this.#gone.abort(reason);
   }
 
-  /** Aborts when the reader has gone, or the stream was cancelled. */
+  /** Aborts when the client has disconnected or the stream was cancelled. */
   get signal(): AbortSignal {
     return this.#gone.signal;
   }
 
-  /** Writes a piece, and resolves when the reader has room for the next one. */
+  /** Writes a chunk, and resolves when the client can take the next one. */
   async write(piece: string | Uint8Array): Promise<void> {
     this.signal.throwIfAborted();
     if (this.#response.write(piece)) return;
@@ -115,7 +115,7 @@ export class Outlet {
     if (!this.#response.destroyed && !this.#response.writableEnded) this.#response.write(line);
   }
 
-  /** Writes a line that the reader may miss: nothing is written while earlier lines wait for it. */
+  /** Writes an optional line, such as a heartbeat. It is skipped while earlier output is still buffered. */
   tell(line: string): void {
     if (!this.#response.writableNeedDrain) this.push(line);
   }

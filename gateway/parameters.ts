@@ -1,4 +1,4 @@
-/** Parameters and forms that several routes share, and the library's options that they stand for. */
+/** Parameters and response formats shared by several routes, and their conversion to client library options. */
 
 import { createHash } from 'node:crypto';
 import { CODES, type FenceOptions, type HolderOptions, type OnceOptions, type WriteOptions } from 'bramble';
@@ -33,7 +33,7 @@ export const inPath = parameterIn('path');
 export const inQuery = parameterIn('query');
 export const inHeader = parameterIn('header');
 
-export const STALE = inQuery('stale', Switch, 'Any server may respond with what it has, which may be old.');
+export const STALE = inQuery('stale', Switch, 'Allow a stale read from any server’s local state.');
 
 // --- writes ----------------------------------------------------------------------------------------------------------
 
@@ -77,7 +77,7 @@ function oneOf<T>(call: Call, parameters: readonly Parameter<T>[]): T | undefine
 /** The owner of a client id. It cannot be the address, which changes when a retry goes through another proxy. */
 export const ownerOf = ({ holder }: Call): string => (holder.isNamed ? `token ${holder.name}` : 'anybody');
 
-/** What makes a retry of the write harmless; empty if the request has nothing for that. */
+/** Returns the write's idempotency options, which are empty if the request has none. */
 export function onceOf(call: Call): OnceOptions {
   const key = call.get(IDEMPOTENCY_KEY);
   const clientId = oneOf(call, CLIENT_IDS);
@@ -94,9 +94,9 @@ export function onceOf(call: Call): OnceOptions {
   return { clientId, sequence, sender: ownerOf(call) };
 }
 
-/** The name of the API token comes first, since two clients may choose the same key. */
+/** Prefixes the key with the API token's name, because two clients may choose the same key. */
 function storedKey({ holder }: Call, header: string): string {
-  // The header may be a string in quotes, as structured fields have it (RFC 9651).
+  // The header may be a quoted string, as in structured fields (RFC 9651).
   const key = header.replace(/^"(.*)"$/, '$1');
   if (!holder.isNamed) return key;
   if (key === '') throw badRequest(`${IDEMPOTENCY_KEY.name} is empty`);
@@ -111,7 +111,7 @@ function fenceOf(call: Call): FenceOptions {
   return { token: { lock, token: Number(token) } };
 }
 
-/** How a write is fenced and retried. */
+/** Returns a write's fencing and idempotency options. */
 export const writeOptionsOf = (call: Call): WriteOptions => ({ ...fenceOf(call), ...onceOf(call) });
 
 // --- locks -----------------------------------------------------------------------------------------------------------
@@ -122,7 +122,7 @@ export const CLIENT = inHeader(
   'The name that the list of locks shows for this client, with the name of its API token. By default it shows the API token alone, or the program in `User-Agent`.',
 );
 
-/** The holder that the list of locks shows. The API token's name always fits, since no other client can take it. */
+/** Returns the client name shown in lock listings. It always includes the API token's name, which cannot be spoofed. */
 export function holderOf(call: Call): HolderOptions {
   const { name, isNamed } = call.holder;
   const said = utf8Header(call.get(CLIENT) ?? '');
@@ -185,4 +185,4 @@ export const EVENTS: Form = {
   help: 'server-sent events, until the client leaves',
 };
 
-export const LINES: Form = { word: 'jsonl', type: 'application/x-ndjson', help: 'one JSON object a line' };
+export const LINES: Form = { word: 'jsonl', type: 'application/x-ndjson', help: 'one JSON object per line' };

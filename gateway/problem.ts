@@ -27,20 +27,20 @@ export const OWN_REASONS = {
   'token-unknown': { status: 401, title: 'The token is unknown' },
   'not-allowed': { status: 403, title: 'The token does not allow this' },
   'foreign-origin': { status: 403, title: 'The request comes from a web page of another origin' },
-  'no-such-route': { status: 404, title: 'There is no such address here' },
-  'no-such-method': { status: 405, title: 'The address does not take this method' },
+  'no-such-route': { status: 404, title: 'The route does not exist' },
+  'no-such-method': { status: 405, title: 'The route does not support this method' },
   'not-acceptable': { status: 406, title: 'The response is not available in the requested form' },
   'too-slow': { status: 408, title: 'The request took too long to arrive' },
   'too-large': { status: 413, title: 'The body is too large' },
   'unsupported-content': { status: 415, title: 'The body’s encoding or charset is not supported' },
   'expectation-failed': { status: 417, title: 'The Expect header cannot be met' },
   'head-too-large': { status: 431, title: 'The head of the request is too large' },
-  'other-host': { status: 421, title: 'The gateway does not answer to this host name' },
-  'too-busy': { status: 503, title: 'The gateway has too much to do' },
+  'other-host': { status: 421, title: 'The gateway does not accept this host name' },
+  'too-busy': { status: 503, title: 'The gateway is overloaded' },
   unreachable: { status: 503, title: 'No server could be reached' },
-  'outcome-unknown': { status: 504, title: 'It may or may not have happened' },
+  'outcome-unknown': { status: 504, title: 'The outcome of the request is unknown' },
   'not-supported': { status: 501, title: 'The gateway does not implement this' },
-  internal: { status: 500, title: 'The gateway has a fault' },
+  internal: { status: 500, title: 'Internal gateway error' },
 } as const satisfies Readonly<Record<string, { readonly status: number; readonly title: string }>>;
 
 export type OwnReason = keyof typeof OWN_REASONS;
@@ -58,7 +58,7 @@ const STATUS_OF_CODE: Readonly<Record<Code, number>> = {
   [CODES.internalError]: 500,
 };
 
-/** Reasons that HTTP has a better status for than their code has. */
+/** Reasons with a more specific HTTP status than that of their code. */
 const STATUS_OF_REASON: Readonly<Record<string, number>> = {
   'log-exists': 409,
   'bad-size': 413,
@@ -102,7 +102,7 @@ export function refused(
   return new Problem({ title, status, detail, code, reason, mayHaveHappened: false });
 }
 
-/** The problem for an error of the library. An error that is not one of the library's is a fault of the gateway. */
+/** Converts a client library error to a problem. Any other error is an internal error of the gateway. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof Problem) return error;
   if (!(error instanceof BrambleError)) {
@@ -125,7 +125,7 @@ export function problemOf(error: unknown): Problem {
   });
 }
 
-/** The same problem, for a request of which an earlier step had an effect or may have had one. */
+/** Marks a problem as indefinite, because an earlier step of the request had an effect or may have had one. */
 export function afterEffect(error: unknown): Problem {
   const { body, headers } = problemOf(error);
   return new Problem({ ...body, mayHaveHappened: true }, headers);

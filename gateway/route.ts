@@ -1,4 +1,6 @@
-/** A route: one row of the table from which the gateway serves requests and describes itself (openapi.ts). */
+/**
+ * The definition of a route, from which the gateway both serves requests and generates its description (openapi.ts).
+ */
 
 import type * as z from 'zod';
 import type { Call } from './call.ts';
@@ -11,9 +13,9 @@ export interface Parameter<T = unknown> {
   /** Parses the parameter's text. */
   readonly schema: z.ZodType<T>;
   readonly help: string;
-  /** Path parameters always are. */
+  /** Path parameters are always required. */
   readonly isRequired?: true;
-  /** The value is a name that the API token must reach, or a prefix of such names. */
+  /** The value is a name (`one`) or a prefix (`all`) that must be in the API token's scope. */
   readonly names?: 'one' | 'all';
 }
 
@@ -46,7 +48,7 @@ export interface Route {
   readonly path: string;
   readonly summary: string;
   readonly details: string;
-  /** What the client's API token must allow; null: it needs none. */
+  /** The right that the API token must have, or null for a public route. */
   readonly right: Right | null;
   readonly parameters: readonly Parameter[];
   /** Without this, a request with a body is refused, with `bodyHint` as advice. */

@@ -1,8 +1,8 @@
 /**
- * Builds one gateway from its parts: a client of the servers, the table of routes and the HTTP server. Ends it again when
- * it is told to stop.
+ * Starts a gateway from its components (the cluster client, the routes and the HTTP server), and shuts it down on
+ * request.
  *
- * Invariant: a gateway keeps nothing that a client needs after it. Any other gateway of the cluster does as well.
+ * Invariant: a gateway is stateless, so a client can continue with any other gateway of the cluster.
  */
 
 import process from 'node:process';
@@ -37,14 +37,14 @@ import type { Route } from './route.ts';
 import { GatewayServer } from './server.ts';
 import { Tokens } from './tokens.ts';
 
-/** A certificate that its owner has renewed counts after this time. */
+/** How often the certificate files are checked for a renewal. */
 const CERTIFICATE_LOOK_MS = 60_000;
-/** A new or revoked API token counts after this time. */
+/** How often the API token file is checked for changes. */
 const TOKENS_LOOK_MS = 500;
-/** How long the client may take to give back what its locks hold. */
+/** How long the client may take to release its locks at shutdown. */
 const CLOSE_MS_MAX = 2_000;
 
-/** Runs until it is told to stop; resolves to the exit code. */
+/** Runs until shutdown is requested, and resolves to the exit code. */
 export async function runGateway(context: Context): Promise<number> {
   const config = readGatewayConfig(context);
   const logger = createLogger({ node: 'gateway' });
@@ -92,7 +92,7 @@ export async function runGateway(context: Context): Promise<number> {
   return EXIT.fine;
 }
 
-/** The whole table: what the gateway serves, and what it says of itself. */
+/** Returns the service routes and the metadata routes. */
 export function allRoutes(about: Parameters<typeof aboutRoutes>[1]): readonly Route[] {
   const service = [
     ...KEY_ROUTES,
@@ -128,7 +128,7 @@ async function listen(server: GatewayServer, { host, port, certificate }: Gatewa
   }
 }
 
-/** Looks for a renewed certificate, until the caller calls the returned function. */
+/** Reloads the certificate when it changes, until the returned function is called. */
 function followCertificate(files: CertificateFiles, server: GatewayServer, logger: Logger): () => void {
   let before = JSON.stringify(readCertificate(files));
   const timer = setInterval(() => {
@@ -138,9 +138,9 @@ function followCertificate(files: CertificateFiles, server: GatewayServer, logge
       if (now === before) return;
       server.renew(certificate);
       before = now;
-      logger.log('info', `Took the new certificate in ${files.certFile}`);
+      logger.log('info', `Loaded the new certificate from ${files.certFile}`);
     } catch (error) {
-      logger.log('error', `The certificate before it stays: ${(error as Error).message}`);
+      logger.log('error', `Keeping the previous certificate: ${(error as Error).message}`);
     }
   }, CERTIFICATE_LOOK_MS);
   return () => clearInterval(timer);

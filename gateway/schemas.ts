@@ -108,7 +108,7 @@ export const LockTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(TTL_MAX_MS, 'b
 export const KeyTtlMs = integer('bad-ttl').min(1, 'bad-ttl').max(KEY_TTL_MAX_MS, 'bad-ttl');
 const Flag = z.boolean('true or false');
 
-/** A number as a parameter has it: decimal digits, and nothing that `Number` would also take. */
+/** A numeric parameter: decimal digits only, without the other forms that `Number` accepts. */
 export const decimal = (schema: z.ZodType<number>) =>
   z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), schema);
 
@@ -128,7 +128,7 @@ const timeSpan = (units: string, form: string, parse: (text: string) => number |
 export const duration = (milliseconds: z.ZodType<number, number> = z.number()) =>
   timeSpan('ms|s|m|h', DURATION_FORM, parseDuration).pipe(milliseconds);
 
-/** The same for a time that no timer waits for. It may be in days. */
+/** Like `duration`, but also accepts days. Only for times that no timer waits for. */
 export const longDuration = (milliseconds: z.ZodType<number, number>) =>
   timeSpan('ms|s|m|h|d', 'a number with its unit, such as 30s, 24h or 30d', parseLongDuration).pipe(
     milliseconds,
@@ -210,7 +210,7 @@ export const Appended = named('Appended', { log: text, offset: int64 });
 export const Log = named('Log', {
   log: text,
   guard,
-  start: int64.describe('The first offset that is kept.'),
+  start: int64.describe('The oldest retained offset.'),
   count: int64.describe('The offset of the next record.'),
   bytes: int64,
   keep: named('Retention', { bytes: int64.optional(), ageMs: int64.optional() }).optional(),

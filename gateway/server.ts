@@ -1,8 +1,8 @@
 /**
- * The gateway's HTTP server: limits what a connection may cost, and turns errors into problems.
+ * The gateway's HTTP server: limits the resources of each connection, and converts errors to problem responses.
  *
  * Invariants:
- * - At most CONNECTIONS_MAX connections are open, TLS handshakes included (connections.ts says which one closes).
+ * - At most CONNECTIONS_MAX connections are open, including TLS handshakes (connections.ts chooses which to evict).
  * - A client that sends or reads slowly delays only itself.
  */
 
@@ -22,10 +22,10 @@ export const CONNECTIONS_MAX = 2_048;
 const PIPELINED_MAX = 32;
 const HEADER_BYTES_MAX = 16_384;
 const HEADERS_MS_MAX = 10_000;
-/** A record of 1 MiB on the slow Wi-Fi of a small board. */
+/** Enough to upload a 1 MiB record over the slow Wi-Fi of a small board. */
 const REQUEST_MS_MAX = 60_000;
 const KEEP_ALIVE_MS = 30_000;
-/** The kernel then probes whether an idle reader is still there. */
+/** After this idle time, TCP keepalive probes whether the client is still there. */
 const TCP_KEEP_ALIVE_MS = 10_000;
 /** How long a client has to read the refusal of an unreadable request. */
 const LINGER_MS = 2_000;
@@ -42,7 +42,7 @@ export interface ServerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly numbers: Numbers;
-  /** Null: plain HTTP. */
+  /** Null for plain HTTP. */
   readonly certificate: Certificate | null;
 }
 
@@ -51,7 +51,7 @@ export class GatewayServer {
   readonly #server: Server | SecureServer;
   readonly #listener: Listener;
   readonly #shared: Shared;
-  /** The exchange that each connection is in. */
+  /** The current exchange of each connection. */
   readonly #exchanges = new WeakMap<Socket, Exchange>();
 
   constructor(options: ServerOptions) {
@@ -67,11 +67,11 @@ export class GatewayServer {
       onRefused: () => numbers.count('connections_refused'),
     });
     server.on('clientError', (error, socket) => this.#refuseUnreadable(error, socket as Socket));
-    // exchange.ts handles Expect. Node would invite every body, and refuse other expectations without a problem.
+    // exchange.ts handles Expect. Node would send 100 Continue for every body, and refuse other values without details.
     for (const event of ['checkContinue', 'checkExpectation']) {
       server.on(event, (request, response) => server.emit('request', request, response));
     }
-    // A counter that is there from the start shows its first step.
+    // Initialize the counters, so that Prometheus sees their first increment.
     for (const name of COUNTED) numbers.add(name, 0);
     numbers.watch('connections', () => this.#listener.size);
     numbers.watch('readers_cut', () => this.#shared.slow.cut);
@@ -135,11 +135,11 @@ export class GatewayServer {
   }
 
   #refuseUnreadable(error: NodeJS.ErrnoException, socket: Socket): void {
-    // The parser reports each further piece of what it has refused.
+    // The parser reports an error for each further chunk of a request that it has rejected.
     if (socket.writableEnded) return;
     const isLate = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
     const isHttp = isLate || error.code?.startsWith('HPE_') === true;
-    // A client that opened its connection in advance would take a response for that to its first request.
+    // A client that opened its connection in advance would mistake an error for the response to its first request.
     if (!isHttp || !socket.writable || (isLate && socket.bytesRead === 0)) return void socket.destroy();
     const refusal = problemOfUnreadable(error);
     if (this.#exchanges.get(socket)?.withdraw(refusal) === false) return;

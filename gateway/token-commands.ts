@@ -71,9 +71,8 @@ export async function revokeToken(context: Context): Promise<number> {
 }
 
 /**
- * Replaces the file, so that a gateway reads the old one or the new one. The new file is also the lock among commands:
- * a concurrent edit must not undo a revocation. It gets the old one's owner and mode, or a gateway that runs as another
- * user could not read it.
+ * Replaces the file atomically. The temporary file doubles as a lock between commands, so that a concurrent edit cannot
+ * undo a revocation. It inherits the old file's owner and mode, so that a gateway running as another user can read it.
  */
 async function edit(given: string, change: (entries: Map<string, TokenEntry>) => void): Promise<void> {
   const path = fs.existsSync(given) ? fs.realpathSync(given) : given;

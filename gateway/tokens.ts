@@ -1,12 +1,12 @@
 /**
- * The file of named tokens: who may do what, and under which prefixes.
+ * The API token file, which defines each token's rights and name prefixes.
  *
  *   { "thermostat": { "token": "…", "may": ["read", "write"], "prefixes": ["home/", "home-"] } }
  *
- * A prefix counts for the names of keys, logs and locks. Without `prefixes` a token reaches all names. Without `may` it
- * may read and write.
+ * Prefixes apply to the names of keys, logs and locks. Without `prefixes`, a token covers all names. `may` defaults to
+ * read and write.
  *
- * Invariant: if a changed file cannot be used, the previous tokens stay.
+ * Invariant: if a changed file is invalid, the previous tokens stay in effect.
  */
 
 import { createHash } from 'node:crypto';
@@ -22,11 +22,11 @@ export interface Holder {
   /** False for clients that need no token. */
   readonly isNamed: boolean;
   readonly may: readonly Right[];
-  /** Null: all names. */
+  /** Null allows all names. */
   readonly prefixes: readonly string[] | null;
 }
 
-/** A client without a token where none is needed. */
+/** The principal of a request that needs no API token. */
 export const ANYBODY: Holder = { name: 'anybody', isNamed: false, may: RIGHTS, prefixes: null };
 
 /** A client could guess a shorter token. */
@@ -38,7 +38,7 @@ export interface TokenEntry {
   readonly prefixes?: readonly string[];
 }
 
-/** Tokens are found by their digests, so that the time of a comparison tells nothing about them. */
+/** Tokens are looked up by digest, which prevents timing attacks. */
 const digest = (token: string): string => createHash('sha256').update(token).digest('hex');
 
 function problemWith(entry: Partial<TokenEntry> | null): string | null {
@@ -66,7 +66,7 @@ export function readTokensFile(path: string): string {
   }
 }
 
-/** The entries by name. Throws with what is wrong if the text is no file of tokens. */
+/** Returns the entries by name. Throws if the text is not a valid token file. */
 export function parseEntries(text: string, path: string): Map<string, TokenEntry> {
   let json: unknown;
   try {
@@ -86,7 +86,7 @@ export function parseEntries(text: string, path: string): Map<string, TokenEntry
   return new Map(Object.entries(json));
 }
 
-/** The holders by their tokens' digests. The file may have none: its last token may be revoked. */
+/** Returns the principals by token digest. The file may be empty after its last token was revoked. */
 export function parseTokens(text: string, path: string): ReadonlyMap<string, Holder> {
   const holders = new Map<string, Holder>();
   for (const [name, entry] of parseEntries(text, path)) {
@@ -105,7 +105,7 @@ export class Tokens {
   readonly #path: string;
   readonly #logger: Logger;
   #holders: ReadonlyMap<string, Holder>;
-  /** What the file was at the last look, so that an error is logged once. */
+  /** Identifies the file's content at the last check, so that an error is logged only once. */
   #version: string;
 
   /** Throws a CommandError if the file cannot be used. */
@@ -118,12 +118,12 @@ export class Tokens {
     if (warning !== null) logger.log('warn', warning);
   }
 
-  /** The holder of a token; null: no holder has it. */
+  /** Returns the token's principal, or null if the token is unknown. */
   find(token: string): Holder | null {
     return this.#holders.get(digest(token)) ?? null;
   }
 
-  /** Reads the file again if it has changed. Returns true if other tokens count now. */
+  /** Reloads the file if it has changed. Returns true if new tokens took effect. */
   reload(): boolean {
     const version = this.#readVersion();
     if (version === this.#version) return false;

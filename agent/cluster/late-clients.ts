@@ -30,9 +30,7 @@ function newsOf(node: string, group: readonly IncidentView[]): News {
 const times = (count: number): string => (count === 1 ? '' : ` (${count} times)`);
 
 function currentWords({ currentToken, currentClient = 'another client' }: LateView): string {
-  return currentToken === null
-    ? 'the lock is free'
-    : `${currentClient} holds it with token ${currentToken}`;
+  return currentToken === null ? 'the lock is free' : `${currentClient} holds it with token ${currentToken}`;
 }
 
 function leaseWords(late: LateView): string {

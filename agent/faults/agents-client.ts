@@ -72,7 +72,8 @@ export class AgentsClient {
       throw new CommandError(`This command requires the agent token; ${how}`, EXIT.refused);
     }
     const { code, message } = (answer as ApiError | null)?.error ?? { code: '', message: '' };
-    const words = message === '' ? `The agent at ${url} returned HTTP ${response.status}` : `${message} [${code}]`;
+    const words =
+      message === '' ? `The agent at ${url} returned HTTP ${response.status}` : `${message} [${code}]`;
     throw new CommandError(words, EXIT_BY_STATUS[response.status] ?? EXIT.refused);
   }
 

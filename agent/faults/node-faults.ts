@@ -126,9 +126,7 @@ export class NodeFaults {
   }
 
   #noServer(id: string): Error {
-    return notFound(
-      `There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`,
-    );
+    return notFound(`There is no server ${id}; there are ${this.#members.join(', ') || 'none known'}`);
   }
 
   async add(body: unknown): Promise<FaultView> {

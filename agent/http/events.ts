@@ -41,7 +41,11 @@ export class Events {
     if (all.flat().length >= READERS_MAX) {
       const most = all.reduce((crowd, one) => (one.length > crowd.length ? one : crowd));
       if ((this.#readers.get(from)?.length ?? 0) + 1 >= most.length) {
-        throw new ApiProblem(429, 'too-many-readers', `The limit of ${READERS_MAX} event stream readers is reached`);
+        throw new ApiProblem(
+          429,
+          'too-many-readers',
+          `The limit of ${READERS_MAX} event stream readers is reached`,
+        );
       }
       most[0]?.destroy();
     }

@@ -52,7 +52,9 @@ export const METRICS = {
     ELECTION_BUCKETS,
   ),
   bramble_voters: gauge('Voting members in the cluster configuration of the server.'),
-  bramble_voters_reachable: gauge('Voters that the leader can reach, including itself. Reported only by the leader.'),
+  bramble_voters_reachable: gauge(
+    'Voters that the leader can reach, including itself. Reported only by the leader.',
+  ),
   bramble_commit_index: gauge('Last log index known to be committed.'),
   bramble_applied_index: gauge('Last log index applied to the state machine.'),
   bramble_last_index: gauge('Index of the last entry in the Raft log of the server.'),
@@ -84,7 +86,10 @@ export const METRICS = {
   ),
 
   // --- the network between servers, by peer --------------------------------------------------------------------------
-  bramble_peer_reachable: gauge('1 if the server received a datagram from the peer within the last second.', 'peer'),
+  bramble_peer_reachable: gauge(
+    '1 if the server received a datagram from the peer within the last second.',
+    'peer',
+  ),
   bramble_peer_round_trip_seconds: gauge('Smoothed round-trip time to the peer.', 'peer'),
   bramble_peer_datagram_bytes: gauge('The largest datagram that is known to reach the peer.', 'peer'),
   bramble_peer_datagrams_sent_total: counter('Datagrams sent to the peer.', 'peer'),

@@ -208,7 +208,10 @@ class Experiment {
       for await (const { key } of this.#client.kv.list(this.#prefix)) await this.#client.kv.delete(key);
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
-      this.#options.say('left', `cannot delete the logs and keys with prefix ${this.#prefix}: ${error.message}`);
+      this.#options.say(
+        'left',
+        `cannot delete the logs and keys with prefix ${this.#prefix}: ${error.message}`,
+      );
     }
   }
 

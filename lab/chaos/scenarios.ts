@@ -70,13 +70,17 @@ export const SCENARIOS: readonly Scenario[] = [
       await stage.suffer({ kind: 'slow-disk', node: await stage.leader(), delayMs: 1_500, ttlSeconds: 4 });
     },
   ),
-  scenario('full-disk', 'The leader’s disk is full, then a follower’s; the other servers continue', async (stage) => {
-    const leader = await stage.leader();
-    await stage.suffer({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
-    const next = await stage.leader();
-    const [follower = next] = stage.others(next);
-    await stage.suffer({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
-  }),
+  scenario(
+    'full-disk',
+    'The leader’s disk is full, then a follower’s; the other servers continue',
+    async (stage) => {
+      const leader = await stage.leader();
+      await stage.suffer({ kind: 'full-disk', node: leader, ttlSeconds: 3 });
+      const next = await stage.leader();
+      const [follower = next] = stage.others(next);
+      await stage.suffer({ kind: 'full-disk', node: follower, ttlSeconds: 3 });
+    },
+  ),
   scenario(
     'rolling-restart',
     'Each server in turn transfers leadership, stops and restarts',

@@ -274,7 +274,10 @@ export class Stage {
           over();
         });
         const { offset } = await appended;
-        say('retried', `${lost} responses to an append were lost; after retries, the record is at offset ${offset}`);
+        say(
+          'retried',
+          `${lost} responses to an append were lost; after retries, the record is at offset ${offset}`,
+        );
         lost = 0;
       }
       await recorded.read(log, { from: 0, limit: 100 });

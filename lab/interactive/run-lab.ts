@@ -83,7 +83,10 @@ function introduction(
     '    bramble status; bramble chaos leader-killed',
     '',
     ...(workload
-      ? ['  Names that begin with lab- are reserved for the lab’s own clients; all others are free to use.', '']
+      ? [
+          '  Names that begin with lab- are reserved for the lab’s own clients; all others are free to use.',
+          '',
+        ]
       : []),
   ];
 }

@@ -75,7 +75,9 @@ async function checkCluster(directory: string, { nodes, port }: LabOptions): Pro
   if (ports === null) {
     const found = ['n1', 'cluster.key', 'agent.token'].find((name) => existsSync(join(directory, name)));
     if (found === undefined) return false;
-    throw badConfiguration(`${action}: there is ${found}, which does not belong to a lab; choose another --dir`);
+    throw badConfiguration(
+      `${action}: there is ${found}, which does not belong to a lab; choose another --dir`,
+    );
   }
   const [first] = ports;
   if (ports.length !== nodes || (port !== null && port !== first)) {
