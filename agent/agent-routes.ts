@@ -20,8 +20,7 @@ import { routes } from './http/routes.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
 import { type Labels, sampleOf } from './metrics/sample.ts';
-import { consolePage } from './pages/console.ts';
-import { playgroundPage } from './pages/playground.ts';
+import { consolePage, playgroundPage } from './pages/pages.ts';
 
 export interface AgentParts {
   readonly config: AgentConfig;
@@ -62,7 +61,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       more: config.hostNames,
     }),
     metrics: scraper(parts),
-    console: () => ({ status: 200, ...consolePage() }),
+    console: consolePage,
     playground: playgroundPage,
   });
 }

@@ -21,7 +21,7 @@ export interface RoutesOptions {
   /** Whether a `Host` header refers to this agent. */
   readonly isOwnName: (host: string) => boolean;
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  readonly console: () => Answer;
+  readonly console: () => Promise<Answer>;
   /** `encodings` is the request's `accept-encoding` header. */
   readonly playground: (encodings: string | undefined) => Promise<Answer>;
 }
