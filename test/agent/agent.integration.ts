@@ -127,7 +127,7 @@ test.serial('agent: shows at once a fault that it has begun or ended on another 
     t.is(code, 0, stderr);
     return `${stdout}${stderr}`;
   };
-  t.is(await fault('list'), 'No fault is in force.\n');
+  t.is(await fault('list'), 'No active faults.\n');
   await fault('add', 'slow-disk', '--delay', '1ms', '--node', 'n2');
   t.regex(await fault('list'), /^ID .*\nn2-\w+ .* {2}n2’s disk slower by 1 ms\n$/);
   await fault('clear');
@@ -161,7 +161,7 @@ test.serial('agent: injects a full disk, reports it, and ends it when it is clea
   const cleared = await bramble(t, ['fault', 'clear', id], { environment });
   t.deepEqual([cleared.code, cleared.stdout.toString(), cleared.stderr], [0, '', `${id} is over.\n`]);
   t.is((await agent.change('DELETE', `/api/faults/${id}`)).status, 404);
-  await eventually(() => put().then(Boolean, () => false), 'there is room again');
+  await eventually(() => put().then(Boolean, () => false), 'there is space again');
   const values = async () =>
     (await (await agent.get('/metrics')).text()).match(/^bramble_fault_active\{.*$/gm);
   t.regex((await values())?.[0] ?? '', / 0$/);
@@ -173,16 +173,16 @@ test.serial('agent: a paused server wakes in time, and at once when the agent is
   const { server, agent } = await bench(t);
   const pause = (ttlSeconds: number) => agent.change('POST', '/api/faults', { kind: 'pause', ttlSeconds });
   t.is((await pause(1)).status, 201);
-  await eventually(() => !isStopped(server.pid), 'its time is over');
-  await eventually(async () => (await agent.faults()).length === 0, 'and the agent says so');
+  await eventually(() => !isStopped(server.pid), 'the fault expires');
+  await eventually(async () => (await agent.faults()).length === 0, 'the agent reports no faults');
   await eventually(async () => (await agent.view()).leader === 'n1', 'the server answers again');
   t.is((await agent.change('POST', '/api/faults', { kind: 'slow-disk', delayMs: 5 })).status, 201);
   t.is((await pause(60)).status, 201);
   t.true(isStopped(server.pid));
   agent.running.kill('SIGKILL');
-  await eventually(() => !isStopped(server.pid), 'its guard has undone it');
+  await eventually(() => !isStopped(server.pid), 'the guard reverts the pause');
   const next = await startAgent(t, server);
-  t.deepEqual(await next.faults(), [], 'the next agent has ended what the server played itself');
+  t.deepEqual(await next.faults(), [], 'the next agent has cleared the server’s own faults');
 });
 
 test.serial('agent: after the agent and its guard are killed, guard --clear wakes the server', async (t) => {
@@ -269,7 +269,7 @@ test.serial('agent: streams events, and resends them to a reader that reconnects
   );
   t.like(
     found.filter(({ kind }) => kind === 'standstill'),
-    { length: 1, 0: { text: 'writes stood still for 396 ms (n1 killed)', standstill } },
+    { length: 1, 0: { text: 'writes stalled for 396 ms (n1 killed)', standstill } },
   );
   const verdict = found.find(({ kind }) => kind === 'verdict') as Happening;
   t.like((await happenings(verdict.id - 1, (again) => again.length > 0))[0], {

@@ -51,7 +51,7 @@ test('a gateway with tokens: each token reaches only its prefix, and a new token
   const all = await make('all', '--may', 'read,write,administer');
   await eventually(
     async () => (await status('/logs/file_1', { headers: all })) === 200,
-    'the new token counts',
+    'the new token takes effect',
   );
   t.is(await status('/kv/app/a', { headers: app }), 200);
 
@@ -61,7 +61,7 @@ test('a gateway with tokens: each token reaches only its prefix, and a new token
   t.is(refused?.reason, 'not-allowed-for-this-key');
 });
 
-test('a token that may not trim a log cannot change what the log keeps', async (t) => {
+test('a token that may not trim a log cannot change its retention', async (t) => {
   const server = await startServer(t);
   const tokens = join(temporaryFolder(t), 'tokens.json');
   const [writer, owner] = ['w'.repeat(16), 'o'.repeat(16)];
@@ -96,12 +96,12 @@ test('a gateway does not start without tokens, --open or --insecure', async (t) 
   const servers = ['--servers', `127.0.0.1:${await freePort()}`, '--listen', '127.0.0.1:0'];
   const closed = await bramble(t, ['gateway', '--key-file', key, ...servers]);
   t.is(closed.code, 78);
-  t.regex(closed.stderr, /Nothing says who may use this gateway/);
+  t.regex(closed.stderr, /No access control is configured/);
   const both = await bramble(t, ['gateway', '--key-file', key, '--open', '--tokens', 'x', ...servers]);
   t.is(both.code, 78);
 });
 
-test('a gateway answers HTTPS with its owner’s certificate', async (t) => {
+test('a gateway serves HTTPS with its owner’s certificate', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];

@@ -1,4 +1,4 @@
-// The gateway against its OpenAPI description, judged by tools that know nothing else of it.
+// Tests the gateway against its OpenAPI description with independent tools.
 
 import { join } from 'node:path';
 import test from 'ava';

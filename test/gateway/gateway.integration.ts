@@ -55,7 +55,7 @@ test('keys under a prefix: come as a list, or as events that resume after an id 
   await more.leave();
 });
 
-test('keys: a client that was away for longer than changes are kept gets a reset', async (t) => {
+test('keys: a client that resumes at a compacted revision gets a reset', async (t) => {
   await put('/kv/old/gone', '1');
   await put('/kv/old/stays', '1');
   const { revision } = await jsonOf<{ revision: number }>(put('/kv/old/first', '1'));
@@ -110,7 +110,7 @@ test('a log loses its old records, however often a program creates it again', as
     await create();
     const logs = await jsonOf<{ log: string; start: number }[]>(gateway().ask('/logs'));
     return logs.find(({ log }) => log === 'readings')?.start === 1;
-  }, 'the record goes');
+  }, 'the record is deleted');
 });
 
 test('a follower that resumes a log that was deleted and created again gets 404', async (t) => {
@@ -148,7 +148,7 @@ test('a lock is held as long as the connection is open, and its token guards wri
   await eventually(async () => !(await isHeld()), 'the lock is free');
 });
 
-test('a lease holds a lock without a connection, and its bound key ends with it', async (t) => {
+test('a lease holds a lock without a connection, and its ephemeral key ends with it', async (t) => {
   const lease = `/leases/${'a1'.repeat(16)}`;
   const ask = (method: string, query = '') => gateway().ask(`${lease}${query}`, { method });
   const { token } = await jsonOf(ask('PUT', '?lock=far&ttl=1m'));
@@ -164,7 +164,7 @@ test('a lease holds a lock without a connection, and its bound key ends with it'
   t.is((await put('/kv/registry/a', 'late', headers)).status, 409);
 });
 
-test('several writes happen at once, or none of them', async (t) => {
+test('a transaction applies all of its writes or none', async (t) => {
   const write = (writes: unknown) => post('/writes', JSON.stringify(writes));
   await put('/logs/batch', '');
   const good = await write([
@@ -237,7 +237,7 @@ test('locks: the list names the gateway’s clients that hold each lock or wait 
     const { holders = [], queue = [] } = locks.find((one) => one.lock === 'named') ?? {};
     return [...holders, ...queue].map(({ client }) => client);
   };
-  await eventually(async () => (await names()).filter(Boolean).length === 2, 'both have said who they are');
+  await eventually(async () => (await names()).filter(Boolean).length === 2, 'both client names are listed');
   t.deepEqual(await names(), ['alice', 'bob']);
   await Promise.all([alice.leave(), bob.leave()]);
 });

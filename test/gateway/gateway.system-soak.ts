@@ -1,4 +1,4 @@
-// Gateways, servers and a proxy that die in turn, under clients that go on: what was acknowledged is there once.
+// Kills gateways, servers and a proxy in turn under load: every acknowledged write is applied exactly once.
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -36,7 +36,7 @@ test.serial('a history of clients that went through dying gateways is linearizab
 });
 
 test.serial(
-  'a request that is repeated with its key after a gateway and the leader die appends only one record',
+  'a request that is retried with its idempotency key after a gateway and the leader die appends only one record',
   async (t) => {
     const cluster = await Cluster.start(t, 3);
     const admin = await cluster.connect();
@@ -56,7 +56,7 @@ test.serial(
 );
 
 test.serial(
-  'when a Python holder is killed, the next client gets the lock, the holder’s bound keys go, and its late write is refused',
+  'when a Python holder is killed, the next client gets the lock, the holder’s ephemeral keys are deleted, and its late write is refused',
   async (t) => {
     const server = await startServer(t);
     const gateway = await startGateway(t, [server.address]);

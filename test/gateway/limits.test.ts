@@ -1,4 +1,4 @@
-// What the gateway decides from time and from sizes.
+// The gateway's time-based and size-based decisions.
 
 import test from 'ava';
 import { LeaseAcquires } from '../../gateway/lease-acquires.ts';

@@ -35,7 +35,7 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
     linesEnough: 100,
   });
   await eventually(() => count('workload') > 0 && lines() >= 100, 'the clients work');
-  // The server does not answer when the lab creates the logs for the next history.
+  // The server is unresponsive when the lab creates the logs for the next history.
   process.kill(server.pid, 'SIGSTOP');
   await sleep(4_000);
   process.kill(server.pid, 'SIGCONT');
@@ -43,11 +43,11 @@ test('lab: replaces a long history with a new one as soon as no verdict on it is
 
   board.audit?.see(HURT, false, 0);
   const left = count('history');
-  await eventually(() => lines() > 300, 'a history on which a verdict is owed goes on');
-  t.true(count('history') <= left + 1, 'unless it was being left already');
+  await eventually(() => lines() > 300, 'a history with an outstanding check keeps growing');
+  t.true(count('history') <= left + 1, 'unless a rotation had already started');
   board.audit?.see(CALM, false, 10_000);
   await eventually(() => count('verdict') === 1, 'the verdict');
-  await eventually(() => count('history') > left + 1, 'it is left after the verdict');
+  await eventually(() => count('history') > left + 1, 'it is rotated after the verdict');
   // A history without operations proves nothing, and `check` says so.
   await eventually(() => lines() > 10, 'the last history has begun');
   stop.abort();
@@ -106,11 +106,8 @@ test('lab: pauses a holder on request; its lock passes on, and its late write is
     ],
   );
   board.audit?.see(CALM, false, performance.now() + 10_000);
-  await eventually(
-    () => said.some((line) => line.startsWith('verdict')),
-    'what the clients were told is checked',
-  );
+  await eventually(() => said.some((line) => line.startsWith('verdict')), 'the history is checked');
   stop.abort();
   await ended;
-  t.regex(said.find((line) => line.startsWith('verdict')) ?? '', /nothing that was acknowledged got lost/);
+  t.regex(said.find((line) => line.startsWith('verdict')) ?? '', /no acknowledged write was lost/);
 });

@@ -70,7 +70,7 @@ test.serial(
     t.deepEqual(
       keys.filter((key) => !key.startsWith('"key":"lab-')),
       [],
-      'what a person writes under other names cannot look like a broken promise',
+      'a user’s writes under other names cannot look like a violation',
     );
     // One agent's address is enough for the faults of all nodes.
     const agents = { BRAMBLE_AGENTS: new URL(told.console).host, BRAMBLE_AGENT_TOKEN_FILE: told.tokenFile };
@@ -89,7 +89,7 @@ test.serial(
     const events = said.map((line) => JSON.parse(line) as { event: unknown; text: string });
     for (const { event } of events) t.is(typeof event, 'string');
     const leaders = events.flatMap(({ event, text }) => (event === 'leader' ? [text] : []));
-    t.deepEqual([...new Set(leaders)], leaders, 'each leader is told of once');
+    t.deepEqual([...new Set(leaders)], leaders, 'each leader is printed once');
   },
 );
 
@@ -141,7 +141,10 @@ test.serial(
       mkdirSync(join(folder, 'lab', found), { recursive: true });
       const ended = await bramble(t, ['lab', '--dir', 'lab'], { folder });
       t.is(ended.code, 78);
-      t.regex(ended.stderr, new RegExp(`there is ${found}, which is no lab’s; name another --dir`));
+      t.regex(
+        ended.stderr,
+        new RegExp(`there is ${found}, which does not belong to a lab; choose another --dir`),
+      );
       t.deepEqual(readdirSync(join(folder, 'lab')), [found]);
     }
   },
@@ -195,7 +198,7 @@ test.serial('lab: a temporary folder is removed at the end', async (t) => {
   const lab = startBramble(t, ['lab', '--nodes', '1', '--no-workload', '--json']);
   const { keyFile, historyFile } = await labJson(lab);
   t.true(existsSync(keyFile));
-  t.is(readFileSync(historyFile, 'utf8'), '', 'nobody works here, so the history is empty');
+  t.is(readFileSync(historyFile, 'utf8'), '', 'there is no workload, so the history is empty');
   lab.kill('SIGTERM');
   t.is((await lab.ended).code, 0);
   t.false(existsSync(keyFile));

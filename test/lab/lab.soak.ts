@@ -76,7 +76,7 @@ test.serial('chaos: Ctrl-C ends its faults', async (t) => {
     );
     return bodies.flatMap((body) => body.faults).length;
   };
-  await eventually(async () => (await faults()) > 0, 'a fault is in force');
+  await eventually(async () => (await faults()) > 0, 'a fault is active');
   chaos.kill('SIGINT');
   t.is((await chaos.ended).code, 130);
   t.is(await faults(), 0);

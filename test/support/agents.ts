@@ -13,7 +13,7 @@ export interface TestAgent {
   readonly directory: string;
   readonly tokenFile: string;
   get(path: string): Promise<Response>;
-  /** Asks the agent for a change, with the token. */
+  /** Sends a mutating request with the agent token. */
   change(
     method: string,
     path: string,

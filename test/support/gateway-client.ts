@@ -1,5 +1,5 @@
-// The part of the library's client that recorded work needs, over HTTP: each request goes to the next gateway, and one
-// that gets no answer is repeated with its idempotency key.
+// The subset of the client API that recorded workloads need, over HTTP. Requests rotate among the gateways, and one
+// without a response is retried with its idempotency key.
 
 import { randomUUID } from 'node:crypto';
 import { request as requestNode } from 'node:http';
@@ -98,7 +98,7 @@ class GatewayClient {
     },
   };
 
-  /** Waits for a lock. If the gateway dies meanwhile, the client asks the next one. */
+  /** Waits for a lock. If the gateway dies meanwhile, the client retries at the next one. */
   async lock(name: string): Promise<object> {
     const deadline = nodeClock.now() + PATIENCE_MS;
     for (;;) {
@@ -149,7 +149,7 @@ function hold(url: string, name: string): Promise<object | null> {
   });
 }
 
-/** As many clients as are wanted, spread over the gateways. */
+/** Creates any number of clients, spread over the gateways. */
 export function gatewayClients(urls: readonly string[], count: number): [Client, ...Client[]] {
   const clients = Array.from({ length: count }, (_, first) => new GatewayClient(urls, first));
   return clients as unknown as [Client, ...Client[]];

@@ -53,7 +53,7 @@ export function sharedGateway(hooks: {
   };
 }
 
-/** The text of an answer as it comes, piece by piece. */
+/** Reads a streaming response incrementally. */
 export class Reading {
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
   readonly #decoder = new TextDecoder();
@@ -79,7 +79,7 @@ export class Reading {
   }
 }
 
-/** Parses an answer's body as JSON. */
+/** Parses a response body as JSON. */
 export async function jsonOf<T = Record<string, unknown>>(answer: Response | Promise<Response>): Promise<T> {
   return (await (await answer).json()) as T;
 }

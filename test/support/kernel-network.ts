@@ -1,7 +1,7 @@
-// Three servers on a network of the kernel's own: each in a network namespace, joined by this one as their router. One
-// agent, beside the first. For faults by tc and nft, which act on real interfaces.
+// Three servers, each in its own network namespace with this one as their router, and one agent beside the first. For
+// tc and nft faults, which need real interfaces.
 //
-// Used by the tests on this machine's kernel, and by netem-guest.ts inside of user-mode Linux.
+// Used by tests on this machine's kernel, and by netem-guest.ts in user-mode Linux.
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -55,8 +55,8 @@ function makeNetwork(t: Teardown): void {
 }
 
 /**
- * What server `at` itself tells of `peer`: milliseconds since it heard it, the round trip to it, and how many of its
- * datagrams never came, came twice or were overtaken.
+ * Returns server `at`'s metrics for its link to `peer`: the time since the last datagram, the round-trip time, and the
+ * numbers of lost, duplicated and reordered datagrams.
  */
 export interface Way {
   readonly silentMs: number;
@@ -106,7 +106,7 @@ export class KernelNetwork {
     const token = ['--token-file', join(this.#folder, 'token')];
     this.agent = this.#start(1, ['agent', '--node', 'n1', '--insecure', ...where, ...token]);
     await this.agent.line(/"event":"listening"/);
-    // The agent cannot cut off the other servers before it has heard of them.
+    // The agent cannot partition the other servers before it knows them.
     await eventually(async () => (await this.view()).leader !== null, 'the agent knows a leader');
   }
 

@@ -1,5 +1,5 @@
-// What runs inside of user-mode Linux, whose kernel has netem: faults by tc between three servers, each measured. Tells
-// what it saw in one line of JSON, which faults-netem.system.ts judges.
+// Runs in user-mode Linux, whose kernel has netem. Injects tc faults between three servers, measures each, and prints
+// the results as one JSON line for netem.system.ts.
 
 import { KernelNetwork } from './kernel-network.ts';
 import { eventually } from './processes.ts';
@@ -10,7 +10,7 @@ const network = await KernelNetwork.start({ teardown: (undo) => void undos.push(
 const qdiscs = (): string => network.inside('tc', 'qdisc', 'show', 'dev', 'eth0');
 const isClean = (): boolean => !qdiscs().includes('netem');
 
-/** By how much longer the way to n2 is than the way to n3, both from n1. */
+/** The round-trip time from n1 to n2 minus that from n1 to n3. */
 async function detourMs(): Promise<number> {
   const [there, other] = [await network.way(1, 2), await network.way(1, 3)];
   return Math.round(there.roundTripMs - other.roundTripMs);
@@ -29,10 +29,10 @@ async function detourOnce(isExpected: (ms: number) => boolean, what: string): Pr
 const before = await detourMs();
 const delay = { kind: 'delay', peer: 'n2', direction: 'out', delayMs: 400, ttlSeconds: 3_600 };
 const first = await network.add(delay);
-const during = await detourOnce((ms) => ms > 250, 'the way to n2 is longer');
+const during = await detourOnce((ms) => ms > 250, 'the link to n2 is delayed');
 await network.killAgent();
 await eventually(isClean, 'the guard has undone it');
-const after = await detourOnce((ms) => ms < 100, 'the way to n2 is as before');
+const after = await detourOnce((ms) => ms < 100, 'the delay to n2 has ended');
 
 await network.startAgent();
 const loss = { kind: 'loss', peer: 'n2', direction: 'out', percent: 50, ttlSeconds: 3_600 };
@@ -63,10 +63,10 @@ const counted = {
   corrupt: await felt('corrupt', { percent: 50 }, 'lost'),
 };
 await network.add({ kind: 'rate', kilobitsPerSecond: 8, peer: 'n2', direction: 'out', ttlSeconds: 3_600 });
-const narrow = await detourOnce((ms) => ms > 100, 'the way to n2 is narrow');
+const narrow = await detourOnce((ms) => ms > 100, 'the link to n2 is rate-limited');
 await network.clear();
 const third = await network.add({ ...loss, ttlSeconds: 5 });
-await eventually(isClean, 'its time is over');
+await eventually(isClean, 'the fault expires');
 await network.add(delay);
 await network.killAgentAndGuard();
 if (isClean()) throw new Error('somebody has undone it already');

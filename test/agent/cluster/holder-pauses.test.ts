@@ -25,7 +25,7 @@ test('HolderPauses: the lab gets a request once, only while it is fresh, and onl
   t.is(pauses.take(), null);
   await pauses.ask({ lock: 'files' });
   clock.advance(60_000);
-  t.is(pauses.take(), null, 'the lab was away');
+  t.is(pauses.take(), null, 'the request expired');
   t.like(await t.throwsAsync(pauses.ask({ lock: 'mine' })), { status: 404 });
   t.like(await t.throwsAsync(pauses.ask({ lock: 7 })), { status: 400 });
   t.like(await t.throwsAsync(pauses.ask(null)), { status: 400 });

@@ -1,4 +1,4 @@
-// An agent gathers the recordings of the other agents, whatever they answer. Concurrent readers share one answer.
+// An agent collects the other agents' recordings and tolerates bad responses. Concurrent readers share one response.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -9,7 +9,7 @@ import type { NodeReport, Recording } from '../../../agent/api.ts';
 import { Recordings } from '../../../agent/cluster/recordings.ts';
 import { recordedElection } from '../../support/recorded-election.ts';
 
-test('Recordings: skips older agents and bad answers, converts clocks, and asks each agent once for many readers', async (t) => {
+test('Recordings: skips older agents and bad responses, converts clocks, and queries each agent once for many readers', async (t) => {
   const [own, other, , , last] = recordedElection().servers;
   const answers: Record<string, unknown> = {
     n2: { servers: [other] },

@@ -42,7 +42,7 @@ test('nodeReport: the loss of a link that works again leaves out the datagrams l
   t.is(lossAt(35_000, 10, 335, 255), 0.25);
 });
 
-test('nodeReport: a silent server has no role, no leader and no working link, whatever it last said', (t) => {
+test('nodeReport: an unresponsive server has no role, no leader and no working link, regardless of its last status', (t) => {
   const recent = new RecentNumbers(5_000);
   const metrics = [{ name: 'peer_silent_ms.n2', value: 10 }];
   const members = [{ id: 'n1', role: 'leader' }, { id: 'n2' }];

@@ -18,5 +18,5 @@ test('Timeline: after an hour of refused writes, a new page still gets the event
     all.map(({ id }) => id),
     all.map(({ id }) => id).sort((one, other) => one - other),
   );
-  t.is(timeline.after(all.at(-2)!.id).length, 1, 'who reconnects gets what it missed');
+  t.is(timeline.after(all.at(-2)!.id).length, 1, 'a client that reconnects gets the missed events');
 });

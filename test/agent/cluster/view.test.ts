@@ -54,7 +54,7 @@ function report(id: string, change: Partial<NodeReport> = {}, node: Partial<Node
 
 const heard = (...reports: NodeReport[]) => reports.map((one) => ({ report: one, msAgo: 50 }));
 
-test('clusterView: shows every server and link when all agents answer', (t) => {
+test('clusterView: shows every server and link when all agents respond', (t) => {
   const view = clusterView(report('n2'), heard(report('n3'), report('n1')));
   t.like(view, { node: 'n2', leader: 'n1', term: 5, cluster: 'c' });
   t.deepEqual(
@@ -73,7 +73,7 @@ test('clusterView: a fault’s remaining time shrinks by the age of its report, 
   );
 });
 
-test('clusterView: the fault of a silent agent stays in the view until its time is over', (t) => {
+test('clusterView: the fault of an unresponsive agent stays in the view until it expires', (t) => {
   const faults = [20_000, 9_000, -500].map((expiresInMs) => faultView({ expiresInMs }));
   const view = clusterView(report('n1'), [{ report: report('n2', { faults }), msAgo: 10_000 }]);
   t.deepEqual(
@@ -101,7 +101,7 @@ test('clusterView: a node without an agent is shown as the others see it', (t) =
   );
 });
 
-test('clusterView: a follower’s agent that hears no other agent claims nothing about other followers', (t) => {
+test('clusterView: a follower’s agent that reaches no other agent reports other followers as unknown', (t) => {
   const members = report('n2').members.map((member) => ({
     ...member,
     commitIndex: member.id === 'n2' ? 9 : 0,
@@ -111,23 +111,23 @@ test('clusterView: a follower’s agent that hears no other agent claims nothing
   const { nodes } = clusterView(report('n2', { members }), []);
   t.deepEqual(
     nodes.map(({ id, role, health, commitIndex }) => `${id} ${role} ${commitIndex}: ${health}`),
-    ['n1 leader 9: ok', 'n2 follower 9: ok', 'n3 unknown 9: its agent is not known'],
+    ['n1 leader 9: ok', 'n2 follower 9: ok', 'n3 unknown 9: agent unknown'],
   );
 });
 
-test('clusterView: when an agent falls silent, its node stays in the view with the time since it was heard', (t) => {
+test('clusterView: the node of an unresponsive agent stays in the view, with the time since its last response', (t) => {
   const silent = [{ report: report('n2'), msAgo: 4_000 }];
   const { nodes } = clusterView(report('n1', { links: [] }), silent);
-  t.like(nodes[1], { id: 'n2', role: 'unknown', health: 'its agent is silent', heardMsAgo: 4_100 });
+  t.like(nodes[1], { id: 'n2', role: 'unknown', health: 'agent not responding', heardMsAgo: 4_100 });
 });
 
-test('clusterView: a server whose agent is silent is not lost while another server hears it', (t) => {
+test('clusterView: a server with an unresponsive agent is not lost while another server reaches it', (t) => {
   const seen = (msAgo: number) => clusterView(report('n2'), [{ report: report('n1'), msAgo }]);
   for (const msAgo of [2_900, 4_000, 60_000]) t.is(seen(msAgo).nodes[0]?.heardMsAgo, 100);
-  t.like(seen(60_000), { leader: 'n1', nodes: [{ health: 'its agent is silent' }] });
+  t.like(seen(60_000), { leader: 'n1', nodes: [{ health: 'agent not responding' }] });
 });
 
-test('clusterView: a silent agent’s scenario stays for a while, or until another agent reports it', (t) => {
+test('clusterView: an unresponsive agent’s scenario stays for a while, or until another agent reports it', (t) => {
   const scenario = (state: 'running' | 'passed') => ({
     name: 'lab',
     state,
@@ -145,7 +145,7 @@ test('clusterView: a silent agent’s scenario stays for a while, or until anoth
   t.is(clusterView(report('n2'), [silent(20_000)]).scenario, null);
 });
 
-test('clusterView: the receiver reports a link’s loss, which is 100 % if it hears nothing', (t) => {
+test('clusterView: the receiver reports a link’s loss, which is 100 % if it receives nothing', (t) => {
   const links = (peer: string, lossInward: number | null, hears: boolean) => [
     { peer, roundTripMs: null, sentPerSecond: 4, lossInward, hears },
   ];
@@ -165,19 +165,19 @@ function told(before: readonly NodeReport[], after: readonly NodeReport[]): stri
   return newsBetween(lookOf(before), lookOf(after)).map(({ kind, text }) => `${kind}: ${text}`);
 }
 
-test('newsBetween: reports a lost and a new leader, a silent node, an expired lease and a late append', (t) => {
+test('newsBetween: reports a lost and a new leader, an unresponsive node, an expired lease and a late append', (t) => {
   const calm = [report('n1'), report('n2'), report('n3')];
   t.deepEqual(told(calm, calm), []);
   const leaderless = IDS.map((id) => report(id, { leader: null }));
-  t.deepEqual(told(calm, leaderless), ['no-leader: no leader (n1 was not heard in time, or handed over)']);
-  t.deepEqual(told(leaderless, calm), ['leader: n1 leads, term 5']);
+  t.deepEqual(told(calm, leaderless), ['no-leader: no leader (n1 timed out or transferred leadership)']);
+  t.deepEqual(told(leaderless, calm), ['leader: n1 is leader, term 5']);
   const silent = [report('n1'), report('n2'), report('n3', {}, { heardMsAgo: 3_000 })];
-  t.deepEqual(told(calm, silent), ['node-lost: n3 is silent']);
+  t.deepEqual(told(calm, silent), ['node-lost: n3 is unresponsive']);
   t.deepEqual(told(silent, calm), ['node-back: n3 is back']);
   const busy = [report('n1', { leaseExpiries: 1, lateAppendsRefused: 2 }), report('n2'), report('n3')];
   t.deepEqual(told(calm, busy), [
-    'lease-expired: a lease ran out, and its lock passed on',
-    'append-refused: a write with an outdated token was refused (2 times)',
+    'lease-expired: a lease expired, and its lock went to the next waiter',
+    'append-refused: a write with a stale fencing token was refused (2 times)',
   ]);
   t.deepEqual(told(busy, calm), [], 'a server that started again counts from 0');
 });
@@ -198,8 +198,8 @@ test('newsBetween: names the late client if the server knows it, and reports eac
       }),
     );
   t.deepEqual(told(after(), after(1, 2, 3)), [
-    'lease-expired: the lease of backup.sh on lock "files" ran out (token 7): alice has it with token 8',
-    'append-refused: a late write of backup.sh was refused: it had token 7 of lock "files", and alice has it with token 8 (2 times)',
+    'lease-expired: the lease of backup.sh on lock "files" expired (token 7): alice holds it with token 8',
+    'append-refused: a stale write by backup.sh was refused: it had token 7 of lock "files", and alice holds it with token 8 (2 times)',
   ]);
   const [, refused] = newsBetween(lookOf(after()), lookOf(after(1, 2, 3)));
   t.deepEqual(refused?.late, { ...incident, times: 2 });
@@ -228,46 +228,46 @@ test('newsBetween: reports a leader’s fault before the next leader, and names 
   t.deepEqual(told(calm, after), [
     'fault: n1 killed',
     'fault: n3 paused',
-    'leader: n2 leads, term 6 (n1 killed)',
+    'leader: n2 is leader, term 6 (n1 killed)',
   ]);
-  const health = 'does not answer';
+  const health = 'not responding';
   const died = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, id === 'n1' ? { health } : {}));
-  t.deepEqual(told(calm, died), ['leader: n2 leads, term 6 (n1: does not answer)'], 'nobody here did it');
+  t.deepEqual(told(calm, died), ['leader: n2 is leader, term 6 (n1: not responding)'], 'nobody here did it');
 });
 
-test('newsBetween: tells why there is no leader, also when no fault was injected', (t) => {
+test('newsBetween: explains why there is no leader, also when no fault was injected', (t) => {
   const calm = IDS.map((id) => report(id));
-  const silent = { role: 'unknown', health: 'does not answer' } as const;
+  const silent = { role: 'unknown', health: 'not responding' } as const;
   const without = (lost: readonly string[], fault?: FaultView) =>
     IDS.map((id) => {
       const faults = fault?.node === id ? [fault] : [];
       return report(id, { leader: null, faults }, lost.includes(id) ? silent : { health: 'no leader' });
     });
-  t.deepEqual(told(calm, without(['n2', 'n3'])), ['no-leader: no leader (1 of 3 servers answers)']);
+  t.deepEqual(told(calm, without(['n2', 'n3'])), ['no-leader: no leader (1 of 3 servers responding)']);
   t.deepEqual(told(calm, without(['n1', 'n2'])), [
-    'no-leader: no leader (n1: does not answer, 1 of 3 servers answers)',
+    'no-leader: no leader (n1: not responding, 1 of 3 servers responding)',
   ]);
   const [alone] = without([]);
   const members = calm[0]!.members.map((member) => ({ ...member, reachable: member.id === 'n1' }));
   t.deepEqual(
     told([calm[0]!], [{ ...alone!, members }]),
-    ['no-leader: no leader (n1 was not heard in time, or handed over)'],
-    'an agent that knows no other cannot tell who answers',
+    ['no-leader: no leader (n1 timed out or transferred leadership)'],
+    'an agent without peers cannot know which servers respond',
   );
   const cut = faultView({ node: 'n2', peer: null });
   const words = 'n2 cut off from the others';
   t.deepEqual(told(calm, without(['n1'], cut)), [
     `fault: ${words}`,
-    `no-leader: no leader (n1: does not answer, ${words})`,
+    `no-leader: no leader (n1: not responding, ${words})`,
   ]);
 });
 
-test('newsBetween: blames a change of leader on a recent fault, or else on a delay or a handover', (t) => {
+test('newsBetween: blames a change of leader on a recent fault, or else on a delay or a leadership transfer', (t) => {
   const calm = IDS.map((id) => report(id));
   const after = IDS.map((id) => report(id, { leader: 'n2', term: 6 }, { role: 'follower' }));
-  t.deepEqual(told(calm, after), ['leader: n2 leads, term 6 (n1 was not heard in time, or handed over)']);
+  t.deepEqual(told(calm, after), ['leader: n2 is leader, term 6 (n1 timed out or transferred leadership)']);
   const hurt = [report('n1', { faults: [faultView({ kind: 'pause', peer: null })] }), ...calm.slice(1)];
-  t.deepEqual(told(hurt, after), ['healed: over: n1 paused', 'leader: n2 leads, term 6 (n1 paused)']);
+  t.deepEqual(told(hurt, after), ['healed: ended: n1 paused', 'leader: n2 is leader, term 6 (n1 paused)']);
 });
 
 test('newsBetween: reports a fault and its end, and a scenario and its verdict', (t) => {
@@ -286,7 +286,7 @@ test('newsBetween: reports a fault and its end, and a scenario and its verdict',
   const over = [report('n1', { scenario: scenario('passed', 'linearizable') })];
   t.deepEqual(told(calm, hurt), ['fault: n1 → n2 delayed by 40 ± 5 ms', 'scenario: leader-killed: kills n1']);
   t.deepEqual(told(hurt, over), [
-    'healed: over: n1 → n2 delayed by 40 ± 5 ms',
+    'healed: ended: n1 → n2 delayed by 40 ± 5 ms',
     'verdict: leader-killed: linearizable',
   ]);
   const more = { ...scenario('running', 'goes on'), operations: { ok: 2, refused: 0, unknown: 0 } };
@@ -341,5 +341,5 @@ test('clusterView, newsBetween: mark a holder that the lab has paused, and repor
   ]);
   const words = 'the holder of lock "files" paused (lab client 7, token 12)';
   t.deepEqual(told(calm, still), [`fault: ${words}`]);
-  t.deepEqual(told(still, calm), [`healed: over: ${words}`]);
+  t.deepEqual(told(still, calm), [`healed: ended: ${words}`]);
 });

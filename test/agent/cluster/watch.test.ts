@@ -11,7 +11,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const SILENT = { answers: false, status: null, heardMsAgo: null, locks: null, address: 'n1:7700' };
 
-test('Watch: a fault’s remaining time runs down even while a silent server delays the next poll', async (t) => {
+test('Watch: a fault’s remaining time runs down even while an unresponsive server delays the next poll', async (t) => {
   const clock = new ManualClock(0);
   const never = new Promise<void>(() => {});
   const watch = new Watch({
@@ -32,7 +32,7 @@ test('Watch: a fault’s remaining time runs down even while a silent server del
   t.is(watch.view().faults[0]?.expiresInMs, 7_000);
 });
 
-test('Watch: a poll finishes even while the agent’s own server does not answer', async (t) => {
+test('Watch: a poll finishes even while the agent’s own server does not respond', async (t) => {
   const watch = new Watch({
     node: 'n1',
     clock: new ManualClock(0),
@@ -70,7 +70,7 @@ test('Watch: soon forgets a running scenario that no longer reports, but keeps a
   });
   watch.setScenario(scenario('running'));
   clock.advance(10_000);
-  t.is(watch.scenario?.state, 'running', 'a busy machine may hold it up');
+  t.is(watch.scenario?.state, 'running', 'a busy machine may delay its report');
   clock.advance(10_000);
   t.is(watch.scenario, null);
   watch.setScenario(scenario('passed'));

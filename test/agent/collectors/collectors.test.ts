@@ -52,7 +52,7 @@ test('Pi: an agent that restarts does not count earlier conditions again', async
     return [first, pi.health.throttled[0]?.times ?? -1];
   };
   put('sys/devices/platform/soc/soc:firmware/get_throttled', '10000\n');
-  t.deepEqual(await timesAt(40), [1, 1], 'the first one since the boot tells of it');
+  t.deepEqual(await timesAt(40), [1, 1], 'the first agent after boot counts it');
   t.deepEqual(await timesAt(86_400), [0, 0]);
 });
 
@@ -98,7 +98,7 @@ test('RecentNumbers: measures growth within the window, and starts over when the
   t.is(recent.perSecond('sent'), 5);
 });
 
-test('OwnServer: asks a leader for status and locks in parallel, so that a silent leader costs one wait', async (t) => {
+test('OwnServer: fetches a leader’s status and locks in parallel, so that an unresponsive leader costs one timeout', async (t) => {
   const status = { node: 'n1', leader: 'n1', uptimeMs: 1, metrics: [] } as Partial<ServerStatus>;
   const holder = { session: 1, token: 2, remainingMs: 3, address: '10.0.0.21:54182' };
   let isStopped = false;

@@ -68,7 +68,7 @@ test('readReport: drops unknown fields, however deeply they are nested', async (
   t.deepEqual(await readReport(new Response(body)), REPORT);
 });
 
-test('readReport: refuses an endless answer', async (t) => {
+test('readReport: refuses an endless response', async (t) => {
   let sent = 0;
   const body = new ReadableStream({
     pull(controller) {
@@ -80,7 +80,7 @@ test('readReport: refuses an endless answer', async (t) => {
   t.true(sent < 20);
 });
 
-test('OtherAgents: a late answer does not replace the answer to a later request', async (t) => {
+test('OtherAgents: a late response does not replace the response to a later request', async (t) => {
   const waiting: ServerResponse[] = [];
   let bothAsked = (): void => {};
   const asked = new Promise<void>((resolve) => {

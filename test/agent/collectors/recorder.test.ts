@@ -48,7 +48,7 @@ test('Recorder: keeps the last minutes on its own clock, with the state in which
   t.true(states[0]!.atMs <= fromMs && states[1]!.atMs > fromMs);
 });
 
-test('Recorder: keeps the notes of a killed server, and records its silence and its fault', async (t) => {
+test('Recorder: keeps the trace of a killed server, and records its outage and its fault', async (t) => {
   const { world, recorder, beat, restart } = bench();
   beat(2);
   await recorder.fetch();
@@ -74,7 +74,7 @@ test('Recorder: keeps the notes of a killed server, and records its silence and 
   t.deepEqual(silences, [{ fromMs: -950, untilMs: 0 }]);
 });
 
-test('Recorder: after it has missed notes, its recording begins after the gap', async (t) => {
+test('Recorder: after it has missed trace events, its recording begins after the gap', async (t) => {
   const { recorder, beat } = bench();
   beat(1);
   await recorder.fetch();
@@ -82,7 +82,7 @@ test('Recorder: after it has missed notes, its recording begins after the gap', 
   t.false((await recorder.read()).series[0]?.notes.includes(-50 * (NOTES_MAX + 10)));
 });
 
-test('Recorder: asks a server of an earlier release once, and again only after that server restarts', async (t) => {
+test('Recorder: queries a server of an earlier release once, and again only after that server restarts', async (t) => {
   const { world, recorder } = bench();
   world.error = new RefusedError('unknown request', 4, 'malformed');
   await recorder.fetch();

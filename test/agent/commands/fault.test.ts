@@ -21,7 +21,7 @@ test('inFlags: turns field names into flags, and adds the units that the command
   t.is(said({ kind: 'loss', percent: 2, peer: 'n1' }), '--peer is n1 itself; a link has two ends');
 });
 
-test('fault clear: does not claim that the fault of a silent agent is over', async (t) => {
+test('fault clear: does not report the fault of an unresponsive agent as cleared', async (t) => {
   const fault = faultView({ kind: 'pause', node: 'n2', peer: null, expiresInMs: 8_000 });
   const agent = createServer((request, response) => {
     const isHere = request.url?.endsWith('here=1');
@@ -32,5 +32,5 @@ test('fault clear: does not claim that the fault of a silent agent is over', asy
   const agents = `127.0.0.1:${(agent.address() as AddressInfo).port}`;
   const { code, stderr } = await bramble(t, ['fault', 'clear', '--agents', agents]);
   t.is(code, EXIT.unreachable);
-  t.regex(stderr, /an agent does not answer: n2 paused \(8 s left\)/);
+  t.regex(stderr, /an agent is not responding: n2 paused \(8 s left\)/);
 });

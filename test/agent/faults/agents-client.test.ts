@@ -1,4 +1,4 @@
-// If an agent does not know the host name in a request, the caller asks again by IP address.
+// If an agent rejects the host name in a request, the caller retries with the IP address.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -7,7 +7,7 @@ import { OtherAgents } from '../../../agent/collectors/other-agents.ts';
 import { AgentsClient } from '../../../agent/faults/agents-client.ts';
 import { eventually } from '../../support/processes.ts';
 
-/** Starts a fake agent that answers only to its IP address. Resolves to its host name and port. */
+/** Starts a fake agent that accepts only its IP address as host. Resolves to its host name and port. */
 async function agent(t: ExecutionContext, asked: string[] = []): Promise<string> {
   const server = createServer((request, response) => {
     const host = request.headers.host ?? '';
@@ -32,11 +32,11 @@ test('AgentsClient: finds an agent that does not know its name', async (t) => {
 test('OtherAgents: keeps using the IP address of an agent that does not know its name', async (t) => {
   const asked: string[] = [];
   const others = new OtherAgents('n1', [await agent(t, asked)]);
-  // On a busy machine an answer may come too late to count.
+  // On a busy machine, a request may time out.
   await eventually(async () => {
     await others.poll(false);
     return asked.at(-1) === '127.0.0.1';
-  }, 'it is asked under its address');
+  }, 'the agent is polled by IP address');
   await others.poll(false);
   t.is(asked.at(-1), '127.0.0.1');
 });

@@ -1,5 +1,5 @@
-// Server and agent in containers, here PID namespaces of their own: a pause stops the server, or is refused, and never
-// stops another process that has the server's number on the agent's side.
+// Server and agent in containers (separate PID namespaces): a pause either stops the server or is refused. It never
+// stops another process that has the server's PID in the agent's namespace.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,10 +7,10 @@ import test, { type ExecutionContext } from 'ava';
 import { TOKEN } from '../../support/agents.ts';
 import { ENTRY, freePort, type Running, startProgram, temporaryFolder } from '../../support/processes.ts';
 
-/** More processes than a container's own: whatever number the server has, one of these has it in the agent's. */
+/** Enough decoy processes that one of them has the server's PID in the agent's namespace. */
 const SLEEPERS = 20;
 
-/** Shell words in a container of their own, which ends with the test. */
+/** Runs a shell command in its own container, which exits with the test. */
 function container(t: ExecutionContext, script: string): Running {
   return startProgram(t, 'unshare', ['-pf', '--kill-child', '--mount-proc', 'sh', '-c', script], {
     keepStdin: true,

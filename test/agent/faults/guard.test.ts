@@ -15,13 +15,13 @@ test('guard: does not write through a symbolic link that the agent’s user has 
   const target = { type: 'process', pid: 'none' };
   const endless = { id: 'endless', kind: 'pause', hand: 'process', endsAt: 0, target };
   writeFileSync(join(folder, 'guard.json'), JSON.stringify({ boot: await bootId(), faults: [endless] }));
-  await t.throwsAsync(clearLeftovers(folder), { message: /endless could not be ended/ });
+  await t.throwsAsync(clearLeftovers(folder), { message: /endless could not be reverted/ });
   await hold(folder, Number.MAX_SAFE_INTEGER);
   t.true((await heldForMs(folder)) > 0);
   t.is(readFileSync(victim, 'utf8'), 'whole');
 });
 
-test('guard: ignores notes from before a reboot, whose process ids now belong to other processes', async (t) => {
+test('guard: ignores state files from before a reboot, whose process ids now belong to other processes', async (t) => {
   const folder = temporaryFolder(t);
   const stopped = spawn('sleep', ['120'], { stdio: 'ignore' });
   t.teardown(() => void stopped.kill('SIGKILL'));

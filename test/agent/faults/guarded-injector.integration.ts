@@ -31,7 +31,10 @@ test('GuardedHand: a fault lasts its time even if the guard starts slowly, and t
   const fault = await hand.add({ ...request, hand: 'process', target }, 2_000);
   t.is(fault.kind, 'pause');
   t.true(await isStopped(pid));
-  await eventually(async () => (await isStopped(pid)) === false, 'the process goes on when the time is over');
+  await eventually(
+    async () => (await isStopped(pid)) === false,
+    'the process resumes when the fault expires',
+  );
   t.deepEqual(await hand.list(), []);
   await hand.add({ ...request, id: 'n1-b', hand: 'process', target }, 60_000);
   await hand.end('n1-b');
@@ -39,7 +42,7 @@ test('GuardedHand: a fault lasts its time even if the guard starts slowly, and t
   t.is(readFileSync(starts, 'utf8'), '.', 'one guard served both');
 });
 
-test('GuardedHand: each fault expires in its own time, and ending one leaves the others in force', async (t) => {
+test('GuardedHand: each fault expires in its own time, and ending one leaves the others active', async (t) => {
   const directory = temporaryFolder(t);
   const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
@@ -55,7 +58,7 @@ test('GuardedHand: each fault expires in its own time, and ending one leaves the
   const longer = await pause('n1-b', 900_000);
   const [later, soon] = [await pause('n1-c', 1_500), await pause('n1-d', 500)];
   for (const pid of [soon, later]) {
-    await eventually(async () => (await isStopped(pid)) === false, 'its time is over');
+    await eventually(async () => (await isStopped(pid)) === false, 'the fault expires');
   }
   t.deepEqual([await isStopped(long), await isStopped(longer)], [true, true]);
   await hand.end('n1-a');
@@ -77,7 +80,7 @@ test('GuardedHand: a pause ends when its process is killed, and the guard stays 
   t.is(clock.timers, 0);
   victim.kill('SIGKILL');
   await eventually(async () => (await hand.list()).length === 0, 'the pause is over');
-  t.is(clock.timers, 1, 'it may leave');
+  t.is(clock.timers, 1, 'the idle timer is set');
 });
 
 test('GuardedHand: killing a server that is already gone leaves no fault, and the server may start', async (t) => {
@@ -117,7 +120,7 @@ test('GuardedHand: a request that lists faults does not wait for a guard that is
   await new Promise((resolve) => setImmediate(resolve));
   t.deepEqual(await hand.list(), []);
   await hand.close();
-  await t.throwsAsync(added, { message: /the guard has ended/ });
+  await t.throwsAsync(added, { message: /the guard exited/ });
 });
 
 test('GuardedHand: retries undoing an earlier agent’s fault until it succeeds', async (t) => {
@@ -149,7 +152,7 @@ test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard 
   const hand = new GuardedHand({ entry: ENTRY, directory, clock: nodeClock, logger: SILENT_LOGGER });
   t.teardown(() => hand.close());
   const request = { id: 'n1-a', kind: 'kill', node: 'n1', peer: null, direction: 'both' } as const;
-  /** Kills a server, and makes the note that holds it down impossible to remove. */
+  /** Kills a server, and makes its hold file impossible to remove. */
   const addStuck = async (): Promise<void> => {
     const victim = spawn('sleep', ['120'], { stdio: 'ignore' });
     const target = { type: 'process', pid: victim.pid as number } as const;
@@ -161,7 +164,7 @@ test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard 
   await hand.end('n1-a');
   t.true(((await hand.list())[0]?.expiresInMs ?? 1) <= 0);
   rmSync(hold, { recursive: true });
-  await eventually(async () => (await hand.list()).length === 0, 'it is tried again');
+  await eventually(async () => (await hand.list()).length === 0, 'the guard retries');
 
   const isOverdue = () => JSON.parse(readFileSync(state, 'utf8')).faults[0].endsAt <= nodeClock.now();
   const closeOnce = async (change: () => void): Promise<void> => {
@@ -176,7 +179,7 @@ test('GuardedHand: a fault that cannot be ended shows as overdue, and the guard 
   t.false(existsSync(state), 'nothing is left');
   const others = JSON.stringify({ boot: await bootId(), faults: [{ id: 'n1-b' }] });
   await closeOnce(() => writeFileSync(state, others));
-  t.is(readFileSync(state, 'utf8'), others, 'what the next agent has begun is its own');
+  t.is(readFileSync(state, 'utf8'), others, 'the next agent’s state file is unchanged');
   rmSync(state);
 });
 

@@ -63,6 +63,6 @@ test('faults by tc: they affect only one link, end with their time or their agen
   t.true(result.during > 250 && result.after < 100);
   t.true(result.lost > 0);
   t.true(result.inherited, 'the next agent has undone what a killed one and its guard had left');
-  t.regex(result.foreign, /eth0 has a queueing discipline that bramble did not make/);
+  t.regex(result.foreign, /eth0 has a queueing discipline that bramble did not create/);
   t.regex(result.left, /^qdisc pfifo 5: root/);
 });

@@ -100,7 +100,7 @@ test('netemProblem: refuses more peers than bands, and a duplicate fault beside 
     percent: 1,
     target: { type: 'network', port: 1, peers, devices: devicesTo(peers) },
   });
-  t.regex(netemProblem([many]) ?? '', /14 peers, where tc can tell 13 apart/);
+  t.regex(netemProblem([many]) ?? '', /14 peers, but tc supports at most 13/);
   const duplicate = networkFault({ kind: 'duplicate', percent: 3 });
   t.is(netemProblem([duplicate]), null);
   t.regex(

@@ -1,4 +1,4 @@
-// Servers cut off from each other by the kernel's own nft: one way, for a time, and not beyond the life of their agent.
+// Partitions by the kernel's nft: they can be one-way, they expire, and they never outlive their agent.
 
 import test from 'ava';
 import { KernelNetwork } from '../../support/kernel-network.ts';
@@ -15,7 +15,7 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
   const fault = await network.add(cut);
   t.like(fault, { kind: 'partition', peer: 'n2', direction: 'out', hand: 'nft' });
   t.regex(tables(network), /inet bramble_faults/);
-  await eventually(async () => (await network.way(2, 1)).silentMs > CUT_MS, 'n2 hears nothing of n1');
+  await eventually(async () => (await network.way(2, 1)).silentMs > CUT_MS, 'n2 receives nothing from n1');
   const packets = (await network.faults())[0]?.packets ?? 0;
   t.true(packets > 0, 'the kernel has counted what it dropped');
   t.true((await network.way(1, 2)).silentMs < CUT_MS, 'n1 hears n2');
@@ -23,15 +23,15 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
   t.log(`${packets} datagrams dropped`);
   await network.add({ ...cut, peer: 'n3' });
   const counted = (await network.faults()).find(({ id }) => id === fault.id)?.packets ?? 0;
-  t.true(counted >= packets, 'the kernel counts anew with each change, and the agent goes on');
+  t.true(counted >= packets, 'the count keeps growing although the kernel resets its counters');
   await network.killAgent();
   await eventually(async () => (await network.way(2, 1)).silentMs < CUT_MS, 'the guard has healed it');
   await eventually(() => tables(network) === '', 'and nothing is left');
 
   await network.startAgent();
   t.is((await network.add({ ...cut, direction: 'both', ttlSeconds: 5 })).hand, 'nft');
-  await eventually(async () => (await network.faults()).length === 0, 'its time is over');
-  await eventually(async () => (await network.way(1, 2)).silentMs < CUT_MS, 'and they hear each other');
+  await eventually(async () => (await network.faults()).length === 0, 'the fault expires');
+  await eventually(async () => (await network.way(1, 2)).silentMs < CUT_MS, 'the link works again');
   // If the kernel ended the cut first, the guard must still remove the empty table.
   await eventually(() => tables(network) === '', 'and nothing is left again');
   t.notRegex(network.agent?.stderr ?? '', /Cannot end/, 'the guard needed one try');
@@ -39,5 +39,5 @@ test('faults by nft: a one-way cut blocks only that direction, ends with its age
   await network.add(cut);
   network.inside('nft', 'flush', 'ruleset');
   t.deepEqual(await network.faults(), [], 'somebody else has ended it');
-  t.notRegex(network.agent?.stderr ?? '', /guard of the faults has ended/);
+  t.notRegex(network.agent?.stderr ?? '', /fault guard exited/);
 });

@@ -1,4 +1,4 @@
-// Which hand carries out a fault, and how two agents carry out one fault together.
+// Which backend injects a fault, and how two agents inject one fault together.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -21,7 +21,7 @@ const TOKEN = 'sixteen-letters-';
 interface Bench {
   readonly nodeFaults: NodeFaults;
   readonly clock: ManualClock;
-  /** What the agent of n2 was asked. */
+  /** The requests that the agent of n2 received. */
   readonly asked: string[];
   readonly standing: FaultView[];
 }
@@ -108,14 +108,14 @@ test('NodeFaults: each end of a link carries out half of a two-way delay, and bo
 test('NodeFaults: all other agents carry out a delay of incoming datagrams, and one id ends it everywhere', async (t) => {
   const { nodeFaults, asked, standing } = await bench(t);
   const fault = await nodeFaults.add({ kind: 'delay', direction: 'in', delayMs: 40 });
-  t.deepEqual(standing, [], 'nothing leaves later from here');
+  t.deepEqual(standing, [], 'there is no local fault');
   t.is(asked.length, 2);
   await nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 });
   await nodeFaults.clear(fault.id);
   t.deepEqual(asked.slice(3).sort(), ['DELETE /api/faults/n2-other', 'DELETE /api/faults/n3-other']);
 });
 
-test('NodeFaults: clearAll ends the local faults, and asks each recently heard agent to end its own', async (t) => {
+test('NodeFaults: clearAll ends the local faults, and asks each responsive agent to end its own', async (t) => {
   const msAgo = { n2: 100, n3: 100, n4: 60_000 };
   const heard = Object.entries(msAgo).map(([id, ms]) => ({ report: { node: { id } }, msAgo: ms }));
   const { nodeFaults, asked, standing } = await bench(t, { heard });
@@ -129,7 +129,7 @@ test('NodeFaults: clearAll ends the local faults, and asks each recently heard a
 test('NodeFaults: if the other end refuses its half of a fault, the local half does not stay', async (t) => {
   const { nodeFaults, standing } = await bench(t, { n2Refuses: true });
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'loss', peer: 'n2', percent: 5 }));
-  t.regex(error?.message ?? '', /the kernel would not either: n2 says no/);
+  t.regex(error?.message ?? '', /the kernel also rejected it: n2 says no/);
   t.deepEqual(standing, []);
 });
 
@@ -139,7 +139,7 @@ test('NodeFaults: nft carries out a partition in both directions at once', async
   t.deepEqual(asked, []);
 });
 
-test('NodeFaults: a fault in a silent server counts as cleared at once, and the server is told when it answers', async (t) => {
+test('NodeFaults: a fault in an unresponsive server counts as cleared at once, and is cleared there when it responds', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
   let standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const faults = {
@@ -161,7 +161,7 @@ test('NodeFaults: a fault in a silent server counts as cleared at once, and the 
   t.is(standing.length, 0);
 });
 
-test('NodeFaults: the faults of a silent server still expire on time', async (t) => {
+test('NodeFaults: the faults of an unresponsive server still expire on time', async (t) => {
   const fault = { kind: 'loss', peer: null, direction: 'both', delayMs: 0, jitterMs: 0, percent: 5 };
   const standing = [{ id: 'n1-a', fault: { ...fault, kilobitsPerSecond: 0 }, remainingMs: 60_000, hits: 0 }];
   const server = { answers: true, client: { faults: { list: async () => standing } } };
@@ -174,7 +174,7 @@ test('NodeFaults: the faults of a silent server still expire on time', async (t)
   t.deepEqual(await nodeFaults.list(), []);
 });
 
-test('NodeFaults: a fault that a silent server may have taken is withdrawn when it answers', async (t) => {
+test('NodeFaults: a fault that an unresponsive server may have applied is cleared when it responds', async (t) => {
   let standing = [{ id: '' }];
   const faults = {
     list: async () => standing,
@@ -189,7 +189,7 @@ test('NodeFaults: a fault that a silent server may have taken is withdrawn when 
   };
   const server = { answers: false, status: { members: [] }, client: { faults } } as unknown as OwnServer;
   const { nodeFaults } = await bench(t, { server });
-  await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), { message: /its server does not answer$/ });
+  await t.throwsAsync(nodeFaults.add({ kind: 'full-disk' }), { message: /its server is not responding$/ });
   t.is(standing.length, 1);
   Object.assign(server, { answers: true });
   t.deepEqual(await nodeFaults.list(), []);
@@ -208,7 +208,7 @@ test('NodeFaults: refuses to pause or kill if the server reports an invalid proc
     } as unknown as OwnServer;
     const { nodeFaults, standing } = await bench(t, { server });
     for (const kind of ['kill', 'pause']) {
-      await t.throwsAsync(nodeFaults.add({ kind }), { message: /is no process of a server/ });
+      await t.throwsAsync(nodeFaults.add({ kind }), { message: /is not a valid server PID/ });
     }
     t.deepEqual(standing, []);
   }
@@ -224,7 +224,7 @@ test('NodeFaults: refuses to kill a server on another machine, or one that nothi
       answers: true,
       address,
       status: { members: [], metrics: [] },
-      // It may have been started again since the last look, under another process id.
+      // The server may have restarted with another PID since the last poll.
       poll: async () => void Object.assign(server, { status: { members: [], metrics } }),
       client: { faults: { list: async () => [] } },
     } as unknown as OwnServer;
@@ -234,7 +234,7 @@ test('NodeFaults: refuses to kill a server on another machine, or one that nothi
     return error;
   };
   t.regex((await whyNot('192.0.2.1:7700', 1)) ?? '', /192\.0\.2\.1:7700 is another machine/);
-  t.regex((await whyNot('127.0.0.1:7700', 0)) ?? '', /nothing would start it again/);
+  t.regex((await whyNot('127.0.0.1:7700', 0)) ?? '', /nothing would restart it/);
   t.is(await whyNot('127.0.0.1:7700', 1), undefined);
 });
 
@@ -247,7 +247,7 @@ test('NodeFaults: the server corrupts datagrams; if it refuses, the kernel drops
     server: { ...bare, client: { faults: refuses } } as unknown as OwnServer,
   });
   t.like(await nodeFaults.add(fault), { kind: 'loss', percent: 5, hand: 'tc' });
-  await t.throwsAsync(nodeFaults.add(fault), { message: /there is one already/ });
+  await t.throwsAsync(nodeFaults.add(fault), { message: /the same link already has one/ });
 
   const takes = {
     add: async (id: string, remainingMs: number, taken: object) => [
@@ -272,7 +272,7 @@ test('NodeFaults: if the kernel lacks nft, tc carries out a partition, one half 
 test('NodeFaults: a partition that neither nft nor tc can do is refused with both reasons', async (t) => {
   const { nodeFaults, standing } = await bench(t, { kernelLacksNft: true, n2Refuses: true });
   const error = await t.throwsAsync(nodeFaults.add({ kind: 'partition', peer: 'n2' }));
-  t.regex(error?.message ?? '', /the kernel would not either: nft: Operation not supported; n2 says no/);
+  t.regex(error?.message ?? '', /the kernel also rejected it: nft: Operation not supported; n2 says no/);
   t.deepEqual(standing, []);
 });
 
@@ -319,7 +319,7 @@ const NOT_SIDES: readonly (readonly [string, object, RegExp])[] = [
   ['an empty side', { sides: [['n1'], []] }, /two lists of nodes/],
   ['a node on both sides', { sides: [['n1', 'n2'], ['n2']] }, /n2 can be on one side only/],
   ['an unknown node', { sides: [['n1'], ['n7']] }, /There is no server n7/],
-  ['a "node" field as well', { node: 'n1', sides: [['n1'], ['n2']] }, /leave "node" out/],
+  ['a "node" field as well', { node: 'n1', sides: [['n1'], ['n2']] }, /omit "node"/],
   [
     'a kind other than partition',
     { kind: 'loss', percent: 5, sides: [['n1'], ['n2']] },

@@ -37,8 +37,8 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a ttl of 0', { kind: 'partition', ttlSeconds: 0 }, /"ttlSeconds" is 0; it must be 1 to 3600/],
   ['a ttl above an hour', { kind: 'pause', ttlSeconds: 3_601 }, /it must be 1 to 3600/],
   ['a link from a node to itself', { kind: 'partition', peer: 'n1' }, /a link has two ends/],
-  ['a direction for a disk fault', { kind: 'full-disk', direction: 'out' }, /acts on a node as a whole/],
-  ['an invalid node id', { kind: 'partition', node: '../n2' }, /which is no id/],
+  ['a direction for a disk fault', { kind: 'full-disk', direction: 'out' }, /affects the whole node/],
+  ['an invalid node id', { kind: 'partition', node: '../n2' }, /which is not a node id/],
 ];
 
 for (const [what, body, message] of wrong) {
@@ -54,9 +54,9 @@ test('conflict: refuses a second fault of one kind on a link, and any fault on a
   const out = { kind: 'delay', delayMs: 5, peer: 'n2', direction: 'out' };
   t.regex(
     conflict(fault(out), standing({ ...out, direction: 'both' })) ?? '',
-    /there is one already \(n1-aaaaa\)/,
+    /the same link already has one \(n1-aaaaa\)/,
   );
-  t.regex(conflict(fault(out), standing({ ...out, peer: null })) ?? '', /there is one already/);
+  t.regex(conflict(fault(out), standing({ ...out, peer: null })) ?? '', /the same link already has one/);
   t.is(conflict(fault(out), standing({ ...out, peer: 'n3' })), null);
   t.is(conflict(fault(out), standing({ ...out, direction: 'in' })), null);
   t.is(conflict(fault(out), standing({ ...out, node: 'n9' })), null);

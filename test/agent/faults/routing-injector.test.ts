@@ -22,7 +22,7 @@ class Machine {
       const device = args[args.indexOf('dev') + 1] as string;
       if (/^qdisc add .* root /.test(command)) {
         const isWritten = this.written.some(({ target }) => Object.values(target.devices).includes(device));
-        if (!isWritten) throw new Error(`${device} was not written down`);
+        if (!isWritten) throw new Error(`${device} was not persisted`);
         this.roots.add(device);
       }
       if (/^qdisc del .* root$/.test(command)) this.roots.delete(device);

@@ -23,13 +23,13 @@ onLinux('serverProcess: identifies the server by process id, start time and name
   t.is(target.pid, process.pid);
   t.true(isSame(target));
   t.false(isSame({ ...target, startTicks: (target.startTicks ?? 0) + 1 }));
-  t.true(isSame({ type: 'process', pid: 2 ** 30 }), 'where the system does not tell, its number must do');
+  t.true(isSame({ type: 'process', pid: 2 ** 30 }), 'without a start time, the PID is enough');
 });
 
 const refusals: readonly (readonly [string, Readonly<Record<string, number | null>>, RegExp])[] = [
   ['in another container', { pid_namespace: 1 }, /runs in another container/],
   ['whose process id a later process has taken', { process_start_ticks: 1 }, /is not its server/],
-  ['that does not tell when it was started', { process_start_ticks: null }, /of an earlier release/],
+  ['that does not report its start time', { process_start_ticks: null }, /an earlier release/],
   ['that is the first process in its container', { pid: 1 }, /start the container with an init/],
 ];
 

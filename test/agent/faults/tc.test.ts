@@ -1,4 +1,4 @@
-// The hand that injects faults with tc, tested with a fake tc that can fail on demand.
+// The tc injector, tested with a fake tc that can fail on demand.
 
 import test from 'ava';
 import { TcHand } from '../../../agent/faults/tc.ts';
@@ -40,7 +40,7 @@ test('TcHand: a fault that could not be ended at first is ended by the next atte
   }
 });
 
-test('TcHand: removes what an earlier agent has left, also when tc does not answer at first', async (t) => {
+test('TcHand: removes what an earlier agent has left, also when tc fails at first', async (t) => {
   const tc = new FakeTc();
   await new TcHand(tc.run).apply([DELAY]);
   const next = new TcHand(tc.run);
@@ -55,7 +55,7 @@ test('TcHand: removes what an earlier agent has left, also when tc does not answ
 test('TcHand: leaves another program’s root qdisc alone, even one that appeared during a fault', async (t) => {
   const tc = Object.assign(new FakeTc(), { hasRoot: true, isForeign: true });
   await t.throwsAsync(new TcHand(tc.run).apply([DELAY]), {
-    message: /that bramble did not make, which is left alone/,
+    message: /that bramble did not create and will not replace/,
   });
   t.true(tc.hasRoot);
   const left = new TcHand(tc.run);

@@ -1,4 +1,4 @@
-// What runs in a network namespace with two interfaces in one network: prints where faults of the network would be put.
+// Runs in a network namespace with two interfaces on one subnet, and prints the devices chosen for network faults.
 
 import type { ServerStatus } from 'bramble';
 import { kernelWay } from '../../../agent/faults/kernel-route.ts';

@@ -1,4 +1,4 @@
-// A pause is in force once its process stands still, not once the signal was sent.
+// A pause is active once its process has stopped, not as soon as the signal is sent.
 
 import { spawn } from 'node:child_process';
 import test from 'ava';

@@ -21,7 +21,7 @@ test('Connections: evicts the longest idle connection of the address that has th
   t.is(connections.add(-2, '10.0.0.1'), 2);
 });
 
-test('Connections: evicts a connection that does not read its answer before one that is being served', (t) => {
+test('Connections: evicts a connection that does not read its response before one that is being served', (t) => {
   const connections = crowd('working');
   connections.turn(7, 'answering');
   t.is(connections.add(-1, '10.0.0.9'), 7);
@@ -34,7 +34,7 @@ test('Connections: an address whose connections are all busy gets no more, and c
   t.is(connections.add(-2, '10.0.0.1'), 0);
 });
 
-test('Connections: a crowd from one address does not evict the few connections of another', (t) => {
+test('Connections: many connections from one address do not evict the few connections of another', (t) => {
   const connections = crowd('idle');
   connections.remove(0);
   connections.add(-1, '10.0.0.1');
@@ -42,7 +42,7 @@ test('Connections: a crowd from one address does not evict the few connections o
   t.is(connections.stateOf(-1), 'idle');
 });
 
-test('Connections: a waiter gives way before the holder of a lock, also one of a smaller address', (t) => {
+test('Connections: a waiter is evicted before a lock holder, even if its address has fewer connections', (t) => {
   const connections = crowd('holding');
   for (let number = 0; number < 100; number++) {
     connections.remove(number);

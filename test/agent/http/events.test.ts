@@ -29,11 +29,11 @@ test('Events: when all streams are taken, only the client with the most loses on
   };
   read('person');
   for (let count = 0; count < 63; count++) read('stranger');
-  t.throws(() => read('stranger'), { message: /64 readers follow/ });
+  t.throws(() => read('stranger'), { message: /limit of 64 event stream readers/ });
   read('person');
   read('colleague');
   t.deepEqual([...open], Object.entries({ person: 2, stranger: 61, colleague: 1 }));
-  t.throws(() => read('stranger'), { message: /64 readers follow/ });
+  t.throws(() => read('stranger'), { message: /limit of 64 event stream readers/ });
 });
 
 test('Events: a reader that has not caught up for 20 s is cut off, and one that catches up in time stays', (t) => {

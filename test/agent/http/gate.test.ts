@@ -1,4 +1,4 @@
-// Which requests may change something, and how often a client may try.
+// Authentication and rate limiting of mutating requests.
 
 import test from 'ava';
 import { Gate } from '../../../agent/http/gate.ts';
@@ -53,7 +53,7 @@ test('Gate: after too many tries it refuses an address for a while, even with th
   };
   t.is(await tries(), 60);
   t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`)), '429 too-many-requests');
-  t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`, '10.0.0.1')), 'passed', 'a stranger keeps nobody else out');
+  t.is(await codeOf(gate, ask(`Bearer ${TOKEN}`, '10.0.0.1')), 'passed', 'other addresses are not affected');
   clock.advance(1_000);
   t.is(await tries(), 20);
   clock.advance(3_600_000);
@@ -65,7 +65,7 @@ test('Gate: a proof of the token passes once, and for the request that it was ma
   const gate = new Gate(TOKEN, clock);
   const request = signed(await nonceOf(gate));
   t.is(await codeOf(gate, request), 'passed');
-  t.is(await codeOf(gate, request), '401 stale-proof', 'a listener sends it again');
+  t.is(await codeOf(gate, request), '401 stale-proof', 'an eavesdropper replays it');
   for (const changed of [
     { method: 'DELETE' },
     { target: '/api/faults?here=1' },
@@ -84,7 +84,7 @@ test('Gate: a proof of the token passes once, and for the request that it was ma
   t.is(await codeOf(gate, old), '401 stale-proof');
 });
 
-test('Gate: asking for nonces uses up no tries', async (t) => {
+test('Gate: requesting nonces does not count towards the rate limit', async (t) => {
   const gate = new Gate(TOKEN, new ManualClock());
   for (let count = 0; count < 100; count++) await nonceOf(gate);
   t.is(await codeOf(gate, signed(await nonceOf(gate))), 'passed');

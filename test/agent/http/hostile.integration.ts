@@ -1,4 +1,4 @@
-// The agent's HTTP server stays up and keeps answering, whatever strangers send.
+// The agent's HTTP server keeps responding, whatever unauthenticated clients send.
 
 import { connect, type Socket } from 'node:net';
 import test from 'ava';
@@ -18,7 +18,7 @@ function open(agent: TestAgent): Socket {
   return socket;
 }
 
-/** Sends `bytes` and returns the answer. Gives up when the connection closes or is silent for `silenceMs`. */
+/** Sends `bytes` and returns the response. Stops when the connection closes or is idle for `silenceMs`. */
 function say(agent: TestAgent, bytes: string | Uint8Array, silenceMs = PATIENCE_MS): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(agent);
@@ -46,7 +46,7 @@ const metricsMs = async (agent: TestAgent): Promise<number> => {
   return Math.round(performance.now() - since);
 };
 
-test('agent: malformed, mutated and oversized requests are refused, and it goes on', async (t) => {
+test('agent: malformed, mutated and oversized requests are refused, and it keeps running', async (t) => {
   const agent = await startAgent(t, NO_SERVER);
   const request = (line: string, body = ''): string =>
     `${line} HTTP/1.1\r\nhost: n1\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
@@ -123,7 +123,7 @@ test('agent: refuses a foreign host name, except for metrics, health and request
     t.regex(await ask('/', host), /^HTTP\/1.1 200/, host);
 });
 
-test('agent: cuts off a client that sends requests without waiting for answers', async (t) => {
+test('agent: cuts off a client that sends requests without waiting for responses', async (t) => {
   const agent = await startAgent(t, NO_SERVER);
   const socket = open(agent);
   let answers = '';
@@ -138,7 +138,7 @@ test('agent: cuts off a client that sends requests without waiting for answers',
   t.deepEqual([first.status, second.status], [200, 200]);
 });
 
-test('agent: a thousand silent connections keep no client out', async (t) => {
+test('agent: a thousand idle connections keep no client out', async (t) => {
   const agent = await startAgent(t, NO_SERVER);
   const sockets = Array.from({ length: 1_000 }, () => open(agent));
   t.teardown(() => {

@@ -1,4 +1,4 @@
-// How a client asks for a change without sending the token, and what it does if the agent does not support proofs.
+// How a client authenticates without sending the token, and what it does if the agent does not support proofs.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

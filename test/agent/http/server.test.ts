@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import test from 'ava';
 import { HttpServer, json } from '../../../agent/http/server.ts';
 
-test('HttpServer: closes an unused connection silently, because a browser would take any reply for an answer', async (t) => {
+test('HttpServer: closes an unused connection without an error, which a browser would mistake for a response', async (t) => {
   const server = new HttpServer(async () => json(200, {}), { log: () => {} }, { requestMsMax: 1 });
   t.teardown(() => server.close());
   const { address, port } = await server.listen('127.0.0.1', 0);
@@ -15,7 +15,7 @@ test('HttpServer: closes an unused connection silently, because a browser would 
   t.is(said, '');
 });
 
-test('HttpServer: closes a connection that does not read its answer', async (t) => {
+test('HttpServer: closes a connection that does not read its response', async (t) => {
   // The body is larger than the system's socket buffers.
   const body = Buffer.alloc(50_000_000);
   const server = new HttpServer(async () => ({ status: 200, body }), { log: () => {} }, { answerMsMax: 100 });

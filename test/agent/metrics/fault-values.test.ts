@@ -78,7 +78,7 @@ test('FaultValues: an outgoing cut shows as total loss, and an incoming cut show
   t.deepEqual(Object.values(scrape(values, 'bramble_fault_expires_seconds')), [5, 5]);
 });
 
-test('FaultValues: when two faults have the same labels, the one in force is reported', (t) => {
+test('FaultValues: when two faults have the same labels, the active one is reported', (t) => {
   const values = new FaultValues();
   const active = () => scrape(values, 'bramble_fault_active');
   values.observe([fault()], 0);

@@ -90,7 +90,7 @@ test('sampleOf: a cut link has no round trip, and only a leader reports how many
   t.false('voters_reachable' in told({ leader: 'n2' }));
 });
 
-test('sampleOf: reports a silent gateway as down, and no gateway metrics on a node without one', (t) => {
+test('sampleOf: reports an unresponsive gateway as down, and no gateway metrics on a node without one', (t) => {
   const of = (gateway: Numbers | null) => {
     const rest = { numbers: new Numbers(null), socketDrops: null, faults: [], scenario: null, pi: NO_PI };
     const { values } = sampleOf({ answers: false, status: null, ...rest, gateway });
@@ -106,6 +106,6 @@ test('sampleOf: reports a silent gateway as down, and no gateway metrics on a no
   t.false(Object.keys(told()).some((name) => name.startsWith('gateway')));
 });
 
-test('sampleOf: reports nothing about a silent server except that it is down', (t) => {
+test('sampleOf: reports nothing about an unresponsive server except that it is down', (t) => {
   t.deepEqual(told({}, false), { server_up: 0, scenario_running: 0 });
 });

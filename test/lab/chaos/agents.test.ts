@@ -1,4 +1,4 @@
-// How chaos uses the agents. One HTTP server stands in for them.
+// How chaos uses the agents, tested against one fake HTTP server.
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -7,7 +7,7 @@ import test from 'ava';
 import { AgentsClient } from '../../../agent/faults/agents-client.ts';
 import { Agents } from '../../../lab/chaos/agents.ts';
 
-test('Agents.over: waits for a fault on another node, even if it knows only one agent', async (t) => {
+test('Agents.waitUntilEnded: waits for a fault on another node, even if it knows only one agent', async (t) => {
   const fault = { id: 'n2-1', node: 'n2' };
   // The other nodes' faults that the agent reports, one list for each request.
   const heard = [[fault], [fault], []];

@@ -27,8 +27,8 @@ function resultOf(lines: readonly Operation[], problems: readonly string[] = [])
   const tally = new Tally();
   for (const line of lines) tally.add(line);
   const chronicle = new Chronicle();
-  chronicle.told(100, 'leader', 'n1 leads, term 2', 'n1');
-  chronicle.told(400, 'leader', 'n2 leads, term 3', 'n2');
+  chronicle.told(100, 'leader', 'n1 is leader, term 2', 'n1');
+  chronicle.told(400, 'leader', 'n2 is leader, term 3', 'n2');
   chronicle.faults.push({
     what: 'n1 <killed>',
     node: 'n1',
@@ -54,11 +54,11 @@ function resultOf(lines: readonly Operation[], problems: readonly string[] = [])
 const GOOD = [put(1, 'x', 'a', 0), get(2, 'x', 'a', 5)];
 const STALE = [put(1, 'x', 'a', 0), put(1, 'x', 'b', 5), get(2, 'x', 'a', 10)];
 
-test('report: a run that kept its promises says so, with its faults and how long writes stood still', (t) => {
+test('report: a run without violations passes, and shows its faults and write stalls', (t) => {
   const result = resultOf(GOOD);
   const page = report(result);
   t.regex(page, /<title>leader-killed: passed<\/title>/);
-  t.regex(page, /Writes stood still for 340 ms at most \(n1 &lt;killed&gt;\)/);
+  t.regex(page, /Writes stalled for 340 ms at most \(n1 &lt;killed&gt;\)/);
   t.notRegex(page, /<killed>/);
   t.regex(page, /<td>a signal<\/td>/, 'as the console calls it');
   t.notRegex(page, /cannot be right together/);
@@ -69,7 +69,7 @@ test('report: a failed run lists the operations that contradict each other, and 
   const result = resultOf([...STALE, put(3, 'other', 'z', 20)]);
   const page = report(result);
   t.regex(page, /<title>leader-killed: failed<\/title>/);
-  t.regex(page, /What cannot be right together/);
+  t.regex(page, /Conflicting operations/);
   t.regex(page, /put &quot;b&quot;/);
   t.notRegex(page, /put &quot;z&quot;/);
   const lines = summary(result);

@@ -102,7 +102,7 @@ test('Stage: clearing a fault that has ended by itself is fine', async (t) => {
   await t.notThrowsAsync(stage.clear());
 });
 
-test('Stage: the cluster has recovered once it has a leader, all servers answer and a later write succeeds', async (t) => {
+test('Stage: the cluster has recovered once it has a leader, all servers respond and a later write succeeds', async (t) => {
   const { agents, standing } = await agent(t, 0);
   const told: string[] = [];
   const watcher = new Watcher(() => {});
@@ -138,8 +138,8 @@ test('Stage: the cluster has recovered once it has a leader, all servers answer 
   t.false(recovered);
   write();
   await waiting;
-  // The stage reports the end even if no write had to wait, or a reader would think that the fault goes on.
-  t.deepEqual(told, ['n1 killed, for 1 s', 'over; meanwhile writes went on']);
+  // The stage reports the recovery even without a stall, so that the fault does not appear to continue.
+  t.deepEqual(told, ['n1 killed, for 1 s', 'recovered; meanwhile writes continued']);
 });
 
 test('Stage: does not announce a fault that no agent accepts', async (t) => {

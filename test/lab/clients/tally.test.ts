@@ -1,4 +1,4 @@
-// Counting what clients were told, and finding the longest time without an acknowledged write.
+// Counting operation outcomes, and finding the longest gap between acknowledged writes.
 
 import test from 'ava';
 import type { Operation } from '../../../lab/clients/history.ts';
@@ -22,7 +22,7 @@ function put(startMs: number, from: number, to: number, code: number | null = 0)
   };
 }
 
-test('Tally: counts a mismatch or a missing key as ok, other codes as refused, and no answer as unknown', (t) => {
+test('Tally: counts a mismatch or a missing key as ok, other codes as refused, and no response as unknown', (t) => {
   const tally = new Tally();
   const startMs = nowMs();
   for (const code of [0, 6, 2, 5, null]) tally.add(put(startMs, 0, 1, code));
@@ -30,7 +30,7 @@ test('Tally: counts a mismatch or a missing key as ok, other codes as refused, a
   t.deepEqual(tally.counts, { ok: 3, refused: 2, unknown: 1 });
 });
 
-test('Tally: the longest standstill is the whole gap between writes that overlaps the fault', (t) => {
+test('Tally: the longest stall is the whole gap between writes that overlaps the fault', (t) => {
   const tally = new Tally();
   // Use the tally's own start, so that a pause of this process does not shift the times.
   const startMs = -tally.at('0');

@@ -1,4 +1,4 @@
-// How the watcher learns from each server's own status which server leads and which is silent.
+// How the watcher derives the leader and the unresponsive servers from each server's status.
 
 import test from 'ava';
 import type { ServerStatus } from '#core/index.ts';
@@ -31,20 +31,20 @@ test('Watcher: the newest term decides, whatever a cut-off leader still believes
   watcher.see('b', status('n2', 'n2', 3), 0);
   watcher.see('a', status('n1', 'n1', 2), 1);
   t.is(watcher.leader, 'n2');
-  t.deepEqual(told, ['n1 leads, term 2', 'n2 leads, term 3']);
+  t.deepEqual(told, ['n1 is leader, term 2', 'n2 is leader, term 3']);
 });
 
-test('Watcher: reports once that a server is silent, and once that it is back', (t) => {
+test('Watcher: reports once that a server is unresponsive, and once that it is back', (t) => {
   const { watcher, told } = watched();
   watcher.see('a', null, 0);
   watcher.see('a', status('n1', null, 1), 1);
   watcher.see('a', null, 2);
   watcher.see('a', null, 3);
   watcher.see('a', status('n1', null, 1), 4);
-  t.deepEqual(told, ['n1 is silent', 'n1 is back']);
+  t.deepEqual(told, ['n1 is unresponsive', 'n1 is back']);
 });
 
-test('Watcher: waits for a server until it answers a recent request and follows the leader', (t) => {
+test('Watcher: waits for a server until it responds to a recent request and follows the leader', (t) => {
   const { watcher } = watched();
   watcher.see('a', status('n1', 'n1', 2), 10);
   watcher.see('b', status('n2', 'n1', 2), 10);

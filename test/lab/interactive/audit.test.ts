@@ -1,4 +1,4 @@
-// The lab's verdict: when it is due, what it says, and how the history stays complete while clients work.
+// The lab's history check: when it runs, what it reports, and how it handles operations in flight.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ function audited(...verdicts: readonly Judgement['verdict'][]): { audit: Audit; 
   return { said, audit: new Audit(next, ({ verdict }) => void said.push(verdict)) };
 }
 
-test('Audit: judges once, shortly after the last fault ends, and never before the first fault', async (t) => {
+test('Audit: checks once, shortly after the last fault ends, and never before the first fault', async (t) => {
   const { audit, said } = audited('linearizable');
   audit.see(CALM, false, 60_000);
   await audit.turn();
@@ -29,21 +29,21 @@ test('Audit: judges once, shortly after the last fault ends, and never before th
   audit.see(HURT, false, 61_000);
   t.like(audit.report('clients'), { state: 'running' });
   await audit.turn();
-  t.deepEqual(said, [], 'however late it is, nobody has seen its end');
+  t.deepEqual(said, [], 'the end of the fault has not been observed');
   audit.see(clusterView({ leader: null }), false, 62_000);
   audit.see(CALM, false, 63_000);
   await audit.turn();
-  t.deepEqual(said, [], 'nobody led a moment ago');
+  t.deepEqual(said, [], 'there was no leader a moment ago');
   audit.see(CALM, false, 65_000);
   await audit.turn();
   await audit.turn();
   t.deepEqual(said, ['linearizable']);
   t.like(audit.report('clients'), { state: 'passed', violations: 0 });
   audit.see(HURT, false, 66_000);
-  t.like(audit.report('clients'), { state: 'running' }, 'of this one nothing is known yet');
+  t.like(audit.report('clients'), { state: 'running' }, 'the new fault has no verdict yet');
 });
 
-test('Audit: also judges once after a server was killed by hand', async (t) => {
+test('Audit: also checks once after a server was killed by hand', async (t) => {
   const { audit, said } = audited('linearizable', 'linearizable');
   const [n1, n2, n3] = CALM.nodes as [NodeView, NodeView, NodeView];
   const nodes = [n1, n2, { ...n3, role: 'unknown' } as const];
@@ -52,7 +52,7 @@ test('Audit: also judges once after a server was killed by hand', async (t) => {
   audit.see(CALM, false, 1_000);
   audit.see(CALM, false, 10_000);
   await audit.turn();
-  t.deepEqual(said, [], 'a cluster that begins is no news');
+  t.deepEqual(said, [], 'startup does not count as a fault');
   for (const atMs of [11_000, 12_000, 13_000, 14_000]) {
     audit.see(clusterView({ nodes }), false, atMs);
     await audit.turn();
@@ -107,7 +107,7 @@ test('Audit: runs one check at a time; a new leader during a check needs no new 
   t.is(calm.audit.standing, 'settled');
   t.is(harm.audit.standing, 'failed');
   await harm.audit.turn();
-  t.deepEqual(harm.said, ['not-linearizable'], 'nothing that comes later takes it back');
+  t.deepEqual(harm.said, ['not-linearizable'], 'a violation is never retracted');
 });
 
 test('judgeSoFar: the verdict is unknown if the checker dies, and there is none if it was stopped', async (t) => {

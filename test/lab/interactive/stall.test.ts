@@ -2,7 +2,7 @@ import test from 'ava';
 import { Standstill } from '../../../lab/interactive/stall.ts';
 import { faultView } from '../../support/cluster-view.ts';
 
-test('Standstill: measures the longest gap between writes, from a fault’s start to the first write after its end', (t) => {
+test('StallMeter: measures the longest gap between writes, from a fault’s start to the first write after its end', (t) => {
   const standstill = new Standstill();
   for (const atMs of [0, 5_000]) standstill.wrote(atMs);
   t.is(standstill.longestMs, null, 'no fault yet');
@@ -15,12 +15,12 @@ test('Standstill: measures the longest gap between writes, from a fault’s star
   t.is(standstill.longestMs, 1_500);
   t.deepEqual(standstill.last, { ms: 1_500, faults: ['a'], what: 'n1 cut off from n2' });
   standstill.wrote(20_000);
-  t.is(standstill.longestMs, 1_500, 'what comes later has another reason');
+  t.is(standstill.longestMs, 1_500, 'a later gap is not attributed to the fault');
   standstill.see([faultView({ id: 'b' })]);
   t.is(standstill.longestMs, null);
 });
 
-test('Standstill: faults count as one if they overlap or have no write between them', (t) => {
+test('StallMeter: faults count as one if they overlap or have no write between them', (t) => {
   const standstill = new Standstill();
   standstill.wrote(0);
   standstill.see([faultView({ id: 'a' }), faultView({ id: 'b' })]);
