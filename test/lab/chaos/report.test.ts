@@ -61,7 +61,7 @@ test('report: a run without violations passes, and shows its faults and write st
   t.regex(page, /Writes stalled for 340 ms at most \(n1 &lt;killed&gt;\)/);
   t.notRegex(page, /<killed>/);
   t.regex(page, /<td>a signal<\/td>/, 'as the console calls it');
-  t.notRegex(page, /cannot be right together/);
+  t.notRegex(page, /Conflicting operations/);
   t.is(summary(result).at(-1), 'PASSED');
 });
 
