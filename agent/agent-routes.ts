@@ -1,7 +1,6 @@
 /** Wires the agent's components to its HTTP routes. */
 
 import { nodeClock } from '../core/cli/index.ts';
-import { labCommand } from '../lab/local/lab-command.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
@@ -17,6 +16,7 @@ import { Events } from './http/events.ts';
 import { Gate } from './http/gate.ts';
 import { ownNames } from './http/own-names.ts';
 import { routes } from './http/routes.ts';
+import { takeLabCommand } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
 import type { FaultValues } from './metrics/fault-values.ts';
 import { type Labels, sampleOf } from './metrics/sample.ts';
@@ -53,7 +53,7 @@ export function agentRoutes(parts: AgentParts): ReturnType<typeof routes> {
       own: () => recorder.read(),
       others: () => others.heard,
     }),
-    events: new Events(watch, nodeClock, labCommand()),
+    events: new Events(watch, nodeClock, takeLabCommand()),
     gate: new Gate(config.token, nodeClock),
     isOwnName: ownNames({
       node: config.node,

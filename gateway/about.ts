@@ -7,7 +7,8 @@ import { contentTypeOf } from './negotiation.ts';
 import type { Numbers } from './numbers.ts';
 import { openApi } from './openapi.ts';
 import { problem, problemTable } from './problem.ts';
-import { type Form, json, type Route } from './route.ts';
+import { json, type Route } from './route.ts';
+import type { Form } from './route-spec.ts';
 import { Description, Index, ProblemTable, Readiness, Status, Text } from './schemas.ts';
 
 /** The bundler replaces this constant with the source of bramble.py (deploy/build/bundle.ts). */

@@ -11,7 +11,8 @@ import type { Reply } from './messages.ts';
 import { ownerOf, WRITE, writeOptionsOf } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
 import { json, type Route } from './route.ts';
-import { IssuedClientId, Results, validate, WRITES, type Write as WriteSchema, Writes } from './schemas.ts';
+import { IssuedClientId, Results, WRITES, type Write as WriteSchema, Writes } from './schemas.ts';
+import { validate } from './validation.ts';
 
 /** Exceeds the servers' transaction size limit, including JSON quoting and base64. */
 const BODY_BYTES_MAX = 4 * 1_048_576;

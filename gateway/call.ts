@@ -15,9 +15,9 @@ import type { Listings } from './listings.ts';
 import type { Request } from './messages.ts';
 import { negotiate } from './negotiation.ts';
 import { badRequest, problem } from './problem.ts';
-import type { Form, Parameter, Route } from './route.ts';
-import { shown, validate } from './schemas.ts';
+import type { Form, Parameter, RouteSpec } from './route-spec.ts';
 import type { Holder, Right } from './tokens.ts';
+import { shown, validate } from './validation.ts';
 
 /** The gateway components that handlers use. */
 export interface Parts {
@@ -32,7 +32,7 @@ export interface Parts {
 }
 
 export interface CallOptions {
-  readonly route: Route;
+  readonly route: RouteSpec;
   readonly request: Request;
   /** The path's parameters, percent-encoded. */
   readonly names: Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ export interface CallOptions {
 const IGNORED_BODY_BYTES_MAX = 262_144;
 
 export class Call {
-  readonly #route: Route;
+  readonly #route: RouteSpec;
   readonly #query: ReadonlyMap<string, string>;
   readonly #values = new Map<string, unknown>();
   readonly #reached: string[] = [];
@@ -144,7 +144,7 @@ function decoded(text: string): string {
 }
 
 /** URLSearchParams would replace invalid UTF-8, and so select different keys than the client named. */
-function parseQuery({ parameters, forms }: Route, query: string): ReadonlyMap<string, string> {
+function parseQuery({ parameters, forms }: RouteSpec, query: string): ReadonlyMap<string, string> {
   const known = parameters.filter((one) => one.in === 'query').map((one) => one.name);
   if (forms !== undefined) known.push('as');
   const values = new Map<string, string>();

@@ -10,7 +10,7 @@ import { conditionalRead } from './conditions.ts';
 import type { Headers, Outcome, Request } from './messages.ts';
 import { type Problem, problem } from './problem.ts';
 import type { Route } from './route.ts';
-import { shown } from './schemas.ts';
+import { shown } from './validation.ts';
 
 interface Known {
   readonly route: Route;

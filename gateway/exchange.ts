@@ -12,7 +12,7 @@ import { readBody } from '../agent/http/listener.ts';
 import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
 import { Outlet, ReaderGone, type SlowReaders } from './outlet.ts';
 import { badRequest, Problem, problem } from './problem.ts';
-import { shown } from './schemas.ts';
+import { shown } from './validation.ts';
 
 const BODIES_BYTES_MAX = 64 * 1_048_576;
 const REPLY_MS_MAX = 60_000;

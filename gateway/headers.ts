@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import type { Request } from './messages.ts';
 import { badRequest, problem } from './problem.ts';
-import type { Route } from './route.ts';
-import { shown } from './schemas.ts';
+import type { RouteSpec } from './route-spec.ts';
+import { shown } from './validation.ts';
 
 /** Headers that change a request's semantics, keyed by lowercase name. */
 const BEARING = new Map(
@@ -33,7 +33,7 @@ const BEARING = new Map(
 const SINGLE = /^(host|authorization|content-type|idempotency-key|last-event-id|bramble-.*)$/;
 
 export function checkHeaders(
-  route: Route,
+  route: RouteSpec,
   { headers, repeated }: Pick<Request, 'headers' | 'repeated'>,
 ): void {
   const twice = repeated.find((name) => SINGLE.test(name));
@@ -62,7 +62,7 @@ export function checkHeaders(
   }
 }
 
-function isHonoured(route: Route, name: string, headers: Request['headers']): boolean {
+function isHonoured(route: RouteSpec, name: string, headers: Request['headers']): boolean {
   // It only labels the client.
   if (name === 'bramble-client') return true;
   if (name === 'idempotency-key' && route.isRepeatable) return true;

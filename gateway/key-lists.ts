@@ -11,7 +11,8 @@ import type { Outlet } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest } from './problem.ts';
 import type { Route } from './route.ts';
-import { decimal, Entry, KeyEventId, Prefix, validate, Whole } from './schemas.ts';
+import { decimal, Entry, KeyEventId, Prefix, Whole } from './schemas.ts';
+import { validate } from './validation.ts';
 
 const PREFIX = inQuery('prefix', Prefix, 'Only keys that begin with this.', { names: 'all' });
 const SINCE = inQuery('since', decimal(Whole), 'For events: begin after this revision.');

@@ -9,7 +9,8 @@ import type { Reply } from './messages.ts';
 import { contentTypeOf } from './negotiation.ts';
 import { inHeader, inPath, inQuery, STALE, WRITE, writeOptionsOf } from './parameters.ts';
 import { badRequest, problem, refused } from './problem.ts';
-import { type Form, json, type Route } from './route.ts';
+import { json, type Route } from './route.ts';
+import type { Form } from './route-spec.ts';
 import {
   Bytes,
   decimal,

@@ -13,7 +13,8 @@ import { contentTypeOf } from './negotiation.ts';
 import type { Outlet } from './outlet.ts';
 import { EVENTS, inQuery, LINES, lastEventId, STALE } from './parameters.ts';
 import { badRequest, refused } from './problem.ts';
-import type { Form, Route } from './route.ts';
+import type { Route } from './route.ts';
+import type { Form } from './route-spec.ts';
 import { decimal, LogEntry, RecordEventId, Switch, Whole } from './schemas.ts';
 
 const FROM = inQuery('from', decimal(Whole), 'The offset of the first record.');

@@ -1,6 +1,6 @@
 /** Content negotiation by the `Accept` header (RFC 9110, section 12.5.1). */
 
-import type { Form } from './route.ts';
+import type { Form } from './route-spec.ts';
 
 interface Range {
   readonly type: string;

@@ -1,7 +1,8 @@
 /** Describes the gateway in OpenAPI 3.1, from the routes and schemas by which it serves requests. */
 
 import * as z from 'zod';
-import type { Form, Parameter, ResponseRow, Route } from './route.ts';
+import type { Route } from './route.ts';
+import type { Form, Parameter, ResponseRow } from './route-spec.ts';
 import { Bytes, ProblemDetails, Switch } from './schemas.ts';
 
 type JsonSchema = Record<string, unknown>;

@@ -2,7 +2,7 @@
 
 import type { Headers, Request } from './messages.ts';
 import { problem } from './problem.ts';
-import { shown } from './schemas.ts';
+import { shown } from './validation.ts';
 
 const EXPOSED = 'ETag, Location, Retry-After, Allow, WWW-Authenticate, Bramble-Revision';
 

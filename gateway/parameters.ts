@@ -6,7 +6,7 @@ import type * as z from 'zod';
 import { CLIENT_NAME_CHARACTERS_MAX } from '../core/cli/index.ts';
 import type { Call } from './call.ts';
 import { badRequest, refused } from './problem.ts';
-import type { Form, Parameter } from './route.ts';
+import type { Form, Parameter } from './route-spec.ts';
 import {
   ClientId,
   decimal,

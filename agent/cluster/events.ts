@@ -1,30 +1,19 @@
-/** The event timeline: describes what changed between two observations of the cluster. No IO. */
+/** Derives timeline events from the changes between two observations of the cluster. No IO. */
 
 import { kindsWhere } from '../../core/base/fault-kinds.ts';
 import type {
   ClusterView,
   FaultView,
-  Happening,
   HappeningKind,
-  LateView,
   NodeReport,
   NodeView,
   PausedHolderView,
-  StandstillView,
 } from '../api.ts';
 import { faultWords } from '../faults/describe.ts';
 import { folded } from '../faults/plan/sides.ts';
 import { lateNews } from './late-clients.ts';
 import { stillWords } from './stall-text.ts';
-
-export interface News {
-  readonly kind: HappeningKind;
-  readonly node: string | null;
-  readonly text: string;
-  readonly fault?: FaultView;
-  readonly late?: LateView;
-  readonly standstill?: StandstillView;
-}
+import type { News } from './timeline.ts';
 
 export interface Look {
   readonly view: ClusterView;
@@ -160,50 +149,4 @@ function scenarioNews(before: ClusterView, after: ClusterView): News[] {
   const goesOn = was?.name === is.name && is.operations.ok > was.operations.ok;
   if (!isVerdict && goesOn && was.state !== 'running') return [];
   return [news(isVerdict ? 'verdict' : 'scenario', null, `${is.name}: ${is.text}`)];
-}
-
-/** How many events are retained for clients that connect late or reconnect. */
-const KEPT = 500;
-/** A looping client can flood these kinds. They are retained separately so that they cannot evict the others. */
-const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
-
-interface Kept {
-  readonly id: number;
-  readonly at: number;
-  readonly news: News;
-}
-
-const isRepeated = ({ news: { kind } }: Kept): boolean => REPEATED.includes(kind);
-
-export class Timeline {
-  readonly #now: () => number;
-  /** The most recent events of each class, oldest first. */
-  #repeated: readonly Kept[] = [];
-  #lasting: readonly Kept[] = [];
-  #next = 1;
-
-  constructor(now: () => number) {
-    this.#now = now;
-  }
-
-  add(items: readonly News[]): Happening[] {
-    if (items.length === 0) return [];
-    const added = items.map((one) => ({ id: this.#next++, at: this.#now(), news: one }));
-    this.#repeated = [...this.#repeated, ...added.filter(isRepeated)].slice(-KEPT);
-    this.#lasting = [...this.#lasting, ...added.filter((one) => !isRepeated(one))].slice(-KEPT);
-    return added.map((one) => this.#happening(one));
-  }
-
-  /** Returns the events after `id`. An id that has not been issued yet predates a restart, so it yields all events. */
-  after(id: number): Happening[] {
-    const from = id >= this.#next ? 0 : id;
-    return [...this.#repeated, ...this.#lasting]
-      .filter((one) => one.id > from)
-      .sort((one, other) => one.id - other.id)
-      .map((one) => this.#happening(one));
-  }
-
-  #happening({ id, at, news: told }: Kept): Happening {
-    return { id, ...told, msAgo: Math.round(this.#now() - at) };
-  }
 }

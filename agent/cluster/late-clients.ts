@@ -1,7 +1,7 @@
 /** Timeline events for stale lock holders: expired leases and fenced writes. No IO. */
 
 import type { IncidentView, LateView, NodeReport } from '../api.ts';
-import type { News } from './events.ts';
+import type { News } from './timeline.ts';
 
 /** Returns the events on one server between two of its reports. */
 export function lateNews(before: NodeReport, after: NodeReport): News[] {

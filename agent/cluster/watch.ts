@@ -8,8 +8,9 @@ import type { FaultView, Happening, NodeReport, ScenarioView, ToldView } from '.
 import type { OtherAgents } from '../collectors/other-agents.ts';
 import type { OwnServer } from '../collectors/own-server.ts';
 import type { Recorder } from '../collectors/recorder.ts';
-import { type Look, newsBetween, Timeline } from './events.ts';
+import { type Look, newsBetween } from './events.ts';
 import { nodeReport } from './report.ts';
+import { Timeline } from './timeline.ts';
 import { aged, clusterView, FRESH_MS } from './view.ts';
 
 const LOOK_EVERY_MS = 1_000;

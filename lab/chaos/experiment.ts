@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { BrambleError, type Client } from 'bramble';
 import type { ScenarioView } from '../../agent/api.ts';
 import { CommandError } from '../../core/cli/index.ts';
-import { type Names, Prng, type Verdict } from '../../sim/index.ts';
+import { type Names, Prng } from '../../sim/index.ts';
 import { type Access, connectTo } from '../clients/access.ts';
 import { History } from '../clients/history.ts';
 import { judgeHistory } from '../clients/judge.ts';
@@ -18,6 +18,7 @@ import { type Say, Watcher, watch } from '../clients/watch.ts';
 import { makeLogs, readAll, Workload } from '../clients/workload.ts';
 import type { Agents } from './agents.ts';
 import { Chronicle } from './event-log.ts';
+import type { Result } from './result.ts';
 import type { Scenario } from './scenarios.ts';
 import { Stage, Stalled } from './stage.ts';
 import { HARMLESS } from './summary.ts';
@@ -46,20 +47,6 @@ export interface ExperimentOptions {
   readonly say: Say;
   /** Checks the servers' files at the end, if they are local. Returns a message for each problem. */
   readonly inspect?: (logs: readonly string[]) => Promise<readonly string[]>;
-}
-
-export interface Result {
-  readonly scenario: Scenario;
-  readonly seed: number;
-  readonly passed: boolean;
-  readonly verdict: Verdict;
-  /** Violations that are not visible in the history. */
-  readonly problems: readonly string[];
-  readonly tally: Tally;
-  readonly chronicle: Chronicle;
-  readonly nodes: readonly string[];
-  readonly clients: number;
-  readonly tookMs: number;
 }
 
 /** Resolves to null if the run was stopped. */
@@ -114,6 +101,7 @@ class Experiment {
       clients: CLIENTS,
       title: 'chaos client',
       pauseMs: PAUSE_MS,
+      seed: this.#options.seed,
       signal: AbortSignal.any([finish.signal, signal]),
     });
     try {

@@ -3,7 +3,7 @@
 import { humanDuration } from '../../core/cli/index.ts';
 import { escaped } from '../../sim/index.ts';
 import type { Sample } from '../clients/tally.ts';
-import type { Result } from './experiment.ts';
+import type { Result } from './result.ts';
 
 const WIDTH = 1_040;
 const LEFT = 64;

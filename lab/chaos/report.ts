@@ -6,8 +6,8 @@
 import { HANDS } from '../../agent/faults/describe.ts';
 import { humanDuration } from '../../core/cli/index.ts';
 import { DRAWING_STYLE, escaped, figure } from '../../sim/index.ts';
-import type { Result } from './experiment.ts';
 import { reportTimeline } from './report-timeline.ts';
+import type { Result } from './result.ts';
 import { longestStill, meaning, operations, word } from './summary.ts';
 
 const CLASSES = { PASSED: 'linearizable', FAILED: 'not-linearizable', UNKNOWN: 'unknown' } as const;

@@ -14,8 +14,9 @@ import { makeTemporary } from '../local/folder.ts';
 import type { Stop } from '../local/stop.ts';
 import type { Lab } from '../local/with-lab.ts';
 import { Agents } from './agents.ts';
-import { experiment, type Result } from './experiment.ts';
+import { experiment } from './experiment.ts';
 import { report } from './report.ts';
+import type { Result } from './result.ts';
 import type { Scenario } from './scenarios.ts';
 import { summary, word } from './summary.ts';
 

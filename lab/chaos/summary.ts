@@ -1,7 +1,7 @@
 /** Summarizes a finished run, for the terminal and the report. */
 
 import { humanDuration } from '../../core/cli/index.ts';
-import type { Result } from './experiment.ts';
+import type { Result } from './result.ts';
 
 /** What a linearizable history proves about the faults. */
 export const HARMLESS =

@@ -3,7 +3,6 @@
  * through every fault. After an unknown outcome, a client continues under a new client number.
  */
 
-import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'bramble';
 import { type Ends, logsOf, type Mix, type Names, Prng, RecordedClient, Worker } from '../../sim/index.ts';
@@ -20,6 +19,8 @@ export interface WorkloadOptions {
   readonly title: string;
   /** The range of the random pause between a client's operations, which keeps the machine responsive. */
   readonly pauseMs: readonly [number, number];
+  /** Determines each client's operations and pauses. Their interleaving still depends on timing. */
+  readonly seed: number;
   /** Stops the clients. */
   readonly signal: AbortSignal;
 }
@@ -56,7 +57,9 @@ export class Workload {
 
   /** Starts the clients. Their logs must exist. */
   start(): void {
-    for (let index = 0; index < this.#options.clients; index++) this.#workers.push(this.#work(index + 1));
+    const { clients, seed } = this.#options;
+    const prng = new Prng(seed);
+    for (let number = 1; number <= clients; number++) this.#workers.push(this.#work(number, prng.fork()));
   }
 
   /** Resolves when every client has finished its last operation and is closed. */
@@ -64,16 +67,15 @@ export class Workload {
     await Promise.all(this.#workers);
   }
 
-  async #work(number: number): Promise<void> {
+  async #work(number: number, prng: Prng): Promise<void> {
     const { access, history, names, title, pauseMs, signal } = this.#options;
     const client = await connectTo(access, ANSWER_MS_MAX, { name: `${title} ${number}` });
     try {
-      const prng = new Prng(randomInt(2 ** 32));
       const options = { client, recorder: history, names, mix: MIX, ends: this.#ends, prng };
       let worker = new Worker(options);
       while (!signal.aborted) {
         if (!(await worker.act())) worker = new Worker(options);
-        await sleep(randomInt(...pauseMs));
+        await sleep(prng.between(...pauseMs));
       }
     } finally {
       await client.close();

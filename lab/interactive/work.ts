@@ -186,6 +186,7 @@ class Work {
       clients: CLIENTS,
       title: TITLE,
       pauseMs: PAUSE_MS,
+      seed: this.#number,
       signal: AbortSignal.any([stop, over.signal]),
     });
     workload.start();

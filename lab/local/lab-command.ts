@@ -4,9 +4,8 @@
  */
 
 import process from 'node:process';
+import { LAB_VARIABLE } from '../../agent/lab-variable.ts';
 import { shellWord } from '../../core/cli/index.ts';
-
-export const LAB_VARIABLE = 'BRAMBLE_LAB_COMMAND';
 
 /** `argv` are the program's arguments. `script` is the npm script that was run, if any. */
 export function commandAgain(argv: readonly string[], script: string | undefined): string {
@@ -19,12 +18,4 @@ export function commandAgain(argv: readonly string[], script: string | undefined
 /** The environment for the lab's agents. */
 export function labVariable(): Readonly<Record<string, string>> {
   return { [LAB_VARIABLE]: commandAgain(process.argv.slice(2), process.env.npm_lifecycle_event) };
-}
-
-/** The command that the lab gave this agent; null: it runs in none. */
-export function labCommand(): string | null {
-  const command = process.env[LAB_VARIABLE];
-  // Programs that this one starts belong to no lab.
-  delete process.env[LAB_VARIABLE];
-  return command ?? null;
 }

@@ -5,7 +5,8 @@ import { Call, type Parts } from '../../gateway/call.ts';
 import type { Request } from '../../gateway/messages.ts';
 import { negotiate } from '../../gateway/negotiation.ts';
 import { CLIENT, holderOf } from '../../gateway/parameters.ts';
-import type { Form, Route } from '../../gateway/route.ts';
+import type { Route } from '../../gateway/route.ts';
+import type { Form } from '../../gateway/route-spec.ts';
 import { ANYBODY, type Holder } from '../../gateway/tokens.ts';
 
 test('holderOf: names the holder by its token and its client header, or else by its user agent', (t) => {

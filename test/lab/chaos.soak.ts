@@ -8,9 +8,13 @@ import { bramble, temporaryFolder } from '../support/processes.ts';
 test('chaos: leader-killed gives a verdict, a report, and a history that the checker accepts', async (t) => {
   const folder = temporaryFolder(t);
   const files = ['--report', 'report.html', '--history', 'history.jsonl'];
-  const ended = await bramble(t, ['chaos', 'leader-killed', '--duration', '1ms', '--json', ...files], {
-    folder,
-  });
+  const ended = await bramble(
+    t,
+    ['chaos', 'leader-killed', '--duration', '1ms', '--seed', '1', '--json', ...files],
+    {
+      folder,
+    },
+  );
   const told = ended.stdout.toString();
   t.is(ended.code, 0, told + ended.stderr);
   const verdict = JSON.parse(told.trim().split('\n').at(-1) as string) as {

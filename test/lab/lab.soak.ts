@@ -52,7 +52,7 @@ test.serial('chaos: every scenario passes against a running lab', async (t) => {
     .split('\n')
     .map((line) => (JSON.parse(line) as { name: string }).name);
   for (const name of names.filter((each) => each !== 'smoke')) {
-    const args = ['chaos', name, '--dir', 'lab', '--duration', '1s', '--json'];
+    const args = ['chaos', name, '--dir', 'lab', '--duration', '1s', '--seed', '1', '--json'];
     const ended = await bramble(t, args, { folder });
     t.is(ended.code, 0, `${name}: ${ended.stdout.toString()}${ended.stderr}`);
     t.log(shown(name, verdictOf(ended.stdout)));
@@ -68,7 +68,9 @@ test.serial('chaos: Ctrl-C ends its faults', async (t) => {
     agents: readonly { url: string }[];
     servers: readonly { pid: number }[];
   };
-  const chaos = startBramble(t, ['chaos', 'majority-lost', '--dir', 'lab', '--json'], { folder });
+  const chaos = startBramble(t, ['chaos', 'majority-lost', '--dir', 'lab', '--seed', '1', '--json'], {
+    folder,
+  });
   const faults = async (): Promise<number> => {
     const answers = await Promise.all(agents.map(({ url }) => fetch(`${url}/api/faults?here=1`)));
     const bodies = await Promise.all(

@@ -1,7 +1,7 @@
 // Which past events an agent keeps for a page that is opened late.
 
 import test from 'ava';
-import { type News, Timeline } from '../../../agent/cluster/events.ts';
+import { type News, Timeline } from '../../../agent/cluster/timeline.ts';
 
 test('Timeline: after an hour of refused writes, a new page still gets the event of the first leader', (t) => {
   let nowMs = 0;

@@ -2,7 +2,8 @@
 
 import test from 'ava';
 import type { FaultView, IncidentView, NodeReport, NodeView, ScenarioView } from '../../../agent/api.ts';
-import { type News, newsBetween, Timeline } from '../../../agent/cluster/events.ts';
+import { newsBetween } from '../../../agent/cluster/events.ts';
+import { type News, Timeline } from '../../../agent/cluster/timeline.ts';
 import { clusterView } from '../../../agent/cluster/view.ts';
 import { faultView } from '../../support/cluster-view.ts';
 

@@ -3,8 +3,8 @@
 import test from 'ava';
 import { checkHistory, readHistory } from '#sim/index.ts';
 import { Chronicle } from '../../../lab/chaos/event-log.ts';
-import type { Result } from '../../../lab/chaos/experiment.ts';
 import { report } from '../../../lab/chaos/report.ts';
+import type { Result } from '../../../lab/chaos/result.ts';
 import { scenarioNamed } from '../../../lab/chaos/scenarios.ts';
 import { summary } from '../../../lab/chaos/summary.ts';
 import type { Operation } from '../../../lab/clients/history.ts';

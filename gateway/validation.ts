@@ -1,0 +1,46 @@
+/** Validates client input against a schema, and converts the first issue to a problem. */
+
+import { CODES } from 'bramble';
+import type * as z from 'zod';
+import { KEY_CHARACTERS_MAX, SLOTS_MAX } from '../core/cli/index.ts';
+import { badRequest, type Problem, refused } from './problem.ts';
+
+/** Rules that the servers have too. The gateway refuses with the servers' reason. */
+const RULES: Readonly<Record<string, string>> = {
+  'bad-name': 'a name: 1 to 64 of A-Z a-z 0-9 . _ - that do not begin with "."',
+  'bad-key': `a key: 1 to ${KEY_CHARACTERS_MAX} characters without [, ], control characters and line breaks`,
+  'bad-ttl': 'whole milliseconds, at least 1ms, and at most an hour for a lock or a year for a key',
+  'bad-slots': `a whole number from 1 to ${SLOTS_MAX}`,
+  'bad-keep': 'whole bytes or milliseconds, at least 1',
+  'bad-idempotency-key': '1 to 255 printable ASCII characters',
+  malformed: '32 hexadecimal digits in lower case',
+};
+
+/** Validates input. Throws a Problem that names `what` and the field at fault. */
+export function validate<T>(schema: z.ZodType<T>, input: unknown, what: string): T {
+  const result = schema.safeParse(input);
+  if (result.success) return result.data;
+  const { issues } = result.error;
+  // A misspelt field also shows as a missing one. The misspelling is the cause.
+  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? (issues[0] as z.core.$ZodIssue);
+  throw problemOfIssue(issue, input, what);
+}
+
+function problemOfIssue(issue: z.core.$ZodIssue, input: unknown, what: string): Problem {
+  if (issue.code === 'unrecognized_keys') {
+    return badRequest(`${what} has the unknown field ${shown(issue.keys[0])}`);
+  }
+  const [field] = issue.path;
+  const value = field === undefined ? input : Reflect.get(input as object, field);
+  const subject = field === undefined ? what : `${what}: ${String(field)}`;
+  const rule = RULES[issue.message];
+  const detail = `${subject} is ${shown(value)}; it must be ${rule ?? issue.message}`;
+  return rule === undefined ? badRequest(detail) : refused(CODES.badRequest, issue.message, detail);
+}
+
+/** Formats client input for an error message: quoted and truncated. */
+export function shown(value: unknown): string {
+  if (value === undefined) return 'missing';
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object';
+  return JSON.stringify(typeof value === 'string' && value.length > 200 ? `${value.slice(0, 200)}…` : value);
+}
