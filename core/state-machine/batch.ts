@@ -1,6 +1,6 @@
 /**
- * Several writes at once, all or none. First every write is tried on a view of the keys as the earlier ones would leave
- * them. Only if all succeed does anything change.
+ * Executes a transaction atomically. Every write is first validated against a view of the keys that includes the
+ * earlier writes. The state changes only if all writes are valid.
  */
 
 import { assert } from '../base/assert.ts';
@@ -15,13 +15,13 @@ import type { Kv } from './kv.ts';
 import type { Logs } from './logs.ts';
 import { done, refused } from './results.ts';
 
-/** A key as the earlier writes of the batch leave it. */
+/** A key's state after the earlier writes of the transaction. */
 interface Seen {
   readonly value: string | null;
   readonly revision: number;
 }
 
-/** A change that cannot fail any more. */
+/** A validated change, which can no longer fail. */
 type Step =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string }
@@ -34,7 +34,7 @@ interface Refusal {
   readonly reason: Reason;
 }
 
-/** The whole numbers that `kv-add` works with, as text. */
+/** The integer format that `kv-add` accepts. */
 const NUMBER_PATTERN = /^-?\d{1,16}$/;
 
 export class Batch {
@@ -50,7 +50,7 @@ export class Batch {
   #size: number;
   #bytes: number;
 
-  /** `token`: the grant to which the batch can bind keys. */
+  /** `token` is the fencing token of the grant that owns the transaction's ephemeral keys. */
   constructor(kv: Kv, logs: Logs, expiries: KeyExpiries, token: number) {
     this.#expiries = expiries;
     this.#token = token;
@@ -62,8 +62,8 @@ export class Batch {
   }
 
   /**
-   * Carries out all writes and returns the result of each. If one of them fails, changes nothing and returns its
-   * refusal, whose `value` is that write's place, from 1.
+   * Applies all writes and returns the result of each. If a write fails, changes nothing and returns a rejection whose
+   * `value` is the 1-based position of that write.
    */
   run(writes: readonly BatchWrite[], draft: EffectsDraft): Answer {
     for (const [at, write] of writes.entries()) {
@@ -72,9 +72,12 @@ export class Batch {
     }
     for (const step of this.#steps) {
       const { code } = this.#take(step, draft);
-      assert(code === CODES.done, () => `a ${step.type} fails that was tried before`);
+      assert(code === CODES.done, () => `a validated ${step.type} failed`);
     }
-    assert(this.#kv.revision === this.#revision, 'a batch leaves another revision than it was tried with');
+    assert(
+      this.#kv.revision === this.#revision,
+      'the revision after a transaction differs from the validated one',
+    );
     return { code: CODES.done, reason: 'none', value: this.#revision, ttlMs: 0, results: this.#results };
   }
 
@@ -164,7 +167,7 @@ export class Batch {
     return refusal;
   }
 
-  /** Notes a change, whose result is its revision. */
+  /** Stages a change. Its result is the new revision. */
   #change(key: string, value: string | null, step: Step): null {
     this.#revision += 1;
     this.#seen.set(key, { value, revision: value === null ? 0 : this.#revision });

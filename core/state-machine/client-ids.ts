@@ -51,7 +51,7 @@ export class ClientIds {
     return done(clientId);
   }
 
-  /** Returns the first response to this sequence number. If there is none, executes the write and keeps its response. */
+  /** Returns the cached result for this sequence number, or executes the write and caches its result. */
   once(
     { clientId, sequence, sender }: ClientSequence,
     digest: string,

@@ -1,33 +1,32 @@
 /**
- * The contents of the replicated log: the commands that the state machine executes, the answers that it keeps, and the
- * effects that it asks the server for. These are only the types; the bytes are in wire/command-codec.ts.
+ * The types of the Raft log's contents: the commands that the state machine executes, the results that it caches, and
+ * the effects that the server must carry out. wire/command-codec.ts defines their encoding.
  *
- * Some facts are known only to the leader, such as which waiters have fallen silent and which leases are over. The
- * leader puts them into the command, so that every replica decides the same.
+ * Only the leader knows which waiters are unresponsive and which leases have expired. It includes these facts in the
+ * command, so that every replica makes the same decision.
  */
 
 import type { Code, Reason } from '../base/codes.ts';
-import type { RequestNumber } from './requests.ts';
 
 export type LockMode = 'exclusive' | 'shared';
 
 /**
- * How a client wants to hold a lock. With `slots` it shares the lock, but with so few others that there are at most that
- * many holders. Slots need cluster version 4.
+ * The mode in which a client requests a lock. `slots` makes a shared lock a semaphore with at most that many holders,
+ * and needs cluster version 4.
  */
 export interface Sharing {
   readonly mode: LockMode;
   readonly slots?: number;
 }
 /**
- * `lease`: the session stands for a lock that clients hold by its name. Needs cluster version 4. From version 5 on the
- * leader opens it as `named-lease`, which counts against LEASES_MAX and not against SESSIONS_MAX.
+ * `lease`: the session represents a named lease, which clients hold by name. Needs cluster version 4. From version 5 on
+ * the leader opens it as `named-lease`, which counts against LEASES_MAX instead of SESSIONS_MAX.
  */
 export type SessionProfile = 'default' | 'coursework' | 'lease' | 'named-lease';
 
 /**
- * A holder of a lock, or a waiter for it: one handle of one session. The session numbers its handles itself, from 1;
- * `owner` is that number.
+ * Identifies a lock holder or waiter: one handle of one session. `owner` is the handle's number, which the session
+ * assigns, starting at 1.
  */
 export interface Holder {
   readonly session: number;
@@ -35,15 +34,16 @@ export interface Holder {
 }
 
 /**
- * A waiter that the leader has not heard for three of the waiter's resend intervals. The log entry that removes it from
- * the queue names it.
+ * A waiter that has sent the leader nothing for three of its retransmission intervals. The log entry that removes it
+ * from the queue lists it.
  */
 export interface SilentWaiter extends Holder {
   readonly lock: string;
 }
 
 /**
- * The operation happens only if `token` is the current exclusive grant of this lock. Any session may hold the grant.
+ * Makes an operation conditional on `token` being the current exclusive grant of this lock. Any session may hold the
+ * grant.
  */
 export interface Fence {
   readonly lock: string;
@@ -58,8 +58,8 @@ export type KeyOperation =
   | { readonly type: 'kv-cas'; readonly key: string; readonly expect: string | null; readonly value: string };
 
 /**
- * How much a log keeps. What exceeds it goes by itself. `ageMs` counts the time that the cluster has had leaders. An
- * absent limit is none.
+ * A log's retention limits. Records beyond them are deleted automatically. `ageMs` is measured in cluster time, which
+ * advances only while there is a leader. An absent field means no limit.
  */
 export interface Keep {
   readonly bytes?: number;
@@ -82,40 +82,37 @@ export type LogOperation =
       /** Needs cluster version 4. */
       readonly keep?: Keep;
     }
-  /** Sets what a log keeps from now on. Needs cluster version 4. */
+  /** Changes a log's retention. Needs cluster version 4. */
   | {
       readonly type: 'keep-log';
       readonly log: string;
       readonly keep: Keep;
-      /** The records keep their ages. The leader sets this from cluster version 5 on. */
+      /** Existing records keep their ages. The leader sets this from cluster version 5 on. */
       readonly keepsAges?: true;
     }
   | { readonly type: 'delete-log'; readonly log: string }
   | { readonly type: 'trim-log'; readonly log: string; readonly before: number };
 
-/** One of several writes at once. */
+/** One write of a transaction. */
 export type BatchWrite =
   | KeyOperation
-  /** Adds `by` to the whole number that is the key's value. An absent key counts as 0. */
+  /** Adds `by` to the key's integer value. An absent key counts as 0. */
   | { readonly type: 'kv-add'; readonly key: string; readonly by: number }
   /** Changes nothing, but fails unless the key has this revision. 0: the key must not exist. */
   | { readonly type: 'kv-check'; readonly key: string; readonly revision: number }
-  /**
-   * Binds the key to the grant under which the batch is written, exclusive or shared. The key is deleted when the grant
-   * ends.
-   */
+  /** Makes the key ephemeral: it is deleted when the transaction's grant, exclusive or shared, ends. */
   | { readonly type: 'kv-bind'; readonly key: string }
   /** Deletes the key after `ttlMs`, unless it changes before. Needs cluster version 5. */
   | { readonly type: 'kv-expire'; readonly key: string; readonly ttlMs: number }
   | { readonly type: 'append'; readonly log: string; readonly data: Uint8Array };
 
-/** What a client can ask for under an idempotency key. */
+/** The operations that accept an idempotency key. */
 export type WriteOperation =
   | LogOperation
   | KeyOperation
-  /** Carries out all writes, in their order, or none of them. Needs cluster version 4. */
+  /** A transaction: applies all writes in order, or none. Needs cluster version 4. */
   | { readonly type: 'batch'; readonly fence: Fence | null; readonly writes: readonly BatchWrite[] }
-  /** Executes the operation only if the fence holds. Needs cluster version 2. */
+  /** Executes the operation only if the fencing token is current. Needs cluster version 2. */
   | { readonly type: 'fenced'; readonly fence: Fence; readonly operation: KeyOperation };
 
 /** Identifies a write of a client that numbers its writes. Needs cluster version 5. */
@@ -127,11 +124,11 @@ export interface ClientSequence {
   readonly sender: number;
 }
 
-/** A request of an operator: a change of the members, of the leader or of the cluster version. */
+/** An administrative request: a membership change, a leadership transfer or a cluster version upgrade. */
 export type ClusterChange =
   /**
-   * Admits a server that has asked to join. The server later becomes a voter without another request. If `address`
-   * is empty, the leader uses the address that the server gave.
+   * Adds a server that has requested to join. It is later promoted to voter automatically. If `address` is empty, the
+   * leader uses the address that the server advertised.
    */
   | { readonly type: 'member-add'; readonly node: string; readonly address: string }
   | { readonly type: 'member-remove'; readonly node: string }
@@ -147,13 +144,13 @@ export type Operation =
       readonly lock: string;
       readonly owner: number;
       readonly mode: LockMode;
-      /** With mode 'shared' alone. */
+      /** Only valid with mode 'shared'. */
       readonly slots?: number;
-      /** The granted time to live, in milliseconds. The leader has already brought it within the limits. */
+      /** The granted TTL, which the leader has already clamped to the limits. */
       readonly ttlMs: number;
       /**
-       * How often the client repeats the request while it waits, in milliseconds. After three intervals without a
-       * message, the client counts as silent.
+       * The client's retransmission interval while it waits. After three intervals without a message, the client counts
+       * as unresponsive.
        */
       readonly resendMs: number;
       /**
@@ -165,9 +162,8 @@ export type Operation =
   /** Ends an owner's wait for a lock. For sessions with a request window. */
   | { readonly type: 'cancel'; readonly lock: string; readonly owner: number }
   /**
-   * Takes back the session's own acquire with this slot and sequence. If the acquire waits, it leaves the queue. If it
-   * has not arrived yet, it will never run. The answer says what became of the acquire. For sessions with a request
-   * table.
+   * Cancels the session's acquire with this slot and sequence number. A queued acquire leaves the queue, and one that
+   * has not arrived yet will never execute. The result is that of the acquire. For sessions with a request table.
    */
   | {
       readonly type: 'take-back';
@@ -180,15 +176,16 @@ export type Operation =
   | { readonly type: 'force-release'; readonly lock: string }
   | WriteOperation
   /**
-   * Executes the operation, unless an earlier request had the same idempotency key. Then the answer is that request's.
-   * Needs cluster version 4.
+   * Executes the operation, unless an earlier request had the same idempotency key, in which case it returns the cached
+   * result. Needs cluster version 4.
    */
   | {
       readonly type: 'once';
       readonly key: string | ClientSequence;
       /**
-       * In the log: what the leader has computed from the operation, in hexadecimal. In a client's request: the sender
-       * that is charged for the key, or '' for the session. Leaders of earlier releases overwrite it unread.
+       * In the Raft log: the leader's hash of the operation, in hexadecimal. In a client's request: the sender whose
+       * quota the key counts against, or '' for the session. Leaders of earlier releases overwrite it without reading
+       * it.
        */
       readonly digest: string;
       readonly operation: WriteOperation;
@@ -196,16 +193,26 @@ export type Operation =
   /** Issues a client id, which only this sender can use. Needs cluster version 5. */
   | { readonly type: 'new-client-id'; readonly sender: number }
   /**
-   * Does not change the machine's state. The leader that applies this entry first carries the change out, once, and no
-   * other leader does. Needs cluster version 3.
+   * Does not change the machine's state. Only the first leader to apply this entry executes the change, and only once.
+   * Needs cluster version 3.
    */
   | { readonly type: 'administer'; readonly change: ClusterChange }
   | { readonly type: 'close-session' };
 
+/** The numbers that identify a request. The session's type determines which of the last two fields applies. */
+export interface RequestNumber {
+  /** Starts at 1, and is never reused within a session. */
+  readonly sequence: number;
+  /** For a window: the client has received the responses to all requests below this number. */
+  readonly answeredBelow: number;
+  /** For a table: the request's slot, from 0. The client has received the response to the slot's previous request. */
+  readonly slot?: number;
+}
+
 export type Command =
   /** The first entry of a cluster. Creates file_0 … file_(files-1), guarded by the lock "files". */
   | { readonly type: 'bootstrap'; readonly files: number }
-  /** The client chooses `nonce` (32 hexadecimal digits). If it sends the request again, it gets the same session. */
+  /** The client chooses `nonce` (32 hexadecimal digits), so that a retry returns the same session. */
   | {
       readonly type: 'open-session';
       readonly nonce: string;
@@ -219,14 +226,12 @@ export type Command =
       readonly operation: Operation;
       readonly silent: readonly SilentWaiter[];
       /**
-       * How long the cluster has had leaders, in milliseconds, as this leader measures it. Only in entries whose effect
-       * depends on it, and in those that do nothing else: their session is 0. Needs cluster version 4.
+       * The cluster time (total time with a leader), as this leader measures it. Present only in entries whose effect
+       * depends on it, and in entries that only advance the time, whose session is 0. Needs cluster version 4.
        */
       readonly timeMs?: number;
     } & RequestNumber)
-  /**
-   * The leader proposes this when it has not heard a session for the session's timeout and all of its leases are over.
-   */
+  /** The leader proposes this when a session has timed out and all of its leases have expired. */
   | { readonly type: 'end-session'; readonly session: number; readonly silent: readonly SilentWaiter[] }
   /**
    * Ends the named grants whose tokens are still current, but only if `term` is the term of the entry with this
@@ -238,41 +243,40 @@ export type Command =
       readonly grants: readonly { readonly lock: string; readonly token: number }[];
       readonly silent: readonly SilentWaiter[];
     }
-  /** Advances the cluster's time, and deletes keys whose TTL is over. Needs cluster version 5. */
+  /** Advances the cluster time and deletes expired keys. Needs cluster version 5. */
   | { readonly type: 'expire-keys'; readonly timeMs: number }
   /** Compacts the history of key changes that watchers read. Needs cluster version 5. */
   | { readonly type: 'compact' }
-  /** Removes the records of the log with this id below `before`, since it keeps no more. Needs cluster version 4. */
+  /** Enforces retention: removes the records below `before` from the log with this id. Needs cluster version 4. */
   | { readonly type: 'trim'; readonly log: number; readonly before: number }
-  /**
-   * Removes silent waiters from their queues if they keep other clients from getting the lock. Needs cluster version 2.
-   */
+  /** Removes unresponsive waiters that block other clients from their queues. Needs cluster version 2. */
   | { readonly type: 'pass-over'; readonly silent: readonly SilentWaiter[] };
 
 /**
- * The answer that a session keeps for a numbered request. `value` is:
- * - acquire: the token
+ * The result of a request, which its session caches. `value` is:
+ * - acquire: the fencing token
  * - append: the offset
  * - kv-put, kv-delete and kv-cas: the revision
  * - create-log: the log's id
  * - new-client-id: the id
- * - release: the depth that is left
- * - batch: the revision after it; for a refusal the place of the write that failed, from 1
- * - a refusal that concerns a token: the lock's current exclusive token, or 0
+ * - release: the remaining reentrancy depth
+ * - batch: the revision after the transaction; if rejected, the 1-based position of the write that failed
+ * - a rejection that concerns a fencing token: the lock's current exclusive token, or 0
  *
- * `ttlMs` is the granted time to live of an acquire, and 0 for everything else.
+ * `ttlMs` is the granted TTL of an acquire, and 0 for everything else.
  */
 export interface Answer {
   readonly code: Code;
   readonly reason: Reason;
   readonly value: number;
   readonly ttlMs: number;
-  /** Only of a batch that was done: for each write the offset, the sum or the revision. */
+  /** Only for a successful transaction: the offset, sum or revision of each write. */
   readonly results?: readonly number[];
 }
 
 /**
- * What the record files must do, in order. Offsets are record ordinals. `chain` is the CRC-32C over all records so far.
+ * A change to the record files, to be applied in order. Offsets are record ordinals. `chain` is the CRC-32C over all
+ * records so far.
  */
 export type FileEffect =
   | { readonly type: 'create'; readonly id: number; readonly name: string }
@@ -293,7 +297,7 @@ export interface LogInfo {
   readonly id: number;
   readonly name: string;
   readonly guard: string | null;
-  /** The first record that is kept. */
+  /** The offset of the first retained record. */
   readonly start: number;
   /** One past the last record, which is the next offset. */
   readonly count: number;
@@ -328,28 +332,26 @@ export type RequestState =
   | { readonly type: 'unseen' }
   | { readonly type: 'pending' }
   | { readonly type: 'answered'; readonly answer: Answer }
-  /** The client has said that it has the answer. The request is dropped and counted. */
+  /** The client has acknowledged the response. The request is dropped and counted. */
   | { readonly type: 'below' }
-  /** The client gave the request a number that is not allowed. The request is refused. */
+  /** The request's sequence number or slot is not allowed. The request is rejected. */
   | { readonly type: 'above' }
   | { readonly type: 'no-session' };
 
-/**
- * What one applied command did, so that the server can act on it. The lists are in the order in which things happened.
- */
+/** The effects of one applied command, for the server to act on. Each list is in chronological order. */
 export interface Effects {
-  /** The requests that this command answered: its own, and those of waiters that got their lock or left their queue. */
+  /** The requests that this command completed: its own, and those of waiters that were granted a lock or dequeued. */
   readonly answers: readonly {
     readonly session: number;
     readonly sequence: number;
     readonly answer: Answer;
   }[];
   /**
-   * False if the command changed nothing: for example a repeated request, a session that had already ended, or an
+   * False if the command changed nothing: for example a duplicate request, a session that had already ended, or an
    * expire whose grants had already ended.
    */
   readonly executed: boolean;
-  /** The session that the command opened. A repeated open executes nothing, but returns the same session here. */
+  /** The session that the command opened. A duplicate open executes nothing, but returns the same session here. */
   readonly opened: { readonly nonce: string; readonly session: number } | null;
   /** 'too-many-sessions', 'too-many-leases' or 'malformed' if an open was refused, otherwise 'none'. */
   readonly openRefused: Reason;
@@ -367,15 +369,12 @@ export interface Effects {
   /** The names of the leases whose grants have ended. */
   readonly endedLeases: readonly string[];
   readonly files: readonly FileEffect[];
-  /** Names of logs that were created, deleted or trimmed, or got a record. */
+  /** The logs that were created, deleted, trimmed or appended to. */
   readonly changedLogs: readonly string[];
   readonly kvChanges: readonly KvChange[];
-  /** The tokens to which the command bound keys. */
+  /** The fencing tokens of the grants that gained ephemeral keys. */
   readonly bound: readonly number[];
-  /**
-   * True if an append or a write to a key was refused because its token is not current. The client was late, or the
-   * token stolen.
-   */
+  /** True if a write was rejected for a stale fencing token: the client was late, or the token was stolen. */
   readonly refusedLate: boolean;
 }
 

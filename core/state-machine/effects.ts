@@ -1,4 +1,4 @@
-/** The effects of a command while it is being applied. They have the shape of Effects, but can still grow. */
+/** A mutable form of Effects, which collects the effects while a command is applied. */
 
 import type { Effects } from './commands.ts';
 

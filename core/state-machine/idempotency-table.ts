@@ -1,14 +1,13 @@
 /**
- * The first answer to each idempotency key. If another request has the same key and the same content, it gets this
- * answer and is not executed, whatever client, gateway or leader it comes through.
+ * Caches the result of each idempotency key. A later request with the same key and content gets the cached result and
+ * is not executed, regardless of the client, gateway or leader that it passes through.
  *
- * The time is how long the cluster has had leaders. It comes with the entries, so it stands still while nothing is
- * written or no server leads. Answers are then kept longer, never shorter.
+ * Expiry uses cluster time, the total time with a leader. Log entries carry it, so it pauses while nothing is written
+ * or there is no leader. That can only extend how long results are cached.
  *
  * Invariants:
- * - The time never goes back.
- * - An answer is kept for FIRST_ANSWER_KEPT_MS after its entry's time. If there is no room for another one, its request
- *   is refused.
+ * - The time never decreases.
+ * - A result is cached for FIRST_ANSWER_KEPT_MS after its entry's time. If the table is full, new keys are rejected.
  */
 
 import { ChurnMap } from '../base/churn.ts';
@@ -24,8 +23,8 @@ import type { FirstAnswerImage } from './image.ts';
 import { refused } from './results.ts';
 
 /**
- * Refusals for the fencing token. They are not kept, since they concern the one who asked: a later holder of the lock
- * may repeat the request. A late copy of the refused request is refused again, because its token never becomes current.
+ * Rejections caused by the fencing token. They are not cached, because they concern only the requester: a later holder
+ * of the lock may retry the request. A delayed duplicate is rejected again, because its token never becomes current.
  */
 const FOR_ITS_TOKEN: readonly Reason[] = [
   'token-required',
@@ -40,7 +39,7 @@ interface Keyed {
   readonly operation: WriteOperation;
 }
 
-/** Whether a retry gets this response, and is not executed. */
+/** Whether this result is cached, so that a retry is not executed. */
 export function isKept({ reason }: Answer): boolean {
   return !FOR_ITS_TOKEN.includes(reason);
 }
@@ -50,8 +49,7 @@ export class FirstAnswers {
   #bytes = 0;
   readonly #answers = new ChurnMap<string, FirstAnswerImage>();
   /**
-   * The same in the order of their times, from #oldest on. A Map would look through all that it has deleted to find its
-   * first entry.
+   * The cached results in time order, starting at #oldest. A Map would scan its deleted entries to find the first one.
    */
   #inOrder: (FirstAnswerImage | null)[] = [];
   #oldest = 0;
@@ -78,7 +76,7 @@ export class FirstAnswers {
     return this.#answers.get(key)?.digest ?? null;
   }
 
-  /** An entry tells the time. Forgets the answers that are old enough. */
+  /** Advances the time to that of a log entry, and evicts expired results. */
   tell(timeMs: number): void {
     if (timeMs <= this.#timeMs) return;
     this.#timeMs = timeMs;
@@ -94,7 +92,7 @@ export class FirstAnswers {
     this.#oldest = 0;
   }
 
-  /** Returns the first answer to this key. If there is none, executes the request and keeps its answer. */
+  /** Returns the cached result for this key, or executes the request and caches its result. */
   once({ key, digest, operation }: Keyed, execute: () => Answer): Answer {
     const known = this.#answers.get(key);
     if (known !== undefined)
@@ -122,12 +120,12 @@ export class FirstAnswers {
   }
 }
 
-/** What the first answer to this operation will count at most. */
+/** An upper bound for the memory that this operation's cached result is charged. */
 export function sizeFor(key: string, operation: WriteOperation): number {
   return sizeOf({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 
-/** What a first answer counts in memory. */
+/** The memory that a cached result is charged. */
 export function sizeOf(kept: {
   readonly key: string;
   readonly answer: { readonly results?: readonly unknown[] };

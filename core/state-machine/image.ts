@@ -1,22 +1,22 @@
 /**
- * The whole state of the machine as plain data. A snapshot holds this. The bytes are in wire/snapshot-codec.ts.
+ * The state machine's complete state as plain data, as stored in a snapshot. wire/snapshot-codec.ts defines the
+ * encoding.
  *
- * Everything has one fixed order: sessions, requests and waiters by number, grants by token, the rest by name. So
- * replicas that have applied the same entries have the same image, byte for byte.
+ * Every collection has a fixed order: sessions, requests and waiters by number, grants by token, the rest by name.
+ * Replicas that have applied the same entries therefore have byte-identical images.
  */
 
 import { BYTES_PER_WEIGHT, type Listing } from '../base/steps.ts';
 import type { Answer, Grant, Keep, KvChange, LogInfo, SessionProfile, Waiter } from './commands.ts';
 import type { KeptRequest } from './requests.ts';
-import type { Mark } from './retention.ts';
 
 export interface SessionImage {
   readonly session: number;
   readonly nonce: string;
   readonly profile: SessionProfile;
-  /** The beginning of the session's request window. 0: the session has a table of open requests. */
+  /** The start of the session's request window, or 0 if the session has a request table. */
   readonly answeredBelow: number;
-  /** In a table by slot, in a window by sequence. */
+  /** Sorted by slot in a table, by sequence number in a window. */
   readonly requests: readonly KeptRequest[];
 }
 
@@ -34,13 +34,19 @@ export interface KvEntryImage {
   readonly revision: number;
 }
 
-/** A key that ends with the grant of this token. */
+/** An ephemeral key, which is deleted when the grant with this token ends. */
 export interface BoundKeyImage {
   readonly key: string;
   readonly token: number;
 }
 
-/** What a log keeps. `newest` says when its last record was appended. */
+/** A checkpoint of a log's growth: all records below `before` existed at `timeMs`. */
+export interface Mark {
+  readonly before: number;
+  readonly timeMs: number;
+}
+
+/** A log's retention state. `newest` marks its last append. */
 export interface KeepImage {
   readonly log: string;
   readonly keep: Keep;
@@ -48,7 +54,7 @@ export interface KeepImage {
   readonly marks: readonly Mark[];
 }
 
-/** The first answer to an idempotency key, and the time of its entry. */
+/** The cached result for an idempotency key, and the time of its log entry. */
 export interface FirstAnswerImage {
   readonly key: string;
   readonly digest: string;
@@ -92,9 +98,9 @@ export interface MachineImage {
   readonly keeps: readonly KeepImage[];
   /** In the order of their keys. */
   readonly boundKeys: readonly BoundKeyImage[];
-  /** How long the cluster has had leaders, as far as an entry has told it. */
+  /** The cluster time (total time with a leader), as of the last entry that carried it. */
   readonly timeMs: number;
-  /** In the order in which they were given. */
+  /** In insertion order. */
   readonly firstAnswers: readonly FirstAnswerImage[];
   /** The least recently used first. */
   readonly clientIds: readonly ClientIdImage[];
@@ -109,7 +115,7 @@ export interface MachineView extends Omit<MachineImage, 'sessions' | 'locks' | '
   readonly keyExpiries: Listing<KeyExpiryImage>;
 }
 
-/** The weights of items that differ in size, for work in steps (base/steps.ts). */
+/** The relative cost of variable-size items, for incremental work (base/steps.ts). */
 export const WEIGHTS = {
   session: ({ requests }: SessionImage): number => 1 + requests.length,
   lock: ({ grants, waiters }: LockImage): number => 1 + grants.length + waiters.length,

@@ -1,7 +1,6 @@
 /**
- * Checks what must be true of every state of the machine, using its image. Tests call this after every step, and a
- * machine calls it before it starts from a snapshot. If a check fails, no sequence of commands can have led to that
- * state.
+ * Checks the state machine's invariants on its image. Tests call this after every step, and a machine calls it before
+ * it loads a snapshot. A failed check means that no sequence of commands can have produced the state.
  */
 
 import { assert } from '../base/assert.ts';
@@ -44,7 +43,7 @@ export function checkMachine(machine: {
     for (const grant of lock.grants) {
       const known = machine.grant(grant.token);
       assert(known?.lock === lock.lock, () => `token ${grant.token} is not found`);
-      assert(known.owner === grant.owner, () => `token ${grant.token} is found with another owner`);
+      assert(known.owner === grant.owner, () => `token ${grant.token} is indexed under another owner`);
     }
     grants += lock.grants.length;
     waiters += lock.waiters.length;
@@ -58,8 +57,8 @@ export function checkMachine(machine: {
     grants -= mine.grants.length;
     waiters -= mine.waiters.length;
   }
-  assert(grants === 0, 'sessions have other grants than the locks');
-  assert(waiters === 0, 'sessions have other waiters than the locks');
+  assert(grants === 0, 'the sessions and the locks disagree about the grants');
+  assert(waiters === 0, 'the sessions and the locks disagree about the waiters');
 }
 
 export function checkImage(image: MachineImage): void {
@@ -88,7 +87,7 @@ function* checkSessions(image: MachineImage): Steps<Set<string>> {
   const check = (session: SessionImage): void => {
     assert(session.session > before, () => `session ${session.session} is out of order`);
     assert(session.session < image.nextSession, () => `session ${session.session} is above the counter`);
-    assert(!nonces.has(session.nonce), () => `session ${session.session} has another one's nonce`);
+    assert(!nonces.has(session.nonce), () => `session ${session.session} has a duplicate nonce`);
     nonces.add(session.nonce);
     before = session.session;
     if (session.answeredBelow === 0) checkTable(session);
@@ -108,7 +107,7 @@ function checkTable(session: SessionImage): void {
   let before = -1;
   for (const { slot = -1, sequence } of session.requests) {
     assert(slot > before, () => `slot ${slot} of session ${session.session} is out of order`);
-    assert(slot < SESSION_SLOTS_MAX, () => `slot ${slot} of session ${session.session} is above the last`);
+    assert(slot < SESSION_SLOTS_MAX, () => `slot ${slot} of session ${session.session} is out of range`);
     assert(sequence >= 1, () => `slot ${slot} of session ${session.session} is empty`);
     before = slot;
   }
@@ -147,22 +146,25 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
     for (const waiter of lock.waiters) {
       const request = `${waiter.session}/${waiter.sequence}`;
       assert(pending.delete(request), () => `waiter ${request} for ${lock.lock} is not pending`);
-      assert(!places.has(waiter.place), () => `place ${waiter.place} is taken twice`);
-      assert(waiter.place <= image.index, () => `place ${waiter.place} is above the last command`);
+      assert(!places.has(waiter.place), () => `queue position ${waiter.place} is taken twice`);
+      assert(
+        waiter.place <= image.index,
+        () => `queue position ${waiter.place} is above the last applied index`,
+      );
       places.add(waiter.place);
       perSession.set(waiter.session, (perSession.get(waiter.session) ?? 0) + 1);
     }
   };
   yield* each(image.locks, check, WEIGHTS.lock);
-  assert(pending.size === 0, () => `request ${[...pending][0]} is pending and waits for nothing`);
+  assert(pending.size === 0, () => `request ${[...pending][0]} is pending but has no waiter`);
   for (const [session, count] of perSession) {
-    assert(count <= GRANTS_PER_SESSION_MAX, () => `session ${session} holds too much`);
+    assert(count <= GRANTS_PER_SESSION_MAX, () => `session ${session} has too many grants and waiters`);
   }
   return tokens;
 }
 
 function checkLock(lock: LockImage): void {
-  assert(lock.grants.length > 0, () => `lock ${lock.lock} is free and not forgotten`);
+  assert(lock.grants.length > 0, () => `lock ${lock.lock} is free but was not removed`);
   assert(lock.waiters.length <= WAITERS_PER_LOCK_MAX, () => `lock ${lock.lock} has too many waiters`);
   const exclusive = lock.grants.some(({ mode }) => mode === 'exclusive');
   assert(
@@ -175,7 +177,7 @@ function checkLock(lock: LockImage): void {
   );
   const head = lock.waiters[0];
   if (head !== undefined) {
-    assert(!fitsWith(lock.grants, head), () => `lock ${lock.lock} keeps a waiter that would fit`);
+    assert(!fitsWith(lock.grants, head), () => `lock ${lock.lock} has a waiter that could be granted`);
   }
   if (lock.grants.length + lock.waiters.length > 1) checkHoldersDiffer(lock);
   let before = 0;
@@ -194,7 +196,10 @@ function checkLock(lock: LockImage): void {
 function checkHoldersDiffer({ lock, grants, waiters }: LockImage): void {
   const keys = new Set<HolderKey>();
   for (const holder of [...grants, ...waiters]) {
-    assert(!keys.has(holderKey(holder)), () => `owner ${holder.session}/${holder.owner} is twice at ${lock}`);
+    assert(
+      !keys.has(holderKey(holder)),
+      () => `owner ${holder.session}/${holder.owner} appears twice in lock ${lock}`,
+    );
     keys.add(holderKey(holder));
   }
 }
@@ -205,7 +210,7 @@ function* checkLogs(image: MachineImage): Steps {
   let before = '';
   yield* each(image.logs, (log) => {
     assert(log.name > before, () => `log ${log.name} is out of order`);
-    assert(!ids.has(log.id), () => `log ${log.name} has another one's id`);
+    assert(!ids.has(log.id), () => `log ${log.name} has a duplicate id`);
     assert(log.id < image.nextLog, () => `log ${log.name} has an id above the counter`);
     before = log.name;
     ids.add(log.id);
@@ -218,9 +223,9 @@ function checkKeeps({ keeps, logs, timeMs }: MachineImage): void {
   const counts = new Map(logs.map(({ name, count }) => [name, count]));
   let before = '';
   for (const { log, newest, marks } of keeps) {
-    assert(log > before, () => `what log ${log} keeps is out of order`);
-    assert(newest.before <= (counts.get(log) ?? -1), () => `log ${log} keeps more than it has`);
-    assert(newest.timeMs <= timeMs, () => `log ${log} has a record of a later time`);
+    assert(log > before, () => `the retention of log ${log} is out of order`);
+    assert(newest.before <= (counts.get(log) ?? -1), () => `log ${log} has a retention mark beyond its end`);
+    assert(newest.timeMs <= timeMs, () => `log ${log} has a record from the future`);
     assert(marks.length <= LOG_MARKS_MAX, () => `log ${log} has too many marks`);
     before = log;
   }
@@ -242,8 +247,11 @@ function* checkKv(image: MachineImage): Steps {
     assert(revision <= image.revision, () => `key ${key} has a revision above the counter`);
     before = key;
   });
-  assert((yield* bytesOf(image.entries)) <= VALUES_BYTES_MAX, 'the values are too large together');
-  assert((yield* bytesOf(image.changes)) <= KV_CHANGES_BYTES_MAX, 'the changes are too large together');
+  assert((yield* bytesOf(image.entries)) <= VALUES_BYTES_MAX, 'the values exceed their total size limit');
+  assert(
+    (yield* bytesOf(image.changes)) <= KV_CHANGES_BYTES_MAX,
+    'the change history exceeds its size limit',
+  );
   let revision = image.revision - image.changes.length;
   assert(revision >= 0, 'more changes than revisions');
   for (const change of image.changes) {
@@ -267,9 +275,9 @@ function* checkBoundKeys({ boundKeys, entries }: MachineImage, tokens: ReadonlyS
   yield* each(entries, ({ key }) => keys.add(key));
   let before = '';
   yield* each(boundKeys, ({ key, token }) => {
-    assert(key > before, () => `bound key ${key} is out of order`);
-    assert(keys.has(key), () => `key ${key} is bound and does not exist`);
-    assert(tokens.has(token), () => `key ${key} is bound to token ${token}, which is over`);
+    assert(key > before, () => `ephemeral key ${key} is out of order`);
+    assert(keys.has(key), () => `ephemeral key ${key} does not exist`);
+    assert(tokens.has(token), () => `ephemeral key ${key} belongs to token ${token}, whose grant has ended`);
     before = key;
   });
 }
@@ -298,12 +306,12 @@ function* checkFirstAnswers({ timeMs, firstAnswers }: MachineImage): Steps {
   let bytes = 0;
   let before = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
   yield* each(firstAnswers, (answer) => {
-    assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two first answers`);
-    assert(answer.timeMs >= before, () => `the answer to idempotency key ${answer.key} is out of order`);
-    assert(answer.timeMs <= timeMs, () => `the answer to idempotency key ${answer.key} is of a later time`);
+    assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
+    assert(answer.timeMs >= before, () => `the result for idempotency key ${answer.key} is out of order`);
+    assert(answer.timeMs <= timeMs, () => `the result for idempotency key ${answer.key} is from the future`);
     keys.add(answer.key);
     bytes += sizeOf(answer);
     before = answer.timeMs;
   });
-  assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'too many first answers');
+  assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'the idempotency table exceeds its size limit');
 }

@@ -29,7 +29,7 @@ export class KvView {
   readonly #source: ViewSource;
   readonly #retained = new Map<string, KvEntryImage>();
   #retainedBytes = 0;
-  /** The listing has received all keys up to this one. */
+  /** The last key that the listing has received. */
   #after = '';
 
   constructor(prefix: string, source: ViewSource) {
@@ -52,7 +52,9 @@ export class KvView {
     this.#retainedBytes += sizeBound(entry.key, entry.value);
   }
 
-  /** The page after the key `after`, as `Kv.list` would have returned it. Null if a later page was requested before. */
+  /**
+   * The page after the key `after`, as `Kv.list` would have returned it. Null if a later page was already requested.
+   */
   list(after: string, limit: number): KvPage | null {
     if (after < this.#after) return null;
     this.#after = after;
@@ -97,10 +99,7 @@ export function pageOf(
 /** A page counts the exact bytes of values from this length on, and estimates those of shorter ones. */
 const COUNTED_CHARACTERS_MIN = 1_024;
 
-/**
- * An upper bound for what an entry takes in a message: at most three bytes of UTF-8 for each code unit, and its
- * numbers.
- */
+/** An upper bound for an entry's encoded size: at most three bytes of UTF-8 per code unit, plus its numeric fields. */
 export function sizeBound(key: string, value: string): number {
   const isLong = value.length >= COUNTED_CHARACTERS_MIN;
   return 3 * key.length + (isLong ? utf8Bytes(value) : 3 * value.length) + 16;

@@ -1,13 +1,13 @@
 /**
- * Keys and values. They share one revision. The last changes are kept for clients that watch keys.
+ * The key-value store. All keys share one revision counter, and a history of recent changes serves watches.
  *
  * Invariants:
- * - The revision grows by one with every change, and with nothing else.
+ * - The revision increases by one with every change, and only then.
  * - An entry's revision is that of its last change.
- * - The changes that are kept are the newest ones, without gaps, up to the revision. There are at most KV_CHANGES_KEPT,
- *   and their values have at most KV_CHANGES_BYTES_MAX.
- * - All values together have at most VALUES_BYTES_MAX.
- * - A key that is bound to a grant exists, and the grant is current.
+ * - The history holds the newest changes, without gaps, up to the revision: at most KV_CHANGES_KEPT of them, with at
+ *   most KV_CHANGES_BYTES_MAX of values.
+ * - All values total at most VALUES_BYTES_MAX.
+ * - Every ephemeral key exists, and its grant is current.
  */
 
 import { assert, unreachable } from '../base/assert.ts';
@@ -35,11 +35,11 @@ export class Kv {
   readonly #keys = new SortedNames();
   /** The change of revision r is at position r modulo KV_CHANGES_KEPT. */
   readonly #changes: (KvChange | undefined)[] = [];
-  /** The revision of the oldest change that is kept. */
+  /** The revision of the oldest change in the history. */
   #oldest = 1;
   #changesBytes = 0;
   #bytes = 0;
-  /** The keys that end with a grant, by its token, and the token by key. */
+  /** Ephemeral keys by the fencing token of their grant, and the reverse index. */
   readonly #boundTo = new ChurnMap<number, Set<string>>();
   readonly #tokens = new ChurnMap<string, number>();
   readonly #views = new Set<KvView>();
@@ -52,22 +52,22 @@ export class Kv {
     return this.#entries.size;
   }
 
-  /** The bytes of all values. */
+  /** The total size of all values. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** The bytes of the values in the changes that are kept. */
+  /** The total size of the values in the change history. */
   get changesBytes(): number {
     return this.#changesBytes;
   }
 
-  /** The tokens of the grants to which keys are bound. */
+  /** The fencing tokens of the grants that own ephemeral keys. */
   boundTokens(): IterableIterator<number> {
     return this.#boundTo.keys();
   }
 
-  /** Whether a key is bound to this grant. */
+  /** Whether this grant owns an ephemeral key. */
   hasBound(token: number): boolean {
     return this.#boundTo.has(token);
   }
@@ -76,20 +76,20 @@ export class Kv {
     return this.#entries.get(key) ?? null;
   }
 
-  /** One page of the present entries; see `pageOf`. */
+  /** One page of the current entries. */
   list(prefix: string, after: string, limit: number): KvPage {
     return pageOf(this.#keys, (key) => this.#entries.get(key) as KvEntryImage, { prefix, after, limit });
   }
 
-  /** Opens a view of the present entries that later changes do not affect. The caller must close it. */
+  /** Opens a view of the current entries that later changes do not affect. The caller must close it. */
   view(prefix: string): KvView {
     const keys = this.#keys.copy();
     return new KvView(prefix, { revision: this.#revision, keys, entries: this.#entries, views: this.#views });
   }
 
   /**
-   * Returns the changes after `revision` of keys that begin with `prefix`, as many as fit a response, and the revision
-   * from which the client goes on. Returns 'trimmed' if some of these changes are no longer kept.
+   * Returns the changes after `revision` to keys with this prefix, as many as fit a response, and the revision from
+   * which the client resumes. Returns 'trimmed' if some of these changes were compacted.
    */
   changesSince(revision: number, prefix: string): { changes: KvChange[]; revision: number } | 'trimmed' {
     if (revision + 1 < this.#oldest) return 'trimmed';
@@ -152,9 +152,9 @@ export class Kv {
     return this.put(key, value, draft);
   }
 
-  /** Binds a key to a grant: it is deleted when the grant ends. The next change of the key unbinds it. */
+  /** Makes a key ephemeral: it is deleted when the grant ends. The next change to the key reverts this. */
   bind(key: string, token: number): void {
-    assert(this.#entries.has(key), () => `key ${key} is bound and does not exist`);
+    assert(this.#entries.has(key), () => `ephemeral key ${key} does not exist`);
     this.#unbind(key);
     this.#tokens.set(key, token);
     const keys = this.#boundTo.get(token);
@@ -171,13 +171,13 @@ export class Kv {
     if (keys.size === 0) this.#boundTo.delete(token);
   }
 
-  /** A grant has ended: deletes the keys that are bound to it, in their order. */
+  /** Deletes the ephemeral keys of a grant that has ended, in key order. */
   endWith(token: number, draft: EffectsDraft): void {
     for (const key of [...(this.#boundTo.get(token) ?? [])].sort()) this.delete(key, draft);
   }
 
   image(): { entries: KvEntryImage[]; changes: KvChange[]; boundKeys: BoundKeyImage[] } {
-    // The event loop stands still during this. So all keys are taken in one go, which is faster than a walk over them.
+    // This blocks the event loop, so it copies the key list in one call, which is faster than iterating.
     const entries = this.#keys.list().map((key) => this.#entries.get(key) as KvEntryImage);
     const changes: KvChange[] = [];
     for (let at = this.#oldest; at <= this.#revision; at++) {
@@ -224,7 +224,7 @@ export class Kv {
     draft.kvChanges.push(change);
   }
 
-  /** Forgets the changes up to the last one that holds a value. Returns whether there were any. */
+  /** Discards the history up to the last change that holds a value. Returns whether anything was discarded. */
   compact(): boolean {
     const hadValues = this.#changesBytes > 0;
     while (this.#changesBytes > 0) this.#forgetOldest();

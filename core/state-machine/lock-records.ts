@@ -1,4 +1,4 @@
-/** The data of one lock, its grants and its queue, and functions that need nothing else. */
+/** The data structures of one lock, its grants and its wait queue, with helper functions. */
 
 import { ChurnMap } from '../base/churn.ts';
 import type { Grant, Holder, Sharing, SilentWaiter, Waiter } from './commands.ts';
@@ -53,17 +53,15 @@ export class Grants {
 export interface LockRecord {
   readonly name: string;
   readonly grants: Grants;
-  /** The shared empty queue, until the first waiter comes. */
+  /** The shared empty queue until the first waiter arrives. */
   waiters: ChurnMap<HolderKey, WaiterRecord>;
   head: WaiterRecord | null;
   tail: WaiterRecord | null;
-  /** How many holders the lock may have, as the strictest of the present ones allows. */
+  /** The maximum number of holders: the lowest limit among the current ones. */
   holdersMax: number;
 }
 
-/**
- * The empty queue that all locks without waiters share. Most locks come and go without a second client that wants them.
- */
+/** The empty queue that all locks without waiters share. Most locks are never contended. */
 export const NOBODY: LockRecord['waiters'] = new ChurnMap();
 
 /** Returns one number if both parts fit into it. Building a string would take as long as the rest of a grant. */
@@ -77,12 +75,12 @@ export function exclusiveToken(lock: LockRecord | undefined): number {
   return 0;
 }
 
-/** How many holders this one allows, itself included. */
+/** The maximum number of holders that this holder allows, itself included. */
 function allowedBy({ mode, slots = Number.POSITIVE_INFINITY }: Sharing): number {
   return mode === 'exclusive' ? 1 : slots;
 }
 
-/** How many holders all of these allow. */
+/** The lowest holder limit among these holders. */
 export function allowedByAll(holders: Iterable<Sharing>): number {
   let least = Number.POSITIVE_INFINITY;
   for (const holder of holders) least = Math.min(least, allowedBy(holder));
@@ -90,19 +88,18 @@ export function allowedByAll(holders: Iterable<Sharing>): number {
 }
 
 /**
- * Whether a holder can join the present ones. Each of them, and the new one, has said how many there may be; if they
- * differ, the smallest number counts.
+ * Whether a request is compatible with the current holders. The lowest holder limit among them and the request applies.
  */
 export function fits(lock: LockRecord, asked: Sharing): boolean {
   return lock.grants.size < Math.min(lock.holdersMax, allowedBy(asked));
 }
 
-/** The same for grants of which some may be left out. */
+/** The same check against an explicit list of grants. */
 export function fitsWith(grants: readonly Sharing[], asked: Sharing): boolean {
   return grants.length < Math.min(allowedByAll(grants), allowedBy(asked));
 }
 
-/** The part of a record that says how it shares the lock. */
+/** Extracts the lock mode and the semaphore size. */
 export function sharingOf({ mode, slots }: Sharing): Sharing {
   return slots === undefined ? { mode } : { mode, slots };
 }
@@ -116,7 +113,7 @@ export function waiterOf(record: Waiter): Waiter {
   return { session, owner, lock, sequence, ttlMs, resendMs, ...sharingOf(record) };
 }
 
-/** Waiters that have fallen silent, by lock. They leave the queue when the lock passes on. */
+/** Unresponsive waiters by lock. They are dequeued when the lock is next handed over. */
 export type SilentByLock = ReadonlyMap<string, readonly Holder[]>;
 
 const NOBODY_SILENT: SilentByLock = new Map();

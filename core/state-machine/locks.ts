@@ -1,17 +1,17 @@
 /**
- * Locks by name. They are exclusive, shared, or shared by a limited number of holders (slots), strictly first come,
- * first served. A holder can acquire its lock again (reentrant), and every grant has a fencing token.
+ * Named locks: exclusive, shared, or semaphores (shared with a limited number of slots), granted in strict FIFO order.
+ * Locks are reentrant, and every grant has a fencing token.
  *
- * A holder is a pair of session and owner. A lock exists while it has a holder or a waiter, and is then forgotten.
+ * A holder is a pair of session and owner. A lock exists only while it has a holder or a waiter.
  *
  * Invariants:
  * - A lock has either one exclusive grant or only shared ones, and no more than any of its holders allows.
  * - An owner either holds a lock or waits for it, never both.
- * - A queue exists only behind a conflict: its first waiter is not compatible with the grants.
- * - Tokens come from one counter. Each grant has its own, and none is used again.
- * - A session has at most GRANTS_PER_SESSION_MAX grants and waiters together.
+ * - The first waiter of a queue always conflicts with the current grants.
+ * - Tokens come from one counter and are never reused.
+ * - A session has at most GRANTS_PER_SESSION_MAX grants and waiters in total.
  *
- * The queue is a linked list, so that any waiter can leave it in constant time.
+ * The queue is a linked list, so that any waiter can be removed in constant time.
  */
 
 import { assert } from '../base/assert.ts';
@@ -72,7 +72,7 @@ export class Locks {
     return { locks: this.#locks.size, grants: this.#byToken.size, waiters: this.#waiters };
   }
 
-  /** Returns null if the request has to wait for its turn. */
+  /** Returns null if the request was queued. */
   acquire(
     request: { session: number; sequence: number; index: number; operation: Acquire },
     draft: EffectsDraft,
@@ -104,7 +104,7 @@ export class Locks {
     return null;
   }
 
-  /** Takes one level off the holder's depth. At depth 0, the lock passes on. */
+  /** Decrements the holder's reentrancy depth. At depth 0, the lock is handed to the next waiters. */
   release(
     operation: Extract<Operation, { type: 'release' }>,
     session: number,
@@ -125,14 +125,14 @@ export class Locks {
     return done(0);
   }
 
-  /** Whether this owner waits for the lock with the request of this number. */
+  /** Whether this holder is queued for the lock with this sequence number. */
   waits(lock: string, holder: Holder, sequence: number): boolean {
     return this.#locks.get(lock)?.waiters.get(holderKey(holder))?.sequence === sequence;
   }
 
   /**
-   * Takes an owner out of the queue and answers its acquire. If the owner was granted the lock before this, the grant
-   * stays, and the answer names its token.
+   * Removes an owner from the queue and completes its acquire. If the owner was already granted the lock, the grant
+   * remains, and the result carries its token.
    */
   cancel(lock: string, holder: Holder, silent: SilentByLock, draft: EffectsDraft): Answer {
     const record = this.#locks.get(lock);
@@ -147,7 +147,7 @@ export class Locks {
     return done();
   }
 
-  /** Ends every grant of a lock, without regard to its holders. */
+  /** Ends every grant of a lock, whoever holds it. */
   forceRelease(lock: string, silent: SilentByLock, draft: EffectsDraft): Answer {
     const record = this.#locks.get(lock);
     if (record === undefined) return refused(CODES.notFound, 'no-such-lock');
@@ -173,8 +173,8 @@ export class Locks {
   }
 
   /**
-   * Removes silent waiters from their queues. The next waiter may then get the lock at once: for example, a reader
-   * behind a silent writer joins the readers that hold the lock.
+   * Removes unresponsive waiters from their queues. The next waiter may then get the lock immediately: for example, a
+   * reader behind an unresponsive writer joins the readers that hold the lock.
    */
   passOver(silent: SilentByLock, draft: EffectsDraft): void {
     for (const name of silent.keys()) {
@@ -183,7 +183,7 @@ export class Locks {
     }
   }
 
-  /** Ends all grants and waits of a session. Its locks pass on. */
+  /** Ends all grants and waits of a session, and hands its locks to the next waiters. */
   endSession(session: number, silent: SilentByLock, draft: EffectsDraft): void {
     const mine = this.#bySession.get(session);
     if (mine === undefined) return;
@@ -207,7 +207,7 @@ export class Locks {
     return grant === undefined ? null : { ...grant };
   }
 
-  /** Whether a client that wants the lock like this could join its present holders. */
+  /** Whether a request in this mode is compatible with the lock's current holders. */
   couldJoin(lock: string, asked: Sharing): boolean {
     const record = this.#locks.get(lock);
     return record === undefined || fits(record, asked);
@@ -218,18 +218,18 @@ export class Locks {
     return exclusiveToken(this.#locks.get(lock));
   }
 
-  /** The present grants of a lock, in the order of their tokens. The caller must not keep them. */
+  /** The current grants of a lock, in token order. The caller must not retain them. */
   grants(lock: string): Iterable<Grant> {
     return this.#locks.get(lock)?.grants.values() ?? [];
   }
 
-  /** The present queue of a lock, in the order of arrival. The caller must not keep it. */
+  /** The waiters of a lock, in arrival order. The caller must not retain them. */
   waiters(lock: string): Iterable<Waiter> {
     const record = this.#locks.get(lock);
     return record === undefined ? [] : queue(record);
   }
 
-  /** The present grants of a session. The caller must not keep them. */
+  /** The current grants of a session. The caller must not retain them. */
   grantsOf(session: number): Iterable<Grant> {
     return this.#bySession.get(session)?.grants ?? [];
   }
@@ -282,8 +282,7 @@ export class Locks {
   }
 
   /**
-   * Leaves each session's sets in the order in which they grew. So a restored machine does the same next as the
-   * original.
+   * Restores the insertion order of each session's sets, so that a restored machine behaves exactly like the original.
    */
   *load(nextToken: number, locks: Iterable<LockImage>): Steps {
     this.#nextToken = nextToken;
@@ -318,7 +317,7 @@ export class Locks {
   }
 
   #grant(lock: LockRecord, asked: Holder & Sharing & { readonly ttlMs: number }, draft: EffectsDraft): Grant {
-    assert(fits(lock, asked), () => `lock ${lock.name} granted against a holder`);
+    assert(fits(lock, asked), () => `a grant of lock ${lock.name} conflicts with a holder`);
     assert(this.#nextToken < COUNTER_MAX, 'token counter exhausted');
     const { session, owner, ttlMs } = asked;
     const token = this.#nextToken++;
@@ -338,7 +337,7 @@ export class Locks {
   #end(grant: Grant, cause: GrantEnd, draft: EffectsDraft): void {
     const lock = this.#locks.get(grant.lock);
     assert(lock?.grants.delete(holderKey(grant)) === true, () => `token ${grant.token} ended twice`);
-    // Only a holder with a limit can have set it, and such a lock has few holders.
+    // The limit is finite only for exclusive locks and semaphores, which have few holders, so recomputing is cheap.
     if (lock.holdersMax !== Number.POSITIVE_INFINITY) lock.holdersMax = allowedByAll(lock.grants.values());
     this.#byToken.delete(grant.token);
     this.#sessionOf(grant.session).grants.delete(grant);
@@ -366,7 +365,7 @@ export class Locks {
     else waiter.previous.next = waiter.next;
     if (waiter.next === null) lock.tail = waiter.previous;
     else waiter.next.previous = waiter.previous;
-    // Without this, a removed waiter that V8 counts among the old objects would keep all later waiters in memory.
+    // Otherwise a removed waiter in V8's old generation would keep all later waiters alive.
     waiter.previous = null;
     waiter.next = null;
     this.#sessionOf(waiter.session).waiters.delete(waiter);
@@ -377,8 +376,8 @@ export class Locks {
   }
 
   /**
-   * Called after a grant or a waiter has gone. First removes silent waiters. Then grants the lock to the first waiter
-   * as long as that one is compatible with the grants.
+   * Called after a grant or a waiter was removed. Dequeues unresponsive waiters, then grants the lock to the head of
+   * the queue for as long as it is compatible with the current grants.
    */
   #passOn(lock: LockRecord, silent: SilentByLock, draft: EffectsDraft): void {
     for (const holder of silent.get(lock.name) ?? []) {
@@ -415,8 +414,8 @@ export class Locks {
 }
 
 /**
- * A holder acquires its lock again. It passes the queue and gets the same token with a greater depth. A shared holder
- * cannot ask for an exclusive grant: if two did, each would wait for the other for ever.
+ * Reentrant acquire: the holder bypasses the queue and gets the same token with a greater depth. A shared holder cannot
+ * upgrade to exclusive, because two such upgrades would deadlock.
  */
 function reenter(grant: Mutable<Grant>, mode: LockMode, draft: EffectsDraft): Answer {
   if (grant.mode === 'shared' && mode === 'exclusive') {

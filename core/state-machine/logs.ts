@@ -1,11 +1,11 @@
 /**
- * The append-only logs: their names, guards and lengths. The records themselves are in files. This file has only their
- * count, their bytes and the chain value, which is the CRC-32C over all records so far.
+ * The metadata of the append-only logs: name, guard lock, record count, size and chain value (the CRC-32C over all
+ * records so far). The records themselves are in files.
  *
  * Invariants:
  * - start ≤ count.
  * - Only an append changes count, bytes and chain.
- * - Ids come from one counter and are never used again, not even for a log of the same name.
+ * - Ids come from one counter and are never reused, even for a log of the same name.
  */
 
 import { assert } from '../base/assert.ts';
@@ -27,7 +27,7 @@ export class Logs {
   readonly #byId = new Map<number, LogRecord>();
   readonly #names = new SortedNames();
   readonly keeps = new Keeps();
-  /** How long the cluster has had leaders, as far as an entry has told it. */
+  /** The cluster time (total time with a leader), as of the last entry that carried it. */
   timeMs = 0;
 
   get nextId(): number {
@@ -81,13 +81,13 @@ export class Logs {
     return done();
   }
 
-  /** Removes records that a log does not keep. The log may have been deleted or trimmed meanwhile. */
+  /** Enforces retention. The log may have been deleted or trimmed since the leader proposed this. */
   trimKept(id: number, before: number, draft: EffectsDraft): void {
     const log = this.#byId.get(id);
     if (log !== undefined && this.keeps.has(log.name)) this.trim(log.name, before, draft);
   }
 
-  /** Removes the records below `before`. It is no error if they are already gone. */
+  /** Removes the records below `before`. Succeeds even if they were already removed. */
   trim(name: string, before: number, draft: EffectsDraft): Answer {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');

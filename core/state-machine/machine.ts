@@ -1,11 +1,11 @@
 /**
- * The state machine. It applies committed commands one after the other and returns the effects of each.
+ * The replicated state machine. It applies committed commands in order and returns the effects of each.
  *
  * Invariants:
- * - The same commands at the same indexes give the same state and the same effects, on every replica and in every
- *   process. No clock, random number or unsorted iteration takes part.
+ * - The same commands at the same indexes produce the same state and effects, on every replica and in every process.
+ *   Nothing depends on a clock, a random number or unsorted iteration.
  * - A request is executed at most once.
- * - Every command that the log can hold gets an answer, even a senseless one. Only a broken machine throws.
+ * - Every command that the log can hold produces a result, even an invalid one. Only a bug makes the machine throw.
  */
 
 import { assert, unreachable } from '../base/assert.ts';
@@ -67,12 +67,12 @@ export class Machine {
   readonly #expiries = new KeyExpiries();
   readonly #writes = new Writes(this.#kv, this.#logs, this.#locks, this.#expiries);
 
-  /** Restores the machine from an image. Fails an assertion if no machine can have that image. */
+  /** Restores the machine from an image. Fails an assertion if the image violates an invariant. */
   static fromImage(image: MachineImage): Machine {
     return atOnce(Machine.load({ ...image, locks: [...image.locks] }));
   }
 
-  /** `fromImage` in steps. Empties `image.locks` as it goes, so that the locks are never in memory twice. */
+  /** An incremental `fromImage`. Drains `image.locks`, so that the locks are never in memory twice. */
   static *load(image: MachineImage): Steps<Machine> {
     yield* checkImageInSteps(image);
     const machine = new Machine();
@@ -144,8 +144,8 @@ export class Machine {
         }
         break;
       case 'expire':
-        // Suppose that n1 proposes this and then loses its term to n2. Then n2 has begun all leases anew, and what n1
-        // found expired may be valid again.
+        // If n1 proposed this and then lost leadership to n2, n2 has restarted all lease timers. The grants that n1
+        // found expired may then be valid again.
         if (command.term === term) {
           this.#locks.expire(command.grants, bySilentLock(command.silent), draft);
           draft.executed = draft.ended.length > 0;
@@ -180,7 +180,7 @@ export class Machine {
     return draft;
   }
 
-  // --- questions from the leader and the server ----------------------------------------------------------------------
+  // --- queries for the leader and the server -------------------------------------------------------------------------
 
   /** The index of the last command that was applied. */
   get index(): number {
@@ -188,8 +188,7 @@ export class Machine {
   }
 
   /**
-   * The state of a request. The server asks before it proposes the request, and the machine asks again when it applies
-   * it.
+   * The deduplication state of a request. The server checks it before proposing, and the machine again when applying.
    */
   requestState(session: number, sequence: number, answeredBelow: number, slot?: number): RequestState {
     const numbers = slot === undefined ? { sequence, answeredBelow } : { sequence, answeredBelow, slot };
@@ -201,7 +200,7 @@ export class Machine {
     return this.#sessions.hasTable(session);
   }
 
-  /** The living session that was opened with this nonce, or null. */
+  /** The live session that was opened with this nonce, or null. */
   openedBy(nonce: string): number | null {
     return this.#sessions.openedBy(nonce);
   }
@@ -210,7 +209,7 @@ export class Machine {
     return this.#sessions.has(session);
   }
 
-  /** All living sessions, in the order of their numbers. */
+  /** All live sessions, in ascending order. */
   sessions(): number[] {
     return [...this.#sessions.ids()];
   }
@@ -229,27 +228,27 @@ export class Machine {
     return this.#locks.one(name);
   }
 
-  /** The present grants of a lock. They are not copied, so the caller must not keep them. */
+  /** The current grants of a lock. They are not copied, so the caller must not retain them. */
   grants(lock: string): Iterable<Grant> {
     return this.#locks.grants(lock);
   }
 
-  /** Whether a client that wants the lock like this could join its present holders. */
+  /** Whether a request in this mode is compatible with the lock's current holders. */
   couldJoin(lock: string, asked: Sharing): boolean {
     return this.#locks.couldJoin(lock, asked);
   }
 
-  /** The present queue of a lock, in the order of arrival. The caller must not keep it. */
+  /** The waiters of a lock, in arrival order. The caller must not retain them. */
   waiters(lock: string): Iterable<Waiter> {
     return this.#locks.waiters(lock);
   }
 
-  /** The present grants of a session. The caller must not keep them. */
+  /** The current grants of a session. The caller must not retain them. */
   grantsOf(session: number): Iterable<Grant> {
     return this.#locks.grantsOf(session);
   }
 
-  /** Leaves out the grants for which `isGone` is true, and the locks that have no others. */
+  /** Omits the grants for which `isReleased` is true, and the locks that have no others. */
   locksAfter(
     name: string,
     limit: number,
@@ -289,7 +288,7 @@ export class Machine {
     return { logs: items, more };
   }
 
-  /** What logs keep. */
+  /** Read access to the logs' retention. */
   get keeps(): Pick<Keeps, 'get' | 'names' | 'agedBefore'> {
     return this.#logs.keeps;
   }
@@ -311,7 +310,7 @@ export class Machine {
     return this.#kv;
   }
 
-  /** How long the cluster has had leaders, in milliseconds, as far as an entry has told it. */
+  /** The cluster time (total time with a leader), as of the last entry that carried it. */
   get timeMs(): number {
     return this.#firstAnswers.timeMs;
   }
@@ -419,7 +418,7 @@ export class Machine {
     if (answer !== null) draft.answers.push({ session, sequence, answer });
   }
 
-  /** Returns null if the request has to wait. */
+  /** Returns null if the request was queued. */
   #execute(request: Request, index: number, draft: EffectsDraft): Answer | null {
     const { session, sequence, operation } = request;
     switch (operation.type) {

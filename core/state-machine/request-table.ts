@@ -1,28 +1,28 @@
 /**
- * The open requests of a session, one in each slot (as in NFSv4.1, RFC 8881 §2.10.6). When a client puts a request into
- * a slot, it says that it has the answer to the slot's previous request. That one is closed and never runs again,
- * however late a copy of it arrives.
+ * Deduplicates a session's requests with a slot table, as in NFSv4.1 (RFC 8881 §2.10.6). By reusing a slot, the client
+ * acknowledges the response to the slot's previous request. That request is then closed and never executes again,
+ * however late a duplicate arrives.
  *
- * When a request arrives for a slot, its number decides:
- * - The slot has this number and an answer: the client gets the same answer.
- * - The slot has this number and no answer: the request is in progress.
- * - The number is lower than the slot's: the request is closed.
- * - The number is higher: the request is new. But it is refused if the slot's request is still pending, or if a request
- *   with the same number is pending in another slot.
+ * A request's sequence number is compared with that of its slot:
+ * - Equal, with a cached result: the client gets that result.
+ * - Equal, without a result: the request is in progress.
+ * - Lower: the request is closed.
+ * - Higher: the request is new. It is rejected if the slot's request is still pending, or if the same number is pending
+ *   in another slot.
  *
- * So a request that waits for hours blocks only its own slot.
+ * A request that waits for hours therefore blocks only its own slot.
  *
  * Invariants:
- * - The number in a slot only grows.
- * - No two pending requests have the same number.
- * - An answer, once kept, never changes.
+ * - A slot's sequence number only increases.
+ * - No two pending requests have the same sequence number.
+ * - A cached result never changes.
  */
 
 import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_SLOTS_MAX } from '../base/limits.ts';
-import type { Answer, RequestState } from './commands.ts';
-import type { KeptRequest, RequestNumber, Requests } from './requests.ts';
+import type { Answer, RequestNumber, RequestState } from './commands.ts';
+import type { KeptRequest, Requests } from './requests.ts';
 
 interface Slot {
   sequence: number;
@@ -54,7 +54,10 @@ export class RequestTable implements Requests {
 
   begin({ sequence, slot = 0 }: RequestNumber): void {
     const kept = this.#slots.get(slot) ?? { sequence: 0, answer: null };
-    assert(sequence > kept.sequence, () => `request ${sequence} begun behind ${kept.sequence}`);
+    assert(
+      sequence > kept.sequence,
+      () => `request ${sequence} does not follow request ${kept.sequence} in its slot`,
+    );
     kept.sequence = sequence;
     kept.answer = null;
     this.#slots.set(slot, kept);
@@ -63,7 +66,7 @@ export class RequestTable implements Requests {
 
   settle(sequence: number, answer: Answer): void {
     const kept = this.#pending.get(sequence);
-    assert(kept !== undefined, () => `request ${sequence} answered twice`);
+    assert(kept !== undefined, () => `request ${sequence} completed twice`);
     this.#pending.delete(sequence);
     kept.answer = answer;
   }

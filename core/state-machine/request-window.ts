@@ -1,26 +1,27 @@
 /**
- * The requests of a session from `answeredBelow` on, SESSION_WINDOW numbers in all. They can arrive in any order.
+ * Deduplicates a session's requests with a sliding window of SESSION_WINDOW sequence numbers that starts at
+ * `answeredBelow`. Requests may arrive in any order.
  *
- * When a request arrives, its number decides:
- * - It has an answer: the client gets the same answer.
+ * The sequence number determines how a request is handled:
+ * - It has a cached result: the client gets that result.
  * - It is pending: the request is in progress.
  * - It was not seen yet: the request is new.
  * - It is below the window: the request is dropped.
- * - It is above the window: the request is refused.
+ * - It is above the window: the request is rejected.
  *
- * A request that waits for hours keeps the window where it is.
+ * A request that waits for hours prevents the window from advancing.
  *
  * Invariants:
- * - `answeredBelow` only grows, and never passes a pending request.
- * - At most SESSION_WINDOW requests are kept, all of them in the window.
- * - An answer, once kept, never changes.
+ * - `answeredBelow` only increases, and never passes a pending request.
+ * - At most SESSION_WINDOW requests are stored, all of them in the window.
+ * - A cached result never changes.
  */
 
 import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_WINDOW } from '../base/limits.ts';
-import type { Answer, RequestState } from './commands.ts';
-import type { KeptRequest, RequestNumber, Requests } from './requests.ts';
+import type { Answer, RequestNumber, RequestState } from './commands.ts';
+import type { KeptRequest, Requests } from './requests.ts';
 
 export class RequestWindow implements Requests {
   #answeredBelow: number;
@@ -52,14 +53,14 @@ export class RequestWindow implements Requests {
       this.#answeredBelow = floor;
       for (const known of this.#requests.keys()) if (known < floor) this.#requests.delete(known);
     }
-    assert(!this.#requests.has(sequence), () => `request ${sequence} begun twice`);
+    assert(!this.#requests.has(sequence), () => `request ${sequence} started twice`);
     this.#requests.set(sequence, null);
     this.#pending += 1;
     assert(this.#requests.size <= SESSION_WINDOW, 'a session outgrew its window');
   }
 
   settle(sequence: number, answer: Answer): void {
-    assert(this.#requests.get(sequence) === null, () => `request ${sequence} answered twice`);
+    assert(this.#requests.get(sequence) === null, () => `request ${sequence} completed twice`);
     this.#requests.set(sequence, answer);
     this.#pending -= 1;
   }
@@ -71,9 +72,9 @@ export class RequestWindow implements Requests {
   }
 
   /**
-   * Returns the beginning of the window if the client says that it has all answers below `answeredBelow`. A client may
-   * wrongly claim to have the answer of a pending request. That request is not forgotten, because a waiter must keep
-   * its place.
+   * Returns the start of the window, given that the client acknowledges all responses below `answeredBelow`. A client
+   * may wrongly acknowledge a pending request. That request stays in the window, because a waiter must keep its queue
+   * position.
    */
   #floor(answeredBelow: number): number {
     if (answeredBelow <= this.#answeredBelow) return this.#answeredBelow;

@@ -1,20 +1,9 @@
 /**
- * What a session remembers of its numbered requests, so that each is executed at most once. A session has a table of
- * open requests (request-table.ts). If it was opened below cluster version 3, it has a window instead
- * (request-window.ts).
+ * The interface of a session's request deduplication, which executes each request at most once. A session uses a slot
+ * table (request-table.ts), or a sliding window (request-window.ts) if it was opened below cluster version 3.
  */
 
-import type { Answer, RequestState } from './commands.ts';
-
-/** The numbers that a client gives a request. The kind of the session decides which of the last two fields counts. */
-export interface RequestNumber {
-  /** Starts at 1. A session never uses a number twice. */
-  readonly sequence: number;
-  /** For a window: the client has the answers of all requests below this number. */
-  readonly answeredBelow: number;
-  /** For a table: the request's slot, from 0. The client has the answer of the slot's previous request. */
-  readonly slot?: number;
-}
+import type { Answer, RequestNumber, RequestState } from './commands.ts';
 
 export interface KeptRequest {
   readonly slot?: number;
@@ -25,13 +14,10 @@ export interface KeptRequest {
 
 export interface Requests {
   state(request: RequestNumber): RequestState;
-  /** Records a new request as pending, and forgets the answers that the client has. */
+  /** Records a new request as pending, and discards the results that the client has acknowledged. */
   begin(request: RequestNumber): void;
-  /** Keeps the answer of a pending request. */
+  /** Caches the result of a pending request. */
   settle(sequence: number, answer: Answer): void;
-  /**
-   * If `answeredBelow` is 0, this is a table, and the requests are in the order of their slots. Otherwise it is a
-   * window, and they are in the order of their numbers.
-   */
+  /** If `answeredBelow` is 0, this is a table, sorted by slot. Otherwise it is a window, sorted by sequence number. */
   image(): { readonly answeredBelow: number; readonly requests: readonly KeptRequest[] };
 }

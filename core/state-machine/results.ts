@@ -1,4 +1,4 @@
-/** Builds the two kinds of answers that a session keeps: done, with a value, or refused, with a code and a reason. */
+/** Constructors for an operation's result: success with a value, or rejection with a code and a reason. */
 
 import { CODES, type Code, type Reason } from '../base/codes.ts';
 import type { Answer } from './commands.ts';

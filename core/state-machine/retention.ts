@@ -1,23 +1,20 @@
 /**
- * How much each log keeps, and how old its records are.
+ * Tracks each log's retention limits and the age of its records.
  *
- * The age of a record is counted in the time that the cluster has had leaders, as entries tell it. A log notes only now
- * and then how far it had come: each mark says that all records below `before` were there at `timeMs`. So a record goes
- * when it is older than the log keeps, and at the latest when it is a quarter older than that.
+ * Ages are measured in cluster time, which log entries carry. A log does not store a time per record, only periodic
+ * marks: all records below `before` existed at `timeMs`. A record is therefore deleted when its age is between the
+ * limit and 1.25 times the limit.
  *
  * Invariants:
- * - Only logs with a limit are here.
- * - A log's marks grow in offset and in time, and there are at most LOG_MARKS_MAX.
+ * - Only logs with a retention limit have an entry.
+ * - A log's marks increase in offset and in time, and there are at most LOG_MARKS_MAX.
  */
 
 import { LOG_MARKS_PER_AGE } from '../base/limits.ts';
 import type { Keep, LogInfo } from './commands.ts';
-import type { KeepImage } from './image.ts';
+import type { KeepImage, Mark } from './image.ts';
 
-export interface Mark {
-  readonly before: number;
-  readonly timeMs: number;
-}
+export type { Mark };
 
 function isMarkDue(marks: readonly Mark[], timeMs: number, ageMs: number): boolean {
   return timeMs - (marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY) >= ageMs / LOG_MARKS_PER_AGE;
@@ -26,7 +23,7 @@ function isMarkDue(marks: readonly Mark[], timeMs: number, ageMs: number): boole
 export class Keeps {
   readonly #keeps = new Map<string, KeepImage>();
 
-  /** Whether the log keeps a limited amount. */
+  /** Whether the log has a retention limit. */
   has(log: string): boolean {
     return this.#keeps.has(log);
   }
@@ -35,12 +32,12 @@ export class Keeps {
     return this.#keeps.get(log)?.keep ?? {};
   }
 
-  /** The logs that keep a limited amount. */
+  /** The logs that have a retention limit. */
   names(): IterableIterator<string> {
     return this.#keeps.keys();
   }
 
-  /** Sets what a log keeps from now on. Records that are there already count as new. */
+  /** Sets a log's retention. The age of existing records restarts at zero. */
   set({ name: log, count }: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
     this.#keeps.delete(log);
     if (keep.bytes === undefined && keep.ageMs === undefined) return;
@@ -48,8 +45,8 @@ export class Keeps {
   }
 
   /**
-   * Like `set`, but records keep their ages if the log had an age limit before. After that limit is lowered, the records
-   * that are there may outlive it by a quarter of the old one.
+   * Like `set`, but records keep their ages if the log already had an age limit. After the limit is lowered, existing
+   * records may outlive it by a quarter of the old limit.
    */
   change(log: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
     const known = this.#keeps.get(log.name);
@@ -75,14 +72,14 @@ export class Keeps {
     if (known?.keep.ageMs === undefined) return;
     const { newest, marks } = known;
     const { ageMs } = known.keep;
-    // The newest mark that is older than the log keeps says all that the older ones say.
+    // Of the marks beyond the age limit, the newest makes the others redundant.
     const kept = (isMarkDue(marks, timeMs, ageMs) ? [...marks, newest] : marks).filter(
       (_, at, all) => (all[at + 1]?.timeMs ?? Number.POSITIVE_INFINITY) > timeMs - ageMs,
     );
     this.#keeps.set(log, { ...known, newest: { before: count, timeMs }, marks: kept });
   }
 
-  /** The records below the offset that this returns are older than the log keeps. */
+  /** Returns the offset below which all records exceed the age limit. */
   agedBefore(log: string, timeMs: number): number {
     const known = this.#keeps.get(log);
     if (known?.keep.ageMs === undefined) return 0;

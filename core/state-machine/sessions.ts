@@ -1,20 +1,19 @@
 /**
- * The replicated table of sessions. It makes sure that each request is executed at most once; the requests of each
- * session are in requests.ts.
+ * The replicated session table. It ensures that each request is executed at most once (see requests.ts).
  *
  * Invariants:
- * - Session numbers come from one counter and are never used again.
- * - At the limit a new session is refused. No existing one is evicted.
+ * - Session ids come from one counter and are never reused.
+ * - At the limit, new sessions are rejected. Existing ones are never evicted.
  */
 
 import { assert } from '../base/assert.ts';
 import { COUNTER_MAX, LEASES_MAX, SESSIONS_MAX } from '../base/limits.ts';
 import type { Listing } from '../base/steps.ts';
-import type { Answer, RequestState, SessionProfile } from './commands.ts';
+import type { Answer, RequestNumber, RequestState, SessionProfile } from './commands.ts';
 import type { SessionImage } from './image.ts';
 import { RequestTable } from './request-table.ts';
 import { RequestWindow } from './request-window.ts';
-import type { RequestNumber, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 
 interface SessionRecord {
   readonly session: number;
@@ -30,7 +29,7 @@ export function isLease(profile: SessionProfile | null): boolean {
 export class Sessions {
   #next = 1;
   #namedLeases = 0;
-  /** In the order of their numbers, because the counter only grows. */
+  /** In id order, because the counter only increases. */
   readonly #sessions = new Map<number, SessionRecord>();
   readonly #byNonce = new Map<string, number>();
 
@@ -47,13 +46,13 @@ export class Sessions {
     return this.#namedLeases;
   }
 
-  /** Draws a number that no session and no client id has had. */
+  /** Allocates an id. Sessions and client ids share the counter. */
   draw(): number {
     assert(this.#next < COUNTER_MAX, 'session counter exhausted');
     return this.#next++;
   }
 
-  /** The name of the lease that the session stands for, or null. */
+  /** The name of the lease that the session represents, or null. */
   leaseOf(session: number): string | null {
     const record = this.#sessions.get(session);
     return record !== undefined && isLease(record.profile) ? record.nonce : null;
@@ -103,14 +102,14 @@ export class Sessions {
     return this.#sessions.get(session)?.requests.state(request) ?? { type: 'no-session' };
   }
 
-  /** Records a new request as pending, and forgets the answers that the client has. */
+  /** Records a new request as pending, and discards the results that the client has acknowledged. */
   begin(session: number, request: RequestNumber): void {
     const record = this.#sessions.get(session);
     assert(record !== undefined, () => `request in unknown session ${session}`);
     record.requests.begin(request);
   }
 
-  /** Keeps the answer of a pending request. If the session has ended, does nothing. */
+  /** Caches the result of a pending request. Does nothing if the session has ended. */
   settle(session: number, sequence: number, answer: Answer): void {
     this.#sessions.get(session)?.requests.settle(sequence, answer);
   }

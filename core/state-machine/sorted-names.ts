@@ -1,13 +1,13 @@
 /**
- * A set of names in the order of their UTF-16 code units, as `<` compares strings. So "file_10" comes before "file_2".
- * No locale may decide replicated state.
+ * A set of names sorted by UTF-16 code units, as `<` compares strings: "file_10" precedes "file_2". Replicated state
+ * must not depend on a locale.
  *
- * Adding a name, removing one and finding a place each take a binary search and a move within one chunk. So a page out
- * of 100,000 keys costs no more than the page itself.
+ * Insertion, removal and lookup each take a binary search and at most a move within one chunk. The cost of listing a
+ * page therefore depends on the page size, even with 100,000 keys.
  *
  * Invariants:
  * - Every chunk has 1 to CHUNK_NAMES_MAX names.
- * - The names grow strictly, within a chunk and from chunk to chunk.
+ * - Names are strictly ascending, within and across chunks.
  */
 
 import { assert } from '../base/assert.ts';
@@ -37,7 +37,7 @@ export class SortedNames {
     const at = this.#chunkFor(name);
     const chunk = this.#chunks[at] ?? [];
     const place = lowerBound(chunk, name);
-    assert(chunk[place] === name, () => `name removed that is not there: ${name}`);
+    assert(chunk[place] === name, () => `cannot remove missing name: ${name}`);
     chunk.splice(place, 1);
     if (chunk.length === 0) this.#chunks.splice(at, 1);
   }
@@ -52,7 +52,7 @@ export class SortedNames {
     return this.#chunks.flat();
   }
 
-  /** Returns the names from `low` on, including `low`. The set must not change during the walk. */
+  /** Iterates over the names from `low`, inclusive. The set must not change during the iteration. */
   *from(low: string): Generator<string> {
     const first = this.#chunkFor(low);
     for (let at = first; at < this.#chunks.length; at++) {
@@ -80,7 +80,7 @@ export class SortedNames {
   }
 }
 
-/** Returns the first place whose name is not below `name`. */
+/** Returns the index of the first name that is not below `name`. */
 function lowerBound(names: readonly string[], name: string): number {
   let low = 0;
   let high = names.length;

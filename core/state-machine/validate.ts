@@ -1,7 +1,7 @@
 /**
- * Checks an operation by itself, without the state: names, sizes and ranges. The server checks before it admits a
- * request. The machine checks again when it applies one. So if bad input reaches the log, every replica refuses it in
- * the same way (code 4).
+ * Stateless validation of an operation: names, sizes and ranges. The server validates a request before admitting it,
+ * and the machine again when applying it. If invalid input reaches the Raft log, every replica therefore rejects it
+ * identically (code 4).
  */
 
 import { unreachable } from '../base/assert.ts';
@@ -22,7 +22,7 @@ import {
 } from '../base/limits.ts';
 import type { BatchWrite, ClientSequence, Fence, Keep, Operation, Sharing } from './commands.ts';
 
-/** The client's number for an attempt to open a session: 128 random bits in lower-case hexadecimal. */
+/** The nonce that identifies an attempt to open a session: 128 random bits in lower-case hexadecimal. */
 export const NONCE_PATTERN = /^[0-9a-f]{32}$/;
 
 /** Returns null if the operation is well formed. */
@@ -85,7 +85,7 @@ export function validateOperation(operation: Operation): Reason | null {
     case 'once':
       if (!isOnceKey(operation.key)) return 'bad-idempotency-key';
       return validateOperation(operation.operation);
-    // The leader that carries the change out checks what it asks for.
+    // The leader that executes the change validates it.
     case 'administer':
     case 'new-client-id':
     case 'close-session':
@@ -137,7 +137,7 @@ function validateWrite(write: BatchWrite): Reason | null {
   }
 }
 
-/** The bytes of a write's texts and record. */
+/** The total size of a write's key, values and record. */
 export function bytesOf(write: BatchWrite): number {
   if (write.type === 'append') return write.data.length;
   const texts = [
@@ -161,7 +161,7 @@ function isKey(key: string): boolean {
   return KEY_PATTERN.test(key);
 }
 
-/** A lone surrogate has no UTF-8 form. It would come back from a snapshot as another value. */
+/** A lone surrogate has no UTF-8 encoding, so it would not survive a snapshot unchanged. */
 function isValue(value: string): boolean {
   if (value.length > VALUE_BYTES_MAX) return false;
   return value.isWellFormed() && utf8Bytes(value) <= VALUE_BYTES_MAX;

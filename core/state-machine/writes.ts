@@ -1,4 +1,4 @@
-/** Executes writes to keys and logs, after it has checked their fencing tokens. */
+/** Checks the fencing tokens of writes to keys and logs, and executes the writes. */
 
 import { CODES } from '../base/codes.ts';
 import { Batch } from './batch.ts';
@@ -52,11 +52,11 @@ export class Writes {
     }
   }
 
-  /** Returns null if the fence holds for every write. */
+  /** Returns null if every write passes the fencing check. */
   #fencedBatch(writes: readonly BatchWrite[], fence: Fence | null, draft: EffectsDraft): Answer | null {
     if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
       return refused(CODES.notHolder, 'token-required');
-    // Holders that share a lock have no say over what others write, but each may note what ends with its own grant.
+    // A shared grant does not exclude other writers, but its holder may write its own ephemeral keys.
     const grant = fence === null ? null : this.#locks.grant(fence.token);
     if (grant !== null && grant.lock === fence?.lock && bindsAll(writes)) return null;
     const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
@@ -78,8 +78,8 @@ export class Writes {
   }
 
   /**
-   * Returns null if the fence holds: its token is the current exclusive grant of its lock, in whatever session. Keys,
-   * and logs without a guard, need no fence. But if the client gives one, it must hold.
+   * Returns null if the fencing token is the current exclusive grant of its lock, in any session. Keys and unguarded
+   * logs need no token, but a token that the client supplies must be current.
    */
   #fenced(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
     if (fence === null) {
@@ -91,14 +91,14 @@ export class Writes {
     if (current !== 0 && fence.token === current) return null;
     const grant = this.#locks.grant(fence.token);
     const shared = grant !== null && grant.lock === fence.lock;
-    // The holder of a slot may write beside the others. But a log with a guard has one writer at a time.
+    // Semaphore holders may write concurrently, but a guarded log has only one writer at a time.
     if (shared && guard === null && grant.slots !== undefined) return null;
     draft.refusedLate = !shared;
     return refused(CODES.notHolder, shared ? 'token-is-shared' : 'token-not-current', current);
   }
 }
 
-/** Whether a batch changes only keys that it binds. */
+/** Whether a transaction changes only keys that it makes ephemeral. */
 function bindsAll(writes: readonly BatchWrite[]): boolean {
   const bound = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
   return writes.every(

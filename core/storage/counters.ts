@@ -1,4 +1,4 @@
-/** The counters of a storage that has just been opened. */
+/** The initial values of the storage counters. */
 
 import type { StorageCounters } from './interface.ts';
 import { SYNC_BUCKETS_MS } from './wal/segments.ts';

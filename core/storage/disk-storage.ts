@@ -1,17 +1,17 @@
 /**
- * The storage of one server, in one directory:
+ * The storage of one server, in one data directory:
  *
  *   identity    the storage id, created with the directory
- *   lock        names the process that has the directory open (directory-lock.ts)
+ *   lock        identifies the process that has the directory open (directory/directory-lock.ts)
  *   locked      the file that the kernel keeps locked for that process
- *   reserve     ballast for a full disk (space.ts)
- *   wal/        the write-ahead log (format.ts)
+ *   reserve     space reserved for a full disk (space.ts)
+ *   wal/        the write-ahead log, or WAL (wal/format.ts)
  *   snapshots/  the newest snapshot (snapshot-file.ts)
- *   store/      the logs' segments and their indexes, by log id (format.ts)
- *   files/      the logs' records by name, for people (links.ts, file-names.ts)
+ *   store/      the logs' segments and their indexes, by log id (records/format.ts)
+ *   files/      the logs' records by name, for users (records/links.ts, records/file-names.ts)
  *
- * Opening a directory first reads everything and checks that it is sound. Until then it changes only the lock and, in a
- * new directory, what a new directory needs.
+ * Opening a directory first reads and verifies everything. Until that succeeds, it writes only the lock and, in a new
+ * directory, the initial files.
  */
 
 import { assert } from '../base/assert.ts';
@@ -57,16 +57,16 @@ export interface StorageOptions {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly logger: Logger;
-  /** When a segment of the write-ahead log reaches this size, the next one begins. */
+  /** The size at which the WAL rolls over to a new segment. */
   readonly segmentBytes?: number;
-  /** The size of the ballast. The disk counts as low when less than this is free. */
+  /** The size of the reserve file. Space counts as low when less than this is free. */
   readonly reserveBytes?: number;
   readonly fileSystem: FileSystem;
-  /** Records beyond this many bytes are compared with their index after the start instead of before it. */
+  /** Records beyond this many bytes are verified against their index in the background instead of at startup. */
   readonly verifyBytesMax?: number;
-  /** With more logs than this, all files are checked and put right after the start instead of before it. */
+  /** With more logs than this, all files are verified and repaired in the background instead of at startup. */
   readonly logsCheckedMax?: number;
-  /** True if other servers have copies. Damaged files are then moved aside, and the directory begins anew. */
+  /** True if other servers have replicas. Corrupt data is then quarantined, and the server starts empty. */
   readonly setsDamageAside?: boolean;
   /** True if the caller reads `recovered.backlog`. A large state and a long log then stay on the disk until it does. */
   readonly streams?: boolean;
@@ -84,7 +84,7 @@ class DiskStorage implements Storage {
   readonly #handles: HandleCache;
   readonly #lock: DirectoryLock;
   #snapshotIndex: number;
-  /** The last entry that the start has found. */
+  /** The index of the last entry recovered at startup. */
   readonly #recoveredIndex: number;
   #saving: Promise<boolean> | null = null;
   #closing: Promise<void> | null = null;
@@ -246,12 +246,12 @@ class DiskStorage implements Storage {
     assert(this.#closing === null, 'a snapshot after close');
     assert(
       snapshot.index >= this.#snapshotIndex,
-      () => `a snapshot at ${snapshot.index} behind the present one`,
+      () => `snapshot ${snapshot.index} is older than the current one`,
     );
     if (snapshot.index === this.#snapshotIndex && this.replacedBytes === 0) return true;
     const saving = this.#save(snapshot).finally(() => this.#space.unclaim());
     const work = saving.catch((error) => {
-      // The storage was closed while the snapshot waited for room. The previous snapshot stays valid.
+      // The storage was closed while the snapshot waited for free space. The previous snapshot stays valid.
       if (error instanceof ClosingError) return false;
       this.#fail(error);
       throw error;
@@ -265,8 +265,8 @@ class DiskStorage implements Storage {
   }
 
   /**
-   * This order keeps every crash safe: record files, snapshot, the start of the log, old segments, files no longer
-   * needed.
+   * The order of steps makes this crash-safe: sync the record files, write the snapshot, advance the start of the WAL,
+   * remove old segments, remove obsolete record files.
    */
   async #save(snapshot: NewSnapshot): Promise<boolean> {
     const position = { index: snapshot.index, term: snapshot.term };
@@ -276,8 +276,8 @@ class DiskStorage implements Storage {
     const durable = new Promise<void>((resolve) => {
       settle = resolve;
     });
-    // If the log does not contain the snapshot's last entry, it begins anew after the snapshot. Entries written from
-    // now on wait until the snapshot is durable.
+    // If the WAL does not contain the snapshot's last entry, it restarts after the snapshot. New entries wait until the
+    // snapshot is durable.
     const restarted = follows ? null : this.#wal.restartAfter(position, durable);
     // These two fail only after `work` has failed, and the error of `work` is the one reported.
     durable.catch(() => {});
@@ -314,7 +314,7 @@ class DiskStorage implements Storage {
     if (generations === null) {
       if (!options.waits) return false;
       this.#assertOpen();
-      throw new Error('a snapshot from another server was given up: the disk has failed');
+      throw new Error('cannot save the snapshot from another server: the disk has failed');
     }
     const machine = await snapshot.machine;
     for (;;) {
@@ -329,7 +329,8 @@ class DiskStorage implements Storage {
       )
         return true;
       this.counters.noSpace += 1;
-      // The ballast is for writes that must succeed. A state that would not fit even with all of it gets none.
+      // The reserve is for writes that must succeed. Release none for a snapshot that would not fit even with all of
+      // it.
       if (fits && (await this.#space.makeRoom(machine.length))) continue;
       if (!options.waits) return false;
       await this.#space.waitForRoom(machine.length);
@@ -358,7 +359,7 @@ class DiskStorage implements Storage {
   }
 
   async #close(): Promise<void> {
-    // Operations that wait for room now fail. Their data was never reported durable.
+    // Operations that wait for free space now fail. Their data was never reported durable.
     await this.#space.close();
     this.#records.closing();
     await Promise.allSettled([this.#saving]);
@@ -375,11 +376,11 @@ class DiskStorage implements Storage {
 }
 
 /**
- * Opens a server's directory, or creates it, and recovers what it holds.
+ * Opens or creates a server's data directory, and recovers its contents.
  *
  * @throws DamageError if a file is damaged; it names the file and the offset
  * @throws DirectoryInUseError if another process has the directory open
- * @throws OtherThingsError if the directory holds files that are not a server's
+ * @throws ForeignFilesError if the directory holds files that are not a server's
  */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
   const { directory, logger } = options;
@@ -398,9 +399,13 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
       if (!(error instanceof DamageError) || options.setsDamageAside !== true) throw error;
       const folder = await setAside(fileSystem);
       if (folder === null) throw error;
-      logger.log('error', `${error.message}: this server begins anew, and gets everything from the others`, {
-        movedTo: `${directory}/${folder}`,
-      });
+      logger.log(
+        `${error.message}: this server starts empty and catches up from its peers`,
+        `${error.message}: this server begins anew, and gets everything from the others`,
+        {
+          movedTo: `${directory}/${folder}`,
+        },
+      );
       return await recover(options, opening);
     }
   } catch (error) {
@@ -427,7 +432,7 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
   const { streams = false } = options;
   const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verify });
   const { snapshot, log, handles, leftovers } = contents;
-  // Everything is sound. From here on the directory is changed.
+  // Verification has passed. Only the steps below modify the directory.
   await settleLog(fileSystem, log);
   for (const path of leftovers) await fileSystem.remove(path);
   const fileName = await fileNames(fileSystem);
@@ -438,7 +443,7 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
   const records = await RecordStore.open({ ...parts, segmentBytes, setsDamageAside }, contents.records);
   await space.open({ reserveBytes: options.reserveBytes ?? null });
   if (log.cutBytes > 0) {
-    logger.log('warn', 'cut a torn batch off the log', {
+    logger.log('warn', 'truncated a torn write at the end of the WAL', {
       segment: segmentName(log.header.number),
       bytes: log.cutBytes,
     });

@@ -1,13 +1,13 @@
 /**
- * What the server needs of a disk. The real implementation is storage/disk-storage.ts; tests and the simulator have
- * their own. All must pass the same contract suite (test/storage/contract.ts).
+ * The storage interface that the server depends on. disk-storage.ts is the real implementation; tests and the simulator
+ * have their own. All must pass the same contract suite (test/storage/contract.ts).
  *
  * Invariants:
  * - Writes become durable in the order of their numbers.
  * - A write is durable only after its fdatasync has returned.
  * - An entry replaces every entry at its index and above.
  * - No write is reported durable twice.
- * - A write or sync that fails is fatal and never retried. The only exception is "no space".
+ * - A failed write or sync is fatal and never retried. The only exception is "no space".
  */
 
 import type { ByteSource } from '../base/byte-streams.ts';
@@ -21,7 +21,7 @@ export interface Snapshot {
   /** The last entry that the snapshot includes, and its term. */
   readonly index: number;
   readonly term: number;
-  /** The encoded membership and cluster identity. Storage does not look inside. */
+  /** The encoded membership and cluster identity, opaque to storage. */
   readonly configuration: Uint8Array;
   /** The encoded state of the state machine. */
   readonly machine: Uint8Array;
@@ -29,7 +29,7 @@ export interface Snapshot {
   readonly logs: readonly LogInfo[];
 }
 
-/** A snapshot to be saved. The machine's bytes may come later, since a large state is encoded in steps. */
+/** A snapshot to be saved. The encoded state may arrive later, because a large state is encoded incrementally. */
 export type NewSnapshot = Omit<Snapshot, 'machine'> & {
   readonly machine: StateSource | Promise<StateSource>;
 };
@@ -47,8 +47,8 @@ export interface Spool {
 }
 
 /**
- * What a start has checked but not kept in memory: the snapshot's state, and the older part of a long log. Read it
- * before the first write.
+ * Data that startup has verified but not kept in memory: the snapshot's state, and the older part of a long WAL. Read
+ * it before the first write.
  */
 export interface Backlog {
   readonly stateBytes: number;
@@ -59,7 +59,7 @@ export interface Backlog {
   readonly configuration: LogEntry | null;
 }
 
-/** What the server found on the disk at start, after torn tails were cut. */
+/** The state recovered from the disk at startup, after torn tails were truncated. */
 export interface Recovered {
   /** 32 random hexadecimal digits, created with the directory. */
   readonly storageId: string;
@@ -71,9 +71,9 @@ export interface Recovered {
   readonly entries: readonly LogEntry[];
   /** Only if the storage was opened with `streams`. The snapshot's `machine` is then empty. */
   readonly backlog?: Backlog;
-  /** True if the last stop was a clean one. */
+  /** True if the last shutdown was clean. */
   readonly sealed: boolean;
-  /** How many bytes of a torn tail were cut; usually 0. */
+  /** The size of the torn tail that was truncated; usually 0. */
   readonly cutBytes: number;
 }
 
@@ -99,8 +99,9 @@ export interface Durable {
 /**
  * Free space:
  * - 'ok': the server may admit commands that grow the data.
- * - 'low': less than the reserve is left. The server admits only commands that free room or keep locks and sessions.
- * - 'full': even the reserve is used up. Writes wait and are retried when there is room.
+ * - 'low': less than the reserve is left. The server admits only commands that free space or maintain locks and
+ *   sessions.
+ * - 'full': even the reserve is used up. Writes wait, and are retried when space is available.
  */
 export type SpaceState = 'ok' | 'low' | 'full';
 
@@ -112,11 +113,11 @@ export interface DiskRoom {
   readonly bytes: number;
   /** The size of the reserve, without the part that is set aside for a snapshot. */
   readonly reserveBytes: number;
-  /** The disk is low, or lacks the room that `needRoom` asked for. Whatever can be freed should be. */
+  /** Space is low, or a size passed to `requestSpace` does not fit. Callers should free whatever they can. */
   readonly isShort: boolean;
   /** Less than a tenth of the file system is free. */
   readonly isScarce: boolean;
-  /** The size of the write-ahead log's files. Beside `logBytes` they hold headers, and entries that a snapshot covers. */
+  /** The size of the WAL's files. In addition to `logBytes` they hold headers, and entries that a snapshot covers. */
   readonly walBytes: number;
 }
 
@@ -125,7 +126,7 @@ export interface StorageCounters {
   writes: number;
   syncs: number;
   snapshots: number;
-  /** How many times a write met a full disk. */
+  /** How many times a write failed because the disk was full. */
   noSpace: number;
   /**
    * Counts of fdatasync durations. The upper bounds in milliseconds are 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3000,
@@ -138,7 +139,7 @@ export interface StorageCounters {
   snapshotBytes: number;
 }
 
-/** What decides how a log's records are split into files. Both functions are cheap and never throw. */
+/** The inputs that determine how a log is split into segments. Both functions are cheap and never throw. */
 export interface RetentionSource {
   /** The cluster version as of the last applied entry. */
   version(): number;
@@ -147,7 +148,7 @@ export interface RetentionSource {
 
 export interface Storage {
   readonly recovered: Recovered;
-  /** The server has taken over the state and the entries in `recovered`. Storage drops its references to them. */
+  /** Drops the references to the state and the entries in `recovered`, once the server has loaded them. */
   takenOver(): void;
   readonly counters: StorageCounters;
   /**
@@ -157,7 +158,7 @@ export interface Storage {
   write(change: { readonly hardState?: HardState; readonly entries?: readonly LogEntry[] }): WriteNumber;
   /** Sets the only listener. It is called once for each completed sync, with the highest write that the sync covers. */
   onDurable(listener: (durable: Durable) => void): void;
-  /** Sets the only listener. It is called once if the disk has failed for good. The server then ends itself. */
+  /** Sets the only listener. It is called once if the disk fails permanently. The server then exits. */
   onFatal(listener: (error: Error) => void): void;
   /** Bytes that are queued or being written, and not yet durable. */
   readonly unpersistedBytes: number;
@@ -171,9 +172,9 @@ export interface Storage {
   readonly spool: Spool;
   /** The next snapshot will have about this size. The reserve grows so that it fits on a full disk too. */
   expectSnapshot(bytes: number): void;
-  /** Something of this size was refused for lack of room. Replaces the previous size. */
+  /** Reports that an operation of this size was rejected for lack of space. Replaces the previous size. */
   needRoom(bytes: number): void;
-  /** Bytes of log entries since the last snapshot. The server decides by this when the next snapshot is due. */
+  /** The size of the log entries since the last snapshot, which determines when the next snapshot is due. */
   readonly logBytes: number;
   /** Bytes of deleted and trimmed records that stay on the disk until the next snapshot. */
   readonly replacedBytes: number;
@@ -181,13 +182,13 @@ export interface Storage {
   /** Called before any entry is applied. Without a source, storage writes the files of cluster version 4. */
   setRetentionSource(source: RetentionSource): void;
   /**
-   * Queues changes to the record files. They are written later, in the order given. Never waits. `index` is the entry
-   * that they come from. A stop does not wait for what a start has only applied again.
+   * Queues changes to the record files, which are written later, in order. Never blocks. `index` is the entry that
+   * caused them. Shutdown does not wait for changes that were only replayed at startup.
    */
   applyFiles(effects: readonly FileEffect[], index?: number): void;
   /**
    * Reads records [from, to) of a log: at most `bytesMax` bytes of data, but at least one record if there is one.
-   * Includes everything given to applyFiles before. If no records are in the range, the answer is empty.
+   * Includes everything given to applyFiles before. If no records are in the range, the result is empty.
    *
    * @throws DamageError if a record does not match its checksum
    * @throws RangeError if no log has this id, or if `from` is below the log's first record
@@ -197,8 +198,8 @@ export interface Storage {
     range: { readonly from: number; readonly to: number; readonly bytesMax: number },
   ): Promise<Uint8Array[]>;
   /**
-   * True if the start has found so many logs that it leaves their files to be put right while the server runs. The server
-   * answers clients meanwhile.
+   * True if startup found so many logs that their files are repaired in the background, while the server serves
+   * clients.
    */
   readonly isBehind: boolean;
   /** Resolves when everything given to applyFiles and stage so far is written to the files, synced or not. */
@@ -207,8 +208,8 @@ export interface Storage {
   fileStates(): readonly RecordsState[];
   fileState(id: number): RecordsState | null;
   /**
-   * The total bytes of all records before `ordinal`, and the chain value there. Rejects if the log does not have that
-   * place.
+   * The total size of all records before `ordinal`, and the chain value there. Rejects if the log does not have that
+   * position.
    */
   recordsBefore(id: number, ordinal: number): Promise<{ readonly bytes: number; readonly chain: number }>;
   /**
@@ -217,9 +218,9 @@ export interface Storage {
    */
   holdRecords(): () => void;
   /**
-   * Takes records that come with another server's snapshot, before the state machine has applied their entries. 'begin'
-   * replaces any log of this id with an empty one that goes on from `start`. 'record' appends the next record. When a
-   * command is applied later and its records are already here, they are skipped.
+   * Stores records that arrive with another server's snapshot, before the state machine has applied their entries.
+   * 'begin' replaces any log of this id with an empty one that continues at `start`. 'record' appends the next record.
+   * When a command is applied later, records that are already staged are skipped.
    */
   stage(
     effects: readonly (
@@ -235,15 +236,16 @@ export interface Storage {
     )[],
   ): void;
   /**
-   * Makes a snapshot durable: first the files and indexes, then the snapshot. Only then does the log's start move, and
-   * old segments are removed. If the log does not reach the snapshot's index, or has another term there, the snapshot
-   * replaces the log.
+   * Makes a snapshot durable: first the record files and indexes, then the snapshot. Only then is the WAL's start
+   * advanced and are old segments removed. If the WAL does not reach the snapshot's index, or has another term there,
+   * the snapshot replaces it.
    *
    * The caller saves one snapshot at a time. `logs` must match the effects given to applyFiles so far, so the caller
-   * takes the snapshot and calls this in the same turn. Resolves to false if there was no room, or if the storage was
-   * closed meanwhile. Nothing is lost then. A second snapshot at one index is written only if it frees records.
+   * takes the snapshot and calls this in the same event loop turn. Resolves to false, without losing data, if there was
+   * no space or the storage was closed meanwhile. A second snapshot at the same index is written only if it frees
+   * records.
    */
   saveSnapshot(snapshot: NewSnapshot): Promise<boolean>;
-  /** Writes everything out, seals the log to mark a clean stop, and closes the files. */
+  /** Flushes everything, seals the WAL to mark a clean shutdown, and closes the files. */
   close(): Promise<void>;
 }

@@ -12,11 +12,11 @@
  *
  * Every state that a crash can leave:
  * - a temporary file: it is removed;
- * - two snapshots: the newer one counts, and the older one is removed;
+ * - two snapshots: the newer one is used, and the older one is removed;
  * - one snapshot.
  *
- * A snapshot under its final name that does not match its checksums is damage. An older snapshot never takes its place,
- * because the log between the two may be gone.
+ * A snapshot under its final name that does not match its checksums is corrupt. Recovery never falls back to an older
+ * snapshot, because the WAL between the two may have been removed.
  */
 
 import { assert } from '../base/assert.ts';
@@ -29,9 +29,9 @@ import { DamageError, type Snapshot, type StateSource } from './interface.ts';
 
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 /**
- * A directory that is created with a log's first additional segment. Programs before cluster version 5 would take such
- * a log for damaged, and set the whole directory aside. They take this for the newest snapshot, and refuse to start.
- * The inner directory gives it a size on every file system, so that reading it fails.
+ * A directory that is created with a log's first additional segment. Releases before cluster version 5 would consider
+ * such a log corrupt and quarantine the whole data directory. They mistake this directory for the newest snapshot, and
+ * refuse to start. The inner directory gives it a nonzero size on every file system, so that reading it fails.
  */
 const GUARD_NAME = '9999999999999999.snapshot';
 export const DOWNGRADE_GUARD = `${SNAPSHOT_DIRECTORY}/${GUARD_NAME}/needs-cluster-version-5`;
@@ -43,7 +43,7 @@ const CONFIGURATION_BYTES_MAX = 1_048_576;
 /** A state is encoded and written in chunks of this size, so that none blocks the event loop for long. */
 const CHUNK_BYTES = 262_144;
 
-/** A snapshot, and what the disk stores with it. */
+/** A snapshot with its on-disk metadata. */
 export interface StoredSnapshot<Machine = Uint8Array> {
   readonly snapshot: Omit<Snapshot, 'machine'> & { readonly machine: Machine };
   readonly segment: number;
@@ -83,7 +83,7 @@ interface Manifest extends Omit<StoredSnapshot, 'snapshot'> {
 
 function readManifest(reader: Reader): Manifest {
   const version = reader.u16();
-  if (version !== VERSION) reader.fail(`format version ${version} is not known to this program`);
+  if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
   const storageId = hex(reader.raw(16));
   const index = reader.u64();
   const term = reader.u64();
@@ -104,8 +104,8 @@ function readManifest(reader: Reader): Manifest {
 }
 
 /**
- * Makes the snapshot durable. If there is no space it throws, and leaves nothing behind. `onStep` is called before each
- * step, and may throw to give the snapshot up.
+ * Makes the snapshot durable. On a full disk it throws and leaves no file behind. `onStep` is called before each step,
+ * and may throw to abort.
  */
 export async function writeSnapshot(
   fileSystem: FileSystem,
@@ -120,8 +120,7 @@ export async function writeSnapshot(
     let checksum = crc32c(manifest);
     for (let at = 0; at < machine.length; at += CHUNK_BYTES) {
       onStep();
-      // A single sync of a large state would hold up a stop, and other writes, for as long as a card needs for all of
-      // it.
+      // A single sync of a large state would delay shutdown and other writes until the SD card has written all of it.
       if (at > 0 && at % SNAPSHOT_SYNC_BYTES === 0) await file.sync();
       const chunk = await machine.subarray(at, at + CHUNK_BYTES);
       checksum = crc32c(chunk, checksum);
@@ -241,7 +240,7 @@ function decodeManifest(path: string, bytes: Uint8Array, storageId: string): Man
     );
   }
   if (snapshotPath(snapshot.index) !== path) {
-    throw new DamageError(`it is the snapshot at entry ${snapshot.index} under another's name`, path, 0);
+    throw new DamageError(`its name does not match its snapshot index ${snapshot.index}`, path, 0);
   }
   return decoded.value;
 }
@@ -260,7 +259,7 @@ export async function readSnapshot(
   for (const name of await fileSystem.list(SNAPSHOT_DIRECTORY)) {
     if (name === GUARD_NAME) continue;
     if (/^[0-9]{16}\.snapshot$/.test(name)) names.push(name);
-    // Programs of cluster version 4 cached where trimmed logs begin.
+    // Releases of cluster version 4 cached the start of trimmed logs in `.trimmed` files.
     else if (name.endsWith(TEMPORARY_SUFFIX) || /^[0-9]{16}\.trimmed$/.test(name)) {
       leftovers.push(`${SNAPSHOT_DIRECTORY}/${name}`);
     }

@@ -1,13 +1,12 @@
 /**
- * Watches the free space on the disk and manages the ballast. The ballast is the file `reserve`, filled with real data.
- * When a write meets a full disk, the ballast shrinks step by step. So releases, expiries and votes can still be
- * written while other data fills the disk. Only a snapshot frees space, so the ballast grows with the state: it always
- * covers the next snapshot too.
+ * Monitors free disk space and manages the reserve file, `reserve`, which is filled with real data. When a write fails
+ * on a full disk, the file shrinks step by step, so that releases, expiries and votes can still be written. Only a
+ * snapshot frees space, so the file grows with the state and always covers the next snapshot too.
  *
  * Invariants:
- * - The ballast never grows beyond its size, and is never refilled while a write waits or a snapshot is written.
- * - It is refilled in steps, each only if twice its size is free, so that as much again stays free.
- * - Without ballast a write waits until there is room. Nothing is lost meanwhile.
+ * - The file never exceeds its target size, and is never refilled while a write waits or a snapshot is written.
+ * - It is refilled in steps, each only if twice the step's size is free.
+ * - Once the file is empty, a write waits for free space. No data is lost meanwhile.
  */
 
 import { assert } from '../base/assert.ts';
@@ -28,7 +27,7 @@ export const BALLAST_NAME = 'reserve';
 /** The size of the next snapshot is an estimate. */
 const SNAPSHOT_MARGIN = 9 / 8;
 
-/** The storage was closed while an operation waited for room. */
+/** The storage was closed while an operation waited for free space. */
 export class ClosingError extends Error {
   override readonly name = 'ClosingError';
 }
@@ -39,7 +38,7 @@ export class Space {
   readonly #entropy: Entropy;
   readonly #logger: Logger;
   readonly #writtenBytes: () => number;
-  /** The ballast of a small state, and what a large one adds to it. */
+  /** The base size of the reserve file, and the extra size for a large state. */
   #reserveBytes = 0;
   #extraBytes = 0;
   /** The size of the snapshot that is being written. */
@@ -55,11 +54,11 @@ export class Space {
   #refilling = false;
   #timer: Timer | null = null;
   #wakeUps = new Set<() => void>();
-  /** Resizing the ballast and asking for the free space happen one after the other. */
+  /** Serializes resizing the reserve file and querying the free space. */
   #turn: Promise<unknown> = Promise.resolve();
   #turns = 0;
   #reported: SpaceState = 'ok';
-  /** When a write last stopped waiting for room. */
+  /** When a write last stopped waiting for free space. */
   #waitedAt = Number.NEGATIVE_INFINITY;
   #onError: (error: unknown) => void = () => {};
 
@@ -78,7 +77,7 @@ export class Space {
     this.#logger = options.logger;
   }
 
-  /** Finds the ballast, and creates or refills it if there is room. */
+  /** Finds the reserve file, and creates or refills it if there is space. */
   async open(options: { readonly reserveBytes: number | null }): Promise<void> {
     const { freeBytes, totalBytes } = await this.#fileSystem.space('.');
     const fitting = Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_FRACTION));
@@ -88,7 +87,7 @@ export class Space {
     this.#freeBytes = freeBytes;
     this.#checkedAt = this.#clock.now();
     this.#ballast = (await this.#fileSystem.status(BALLAST_NAME))?.size ?? 0;
-    // Until the server knows the size of its state again, the ballast stays as large as it was.
+    // The reserve file keeps its size until the server reports the size of its state.
     this.#extraBytes = Math.max(0, this.#ballast - this.#reserveBytes);
     await this.#inTurn(() => this.#refill());
     this.#report();
@@ -135,12 +134,12 @@ export class Space {
     };
   }
 
-  /** A quarter of the reserve is meant for a snapshot. The ballast grows by what a larger one needs. */
+  /** A quarter of the base reserve is meant for a snapshot. The file grows by what a larger snapshot needs. */
   expectSnapshot(bytes: number): void {
     const step = this.#reserveBytes / 4;
     if (step === 0) return;
     const needed = Math.ceil(Math.max(0, Math.ceil((bytes * SNAPSHOT_MARGIN) / step) - 1) * step);
-    // To follow every change of the state's size would wear the disk.
+    // Resizing on every change of the state's size would wear the disk.
     const tolerated = this.#present() === 'ok' ? Math.max(this.#reserveBytes, this.#extraBytes / 4) : step;
     if (needed > this.#extraBytes || needed < this.#extraBytes - tolerated) this.#extraBytes = needed;
   }
@@ -149,7 +148,7 @@ export class Space {
     return this.#reserveBytes + this.#extraBytes;
   }
 
-  /** What would be free with a whole ballast. A snapshot that is being written uses the part that is meant for it. */
+  /** The free space if the reserve file had its target size. A snapshot in progress uses its share of the reserve. */
   get #spareBytes(): number {
     const lent = Math.min(this.#claimedBytes, this.#extraBytes);
     return this.#freeBytes + this.#ballast - this.#ballastWanted + lent;
@@ -160,7 +159,9 @@ export class Space {
     return this.#ballast < this.#reserveBytes || this.#spareBytes < this.#reserveBytes ? 'low' : 'ok';
   }
 
-  /** Asks the file system again if the last answer is old, or much was written since. Writes only if the ballast can be refilled. */
+  /**
+   * Queries the free space if the last sample is old or much was written since. Writes only to resize the reserve file.
+   */
   refresh(): void {
     const isOld =
       this.#clock.now() - this.#checkedAt >= SPACE_CHECK_MS ||
@@ -185,8 +186,7 @@ export class Space {
   /** Logs a change of the state, and keeps checking while the state is not 'ok'. */
   #report(): void {
     const present = this.#present();
-    // A write that has just stopped waiting may meet a full disk again. Until it had time to succeed, the state stays
-    // 'full'.
+    // A write that has just stopped waiting may fail again. Keep reporting 'full' until it has had time to succeed.
     const isTrying = this.#reported === 'full' && this.#clock.now() - this.#waitedAt < SPACE_CHECK_MS;
     const state = isTrying ? 'full' : present;
     if (state !== this.#reported) {
@@ -206,10 +206,11 @@ export class Space {
   }
 
   /**
-   * Frees ballast for a write of `bytes` that met a full disk. True: the caller tries again. False: no ballast is left.
+   * Shrinks the reserve file for a write of `bytes` that failed on a full disk. Returns true if the caller should
+   * retry, and false if the reserve is exhausted.
    */
   makeRoom(bytes: number): Promise<boolean> {
-    assert(bytes >= 0, () => `room for ${bytes} bytes`);
+    assert(bytes >= 0, () => `cannot free ${bytes} bytes`);
     return this.#inTurn(async () => {
       if (this.#ballast === 0) return false;
       const steps = Math.max(1, Math.ceil(bytes / RESERVE_STEP_BYTES));
@@ -221,8 +222,8 @@ export class Space {
   }
 
   /**
-   * Frees as much ballast as a snapshot of this size needs, until `unclaim`. Returns false and frees nothing if the
-   * whole ballast is not enough.
+   * Releases as much of the reserve as a snapshot of this size needs, until `unclaim`. Returns false and releases
+   * nothing if the whole reserve is not enough.
    */
   claim(bytes: number): Promise<boolean> {
     return this.#inTurn(async () => {
@@ -238,7 +239,7 @@ export class Space {
     });
   }
 
-  /** The snapshot was given up, or what it replaces has been removed. */
+  /** Called when the snapshot was aborted, or the files that it replaces were removed. */
   unclaim(): Promise<void> {
     return this.#inTurn(async () => {
       await this.#check().finally(() => {
@@ -247,7 +248,7 @@ export class Space {
     });
   }
 
-  /** Waits until there seems to be room for `bytes`. Throws a ClosingError if the storage is closed meanwhile. */
+  /** Waits until `bytes` appear to be free. Throws a ClosingError if the storage is closed meanwhile. */
   async waitForRoom(bytes: number): Promise<void> {
     this.#waiting += 1;
     this.#report();
@@ -291,7 +292,7 @@ export class Space {
 
   async #refill(): Promise<void> {
     const reserveBytes = this.#reserveBytes;
-    // Other writes may need ballast meanwhile, so one turn adds at most one reserve.
+    // Other writes may need the reserve meanwhile, so one step adds at most the base size.
     const target =
       this.#ballast < reserveBytes
         ? reserveBytes
@@ -304,8 +305,8 @@ export class Space {
       const present = await this.#fileSystem.status(BALLAST_NAME);
       const file = await this.#fileSystem.open(BALLAST_NAME, present === null ? 'replace' : 'write');
       try {
-        // Random bytes cannot be compressed, so the ballast really takes up its size. File systems compress a part of a
-        // file at a time, so the same random chunk can be repeated.
+        // Random bytes are incompressible, so the file really occupies its size. File systems compress each part of a
+        // file separately, so the same random chunk can be repeated.
         const random = this.#entropy.bytes(Math.min(FILE_CHUNK_BYTES, missing));
         while (size < target && !this.#closed && this.#waiting === 0) {
           const chunk = random.subarray(0, target - size);
@@ -337,7 +338,7 @@ export class Space {
     return result;
   }
 
-  /** Ends all waiting. Operations that wait for room get a ClosingError. */
+  /** Fails all operations that wait for free space with a ClosingError. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();

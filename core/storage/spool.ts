@@ -1,6 +1,6 @@
 /**
- * The file in which a follower collects the leader's state if its memory has no room for that beside its own. It is
- * never synced, and the next start removes it.
+ * A temporary file in which a follower buffers the leader's snapshot if that does not fit in memory beside its own
+ * state. It is never synced, and the next start removes it.
  */
 
 import { type FileSystem, isNoSpace, type OpenFile, TEMPORARY_SUFFIX } from './fs/file-system.ts';
@@ -13,7 +13,7 @@ export class SpoolFile implements Spool {
   readonly #fileSystem: FileSystem;
   #file: OpenFile | null = null;
   #length = 0;
-  /** The operations run one after the other. */
+  /** Serializes the operations. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(fileSystem: FileSystem) {

@@ -1,4 +1,4 @@
-/** Addresses as text: `host:port`, an IPv6 host in brackets. */
+/** Parses and formats addresses: `host:port`, with an IPv6 host in brackets. */
 
 import { canonicalIPv6 } from '../base/addresses.ts';
 import { ADDRESS_PATTERN, PORT_DEFAULT } from '../base/limits.ts';
@@ -15,8 +15,8 @@ export function formatAddress({ host, port }: HostPort): Address {
 }
 
 /**
- * Splits `host:port`, `[v6]:port` or a host alone, which gets the default port. Returns null for any other text. An
- * IPv6 host comes back in its canonical form.
+ * Parses `host:port`, `[v6]:port` or a bare host, which gets the default port. Returns null for any other string. An
+ * IPv6 host is returned in canonical form.
  */
 export function parseAddress(text: string, portDefault: number = PORT_DEFAULT): HostPort | null {
   const match = /^(?:\[([0-9a-fA-F:.]+(?:%[0-9A-Za-z._-]+)?)\]|([^:[\]\s]+))(?::(\d{1,5}))?$/.exec(text);

@@ -22,13 +22,13 @@ const SEARCHED_BYTES: readonly number[] = [DATAGRAM_BYTES_MAX, 1_152, 1_024, 768
 export const CHECK_EVERY_MS = 500;
 /** At 30 % packet loss, one search in 1,400 loses this many probes by chance, and then settles one size lower. */
 const SEARCH_TRIES = 6;
-/** A search repeats a check that has no report after this time, at most SEARCH_TRIES times in a row. */
+/** During a search, a check without a report is retransmitted after this time, at most SEARCH_TRIES times in a row. */
 const SEARCH_RETRY_MS = 100;
 /** How often a reduced path is searched for a larger size. */
 export const SEARCH_EVERY_MS = 30_000;
 
 export interface Check {
-  /** The size of the padded probe that goes first, or null. */
+  /** The size of the padded probe that precedes the check, or null. */
   readonly probeBytes: number | null;
   readonly frame: PathFrame;
 }
@@ -62,7 +62,7 @@ export class BlackHoleDetector {
     return this.#search !== null;
   }
 
-  /** When a search wants `due` to be called even without traffic; null if it does not. */
+  /** When `due` must be called even without traffic, to continue a search; otherwise null. */
   get retryAt(): number | null {
     return this.#search !== null && this.#unanswered < SEARCH_TRIES ? this.#checkAt : null;
   }
@@ -91,7 +91,7 @@ export class BlackHoleDetector {
     return { probeBytes, frame: { type: 'check', sentBytes } };
   }
 
-  /** Takes the receiver's report, which may change `bytes`. */
+  /** Processes the receiver's report, which may change `bytes`. */
   reported({ sentBytes, receivedBytes }: PathReport, nowMs: number): void {
     const search = this.#search;
     this.#unanswered = 0;

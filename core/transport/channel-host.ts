@@ -1,11 +1,15 @@
 /** What an endpoint provides to each of its channels. */
 
 import type { Clock } from '../base/ports.ts';
-import type { Channel } from './channel.ts';
+
 import type { Address, EndpointCounters, Remote } from './interface.ts';
 import type { Links } from './links.ts';
 import type { MessageIds } from './message-ids.ts';
 import type { Packer } from './packer.ts';
+
+export interface Flushable {
+  flush(): void;
+}
 
 export interface ChannelHost {
   readonly boot: Uint8Array;
@@ -16,12 +20,12 @@ export interface ChannelHost {
   datagramBytes(to: Address): number | null;
   /** The largest packet that this machine's own networks carry. */
   readonly packetBytesMax: number;
-  /** All channels share it: each channel packs all that it has before the next one begins. */
+  /** Shared by all channels: each channel finishes packing before the next one starts. */
   readonly packer: Packer;
-  /** Calls the channel's `flush` at the end of this turn of the loop, or earlier. */
-  flushSoon(channel: Channel): void;
+  /** Calls the channel's `flush` at the end of this event loop turn, or earlier. */
+  flushSoon(channel: Flushable): void;
   transmit(datagram: Uint8Array, to: Address): void;
-  /** See Endpoint.onBegun. */
+  /** See Endpoint.onFirstFragment. */
   isWanted(from: Remote, id: number, start: Uint8Array): boolean;
   deliver(from: Remote, message: Uint8Array): void;
   readonly messageIds: MessageIds;

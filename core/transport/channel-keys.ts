@@ -1,4 +1,4 @@
-/** The traffic keys between two boots. Each key is derived when it is first needed. */
+/** The traffic keys between two boots (process incarnations), derived on first use. */
 
 import { HEADER_BYTES, nonceOf } from '../wire/frame.ts';
 import { type KeyRing, type SealedClass, trafficKey } from '../wire/keys.ts';
@@ -16,7 +16,7 @@ export interface ChannelKeysOptions {
   /** Null if the endpoint is insecure. */
   readonly keys: KeyRing | null;
   readonly keyClass: KeyClass;
-  /** This end's boot, and the remote's. */
+  /** The local and the remote boot id. */
   readonly own: Uint8Array;
   readonly other: Uint8Array;
   readonly clusterId: Uint8Array;
@@ -26,7 +26,7 @@ export interface ChannelKeysOptions {
 
 export class ChannelKeys {
   readonly #pairs: readonly KeyPair[];
-  /** The index of the key that the remote used last. This end seals its answers with the same key. */
+  /** The index of the key that the remote used last. Outgoing datagrams are sealed with the same key. */
   #present: number;
 
   constructor(options: ChannelKeysOptions) {

@@ -1,17 +1,15 @@
 /**
- * Everything that an endpoint keeps about one remote boot: its keys and counters, the messages that wait to be sent to
- * it, and the messages that have arrived only in part.
+ * An endpoint's state for one remote boot (process incarnation): keys, counters, the send queue, and partly received
+ * messages.
  *
- * Messages queued in one turn of the loop leave at the end of that turn. So small messages and acknowledgements for one
- * address share datagrams up to the MTU. They leave before the fragments, which leave in bursts spread over the round
- * trip.
+ * Messages queued in one event loop turn are sent at its end, so small messages and acknowledgements for one address
+ * share datagrams up to the MTU. They are sent before fragments, which are paced in bursts over the round trip.
  *
  * Invariants:
- * - The counter of sent datagrams only grows. It starts above every counter that a closed channel of this endpoint
- *   used.
- * - A counter is marked as seen only after its datagram was opened.
- * - The remote's address is the one that its newest authentic datagram came from.
- * - After `close` nothing is sent and no timer is left.
+ * - The send counter only increases. It starts above every counter that a closed channel of this endpoint used.
+ * - A counter is marked as seen only after its datagram was authenticated.
+ * - The remote's address is the source of its newest authenticated datagram.
+ * - After `close` nothing is sent and no timer remains.
  */
 
 import { assert } from '../base/assert.ts';
@@ -39,21 +37,20 @@ import { sealBytes } from '../wire/seal.ts';
 import { SizeReporter } from './black-hole.ts';
 import type { ChannelHost } from './channel-host.ts';
 import type { ChannelKeys } from './channel-keys.ts';
-import type { Budgets } from './channels.ts';
 import { countDropped } from './counters.ts';
 import { FragmentReceiver } from './fragment-receiver.ts';
 import { type Delivered, FragmentSender, type Outgoing } from './fragment-sender.ts';
 import type { Address, KeyClass, Remote, Way } from './interface.ts';
 import { Gaps } from './links.ts';
 import { PathSize, probeOf } from './path-size.ts';
-import type { Budget } from './reassembly.ts';
+import type { Budget, Budgets } from './reassembly.ts';
 import { Route } from './route.ts';
 
 export class Channel {
   readonly remote: Remote;
   readonly bootBytes: Uint8Array;
   readonly ownBoot: Uint8Array;
-  /** When the last authentic datagram came through this channel. `Channels` sets it. */
+  /** When the last authenticated datagram arrived on this channel. Set by `Channels`. */
   usedAt = 0;
   readonly #host: ChannelHost;
   readonly #keys: ChannelKeys;
@@ -127,14 +124,14 @@ export class Channel {
     });
   }
 
-  /** Cuts messages for the size that the route carries now. */
+  /** Updates the fragment size to what the route currently carries. */
   #resize(): void {
     this.#sender.resize(this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD, this.#host.clock.now());
   }
 
   /**
-   * Records that the remote really is at this address. It has answered a hello that was sent there, or acknowledged a
-   * message by an id that only its receiver can know.
+   * Marks the address as validated: the remote has replied to a hello sent there, or acknowledged a message by an id
+   * that only its receiver can know.
    */
   prove(address = this.#route.address): void {
     if (this.#route.isProven || address !== this.#route.address) return;
@@ -143,9 +140,9 @@ export class Channel {
   }
 
   /**
-   * Behind NAT, or with two networks, a server's own messages come from one address and its acknowledgements from
-   * another. Without a key each move begins the transfers again, and none would ever end. So the route stays while this
-   * end sends to its address on its own account.
+   * Behind NAT, or with two networks, a server's messages come from one address and its acknowledgements from another.
+   * Without a key, each address change restarts the transfers, and none would ever finish. The route is therefore
+   * pinned while a transfer other than a reply is in flight to its address.
    */
   get #staysPut(): boolean {
     return this.remote.keyClass === 'insecure' && this.#sender.sendsTo(this.#route.address);
@@ -155,7 +152,7 @@ export class Channel {
     // The queued messages may not fit the datagrams to the new address.
     this.#sendSmall();
     this.#route.move(to);
-    // The program at the old address knows the ids of the messages under way, and could acknowledge them for the new
+    // The process at the old address knows the ids of the messages in flight, and could use them to validate the new
     // one.
     if (!this.#route.isProven) this.#sender.cutAnew(() => true, this.#host.clock.now());
     this.#resize();
@@ -165,7 +162,7 @@ export class Channel {
     return this.#counter;
   }
 
-  /** The highest counter that has come. */
+  /** The highest counter received. */
   get seenUpTo(): number {
     return this.#replay.highest;
   }
@@ -180,7 +177,7 @@ export class Channel {
 
   // --- receiving -----------------------------------------------------------------------------------------------------
 
-  /** Returns the plaintext of an authentic datagram that has not come before, or the reason for the refusal. */
+  /** Returns the plaintext of an authentic datagram that is not a replay, or the reason for rejecting it. */
   open(header: Header, datagram: Uint8Array, from: Address): Uint8Array | 'replay' | 'seal' {
     if (!this.#replay.fresh(header.counter)) {
       const link = this.#host.links.of(from);
@@ -193,7 +190,7 @@ export class Channel {
     if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);
     this.#route.heard();
     this.#reporter.received(datagram.length);
-    // An unproven address gets fragments only in answer to its datagrams, and one has just come.
+    // An unvalidated address gets fragments only in response to its datagrams, and one has just arrived.
     if (!this.#route.isProven && !this.#sender.idle) this.#flushSoon();
     this.#countArrival(header.counter, from, isNewest);
     this.#replay.mark(header.counter);
@@ -238,7 +235,7 @@ export class Channel {
       this.#sendSmall();
       this.#route.blackHole.reported(frame, this.#host.clock.now());
       this.#resize();
-      // An unproven address gets one large datagram for this one, and that is the next probe.
+      // An unvalidated address gets one large datagram in response to this one. Use it for the next probe.
       if (this.#route.blackHole.isSearching) this.#route.sentFragments();
     }
     this.#flushSoon();
@@ -276,7 +273,7 @@ export class Channel {
     if (!this.#enqueue(message.length)) return false;
     const size = message.length + MESSAGE_FRAME_OVERHEAD;
     if (size <= this.#route.messageBytesMax) {
-      // A full datagram leaves at once. Its receiver can work on it while this end packs the next.
+      // Send a full datagram immediately, so that the receiver can process it while the next one is packed.
       if (this.#smallBytes + size > Math.min(this.#route.messageBytesMax, DATAGRAM_BYTES_LOOPBACK))
         this.#sendSmall();
       this.#small.push({ message, to });
@@ -301,7 +298,7 @@ export class Channel {
     this.#sendBudget.give(size);
   }
 
-  /** Takes back the fragmented messages for `to` that are not delivered: another boot is at that address now. */
+  /** Cancels and returns the undelivered fragmented messages for `to`, because another boot is now at that address. */
   takeBack(to: Address): Outgoing[] {
     const taken = this.#sender.takeBack((outgoing) => outgoing.to === to, this.#host.clock.now());
     for (const outgoing of taken) this.#dequeue(outgoing.message.length);
@@ -430,7 +427,7 @@ export class Channel {
     const { deadline } = this.#sender;
     if (deadline === null || (this.#resendTimer !== null && this.#resendAt <= deadline)) return;
     const { clock, counters } = this.#host;
-    // The deadline can move forward by seconds, for example when the first round trip is measured or an outage ends.
+    // The deadline can become seconds earlier, for example when the first round trip is measured or an outage ends.
     this.#resendTimer?.cancel();
     this.#resendAt = deadline;
     this.#resendTimer = clock.after(Math.max(0, deadline - clock.now()), () => {
@@ -445,7 +442,7 @@ export class Channel {
     });
   }
 
-  /** Sends the small messages that wait for the end of the turn. Drops the large messages that are not delivered. */
+  /** Flushes the queued small messages, and drops the undelivered fragmented ones. */
   close(): void {
     if (this.#closed) return;
     if (this.#small.length > 0) this.#flush();

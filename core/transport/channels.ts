@@ -1,16 +1,14 @@
 /**
- * The channels of an endpoint, by the remote's key class and boot. Their number is limited: the one unused for longest
- * is closed first.
+ * The channels of an endpoint, by the remote's key class and boot id. Their number is limited, with LRU eviction.
  *
- * Clients that fall silent are put to sleep. The endpoint closes the channel and keeps only the highest counter that
- * came.
+ * Idle clients become dormant: the endpoint closes the channel and keeps only the highest counter received.
  *
  * Invariants:
- * - Peers have a group of their own, so that no number of clients makes a server forget a peer.
- * - Each class has its own memory budgets for messages; gateways share that of the clients. So clients cannot hold up what servers say to each other, and
- *   observers cannot hold up clients.
+ * - Peers have their own group, so that clients can never evict a peer.
+ * - Each key class has its own memory budgets for messages; gateways share those of the clients. Clients therefore
+ *   cannot block traffic between servers, and observers cannot block clients.
  * - The endpoint never reuses a counter that a closed channel used (`counterFloor`).
- * - A datagram that came through a channel before it was put to sleep is not accepted again.
+ * - A datagram received before a channel became dormant is not accepted again.
  */
 
 import { ChurnMap } from '../base/churn.ts';
@@ -27,26 +25,18 @@ import {
 import type { Clock } from '../base/ports.ts';
 import type { Channel } from './channel.ts';
 import type { KeyClass } from './interface.ts';
-import { Budget } from './reassembly.ts';
-
-/** The memory that all remotes of a class share. */
-export interface Budgets {
-  /** For messages that have arrived only in part. */
-  readonly reassembly: Budget;
-  /** For messages that wait to be sent. */
-  readonly sending: Budget;
-}
+import { Budget, type Budgets } from './reassembly.ts';
 
 interface Group {
   readonly max: number;
-  /** The longest unused first. */
+  /** Least recently used first. */
   readonly channels: ChurnMap<string, Channel>;
 }
 
 export interface BootsMax {
   readonly peers?: number;
   readonly others?: number;
-  /** How many of the others stay awake, however long they are silent. */
+  /** How many non-peer channels stay open, however long they are idle. */
   readonly awake?: number;
 }
 
@@ -56,13 +46,12 @@ export class Channels {
   readonly #budgets: Readonly<Record<KeyClass, Budgets>>;
   readonly #clock: Clock;
   readonly #awakeMax: number;
-  /** The highest counter that came from each boot that is asleep, the longest silent first. */
+  /** The highest counter received from each dormant boot, longest idle first. */
   readonly #asleep = new ChurnMap<string, { readonly seenUpTo: number; readonly ownBoot: Uint8Array }>();
   #counterFloor = 0;
   /**
-   * Called when a boot is forgotten, with this end's boot that it spoke to. The endpoint no longer knows which
-   * datagrams of the forgotten boot it has seen, so a recorded one could be accepted again. A server therefore takes
-   * another boot itself.
+   * Called when a remote boot is evicted, with the local boot id that it used. Its replay window is lost, so a recorded
+   * datagram could be accepted again. A server therefore changes its own boot id.
    */
   onForget: (ownBoot: Uint8Array) => void = () => {};
   /** The last result of `get`. Many messages in a row usually go to one remote, and building its key string is slow. */
@@ -77,7 +66,7 @@ export class Channels {
       reassembly: new Budget(REASSEMBLY_BYTES_TOTAL),
       sending: new Budget(SEND_QUEUE_BYTES_TOTAL),
     });
-    // All observers together get the memory of one client: their questions and answers are small.
+    // All observers share the memory of one client: their requests and responses are small.
     const observer = {
       reassembly: new Budget(REASSEMBLY_BYTES_PER_SENDER),
       sending: new Budget(SEND_QUEUE_BYTES_PER_REMOTE),
@@ -111,7 +100,7 @@ export class Channels {
     return this.#asleep.get(keyOf(keyClass, boot))?.seenUpTo ?? 0;
   }
 
-  /** Call this when this end takes a new boot. Without a channel, datagrams for the old boot are refused anyway. */
+  /** Call this when the local boot id changes. Without a channel, datagrams for the old id are rejected anyway. */
   forgetAsleep(): void {
     this.#asleep.clear();
   }
@@ -148,7 +137,7 @@ export class Channels {
   }
 
   #letGo(channel: Channel): void {
-    // Close first: it sends the messages that still wait, and that uses counters.
+    // Close first: closing flushes the queued messages, which uses counters.
     channel.close();
     this.#counterFloor = Math.max(this.#counterFloor, channel.counter);
   }

@@ -1,8 +1,10 @@
-/** The counters of an endpoint and their reasons. The reasons are fixed words, so that no sender can add one. */
+/** An endpoint's counters. The reason labels are a fixed set, so that no sender can add one. */
 
 import type { EndpointCounters } from './interface.ts';
 
-/** Why a datagram was refused. `handshake`: a hello that this end does not answer, or its own datagram sent back. */
+/**
+ * Why a datagram was rejected. `handshake`: a hello that this endpoint does not serve, or its own datagram reflected.
+ */
 const REFUSAL_REASONS = [
   'short',
   'large',
@@ -24,7 +26,7 @@ const REFUSAL_REASONS = [
 ] as const;
 export type Refusal = (typeof REFUSAL_REASONS)[number];
 
-/** Why a message was not accepted for sending, or given up later. */
+/** Why a message was not accepted for sending, or was dropped later. */
 const DROP_REASONS = [
   'empty',
   'too-large',

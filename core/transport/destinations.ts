@@ -1,15 +1,16 @@
 /**
- * The addresses that an endpoint sends to on its own account. It learns by hellos which boot is behind each address.
+ * The addresses to which an endpoint initiates traffic. A hello handshake discovers the boot id at each address.
  *
- *   unknown ──send──▶ asking ──reply──▶ known ──suspect──▶ known, asking ──reply──▶ known (perhaps another boot)
+ *   unknown ──send──▶ probing ──reply──▶ known ──suspect──▶ known, probing ──reply──▶ known (perhaps another boot)
  *
- * While the boot is unknown, messages wait in a bounded queue, for at most HELLO_GIVE_UP_MS. A suspected boot still
- * gets messages, since perhaps only an answer was lost. Hellos to one address are at least HELLO_PAUSE_MIN_MS apart.
+ * While the boot id is unknown, messages wait in a bounded queue for at most HELLO_GIVE_UP_MS. A suspected boot still
+ * gets messages, because only a response may have been lost. Hellos to one address are at least HELLO_PAUSE_MIN_MS
+ * apart.
  *
  * Invariants:
- * - Each destination has at most one outstanding challenge, and none while nothing is asked.
- * - No timer is left when there is nothing to ask.
- * - A destination with queued messages or an outstanding challenge is never forgotten to make room for a new one.
+ * - Each destination has at most one outstanding challenge, and only during a handshake.
+ * - No timer remains when no handshake is in progress.
+ * - A destination with queued messages or an outstanding challenge is never evicted.
  */
 
 import { hex } from '../base/bytes.ts';
@@ -37,7 +38,7 @@ interface Destination {
   challenge: Uint8Array | null;
   hellos: number;
   lastHelloAt: number;
-  /** Until this time the endpoint says hello even if no message waits, to find out whether the boot has changed. */
+  /** Until this time the endpoint sends hellos even without queued messages, to detect a changed boot id. */
   suspectedUntil: number;
   timer: Timer | null;
   readonly queue: { readonly outgoing: Outgoing; readonly queuedAt: number }[];
@@ -50,16 +51,16 @@ export interface DestinationsHost {
   readonly counters: EndpointCounters;
   readonly sendBudget: Budget;
   sendHello(challenge: Uint8Array, to: Address): void;
-  /** Called when a suspected address has answered, or the first address of another cluster. */
+  /** Called when a suspected address replies, or on the first reply from another cluster. */
   readonly found: OnFound;
 }
 
 export class Destinations {
   readonly #host: DestinationsHost;
-  /** The longest unused first. */
+  /** Least recently used first. */
   readonly #byAddress = new ChurnMap<Address, Destination>();
   readonly #byChallenge = new Map<string, Destination>();
-  /** The cluster of the server that answered last; '' before the first answer. */
+  /** The cluster id of the server that replied last; '' before the first reply. */
   #clusterId = '';
 
   constructor(host: DestinationsHost) {
@@ -141,7 +142,7 @@ export class Destinations {
 
   suspect(to: Address, speaks?: string): void {
     const destination = this.#byAddress.get(to);
-    // Nothing was sent to this address, so nothing is known about it that could be wrong.
+    // Nothing was sent to this address, so there is no state that could be stale.
     if (destination === undefined) return;
     if (speaks !== undefined && destination.channel?.remote.boot === speaks) return;
     if (destination.channel === null && destination.queue.length === 0) return;
@@ -149,7 +150,7 @@ export class Destinations {
     this.#ask(destination);
   }
 
-  /** Says hello now, or as soon as the pause allows. Repeats it until a reply comes or no message needs one. */
+  /** Sends a hello as soon as the rate limit allows, and retransmits it until a reply arrives or none is needed. */
   #ask(destination: Destination): void {
     const { clock, entropy } = this.#host;
     if (destination.challenge === null) {
@@ -182,7 +183,7 @@ export class Destinations {
       HELLO_RESEND_START_MS * 2 ** Math.min(destination.hellos, 16),
     );
     destination.hellos++;
-    // The jitter keeps the many clients of a restarted server from saying hello at the same moment.
+    // Jitter keeps the clients of a restarted server from sending their hellos at the same moment.
     this.#again(destination, backoffMs * (1 + entropy.fraction() / 4));
   }
 
@@ -197,7 +198,7 @@ export class Destinations {
     }
   }
 
-  /** Stops asking. */
+  /** Ends the handshake. */
   #settle(destination: Destination): void {
     destination.timer?.cancel();
     destination.timer = null;
@@ -212,8 +213,8 @@ export class Destinations {
   }
 
   /**
-   * True if this server belongs to another cluster than the last one that answered. A server without a cluster sends
-   * zeros, which say nothing.
+   * True if this server belongs to a different cluster than the last one that replied. A server without a cluster sends
+   * zeros, which are ignored.
    */
   #isOther(clusterId: Uint8Array | null): boolean {
     if (clusterId === null || clusterId.every((byte) => byte === 0)) return false;
@@ -223,8 +224,8 @@ export class Destinations {
   }
 
   /**
-   * Drops all waiting messages and forgets all boots. The messages were meant for another cluster, where the same
-   * session numbers mean other sessions.
+   * Drops all queued messages and forgets all boot ids. The messages were meant for another cluster, where the same
+   * session ids denote other sessions.
    */
   #renounce(): void {
     for (const destination of this.#byAddress.values()) {
@@ -244,8 +245,8 @@ export class Destinations {
   }
 
   /**
-   * Takes an authentic reply, which says which boot is behind an address. If `clusterId` is null, any cluster may
-   * answer.
+   * Handles an authenticated hello reply, which identifies the boot at an address. If `clusterId` is null, any cluster
+   * is accepted.
    */
   answered(address: Address, channel: Channel, clusterId: Uint8Array | null): void {
     const destination = this.#byAddress.get(address);
@@ -255,8 +256,8 @@ export class Destinations {
     if (isOther) this.#renounce();
     const before = destination.channel;
     destination.channel = channel;
-    // The old boot may have received a message whole and begun its request. If the new boot then refused the same
-    // message, the sender could not tell whether the request was carried out. So the sender is told, and sends a new
+    // The old boot may have received a complete message and started its request. If the new boot then rejected the same
+    // message, the sender could not tell whether the request was executed. So notify the sender, which sends a new
     // message.
     if (before !== null && before !== channel && !before.closed) {
       this.#drop(before.takeBack(address), 'unreachable');

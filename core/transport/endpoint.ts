@@ -1,23 +1,24 @@
 /**
- * Messages between authenticated boots, over datagrams: the one implementation of Endpoint.
+ * The implementation of Endpoint: authenticated messages over datagrams. A boot is one incarnation of a process,
+ * identified by a random id.
  *
- * An incoming datagram passes these steps. Each step may refuse it, and the reason is counted.
+ * An incoming datagram passes these steps. Each step may reject it, and the reason is counted.
  * - Its size is checked and its header is read.
- * - Its key class and the receiver's hint are compared with this end's.
+ * - Its key class and receiver hint are compared with the local ones.
  * - Its key is looked up. For a new boot the key is derived, at a limited rate.
  * - Its counter and its seal are checked.
  * - Its frames are decoded.
  *
- * The endpoint keeps nothing about a sender until it has opened a datagram of that sender.
+ * The endpoint keeps no state for a sender until it has authenticated one of its datagrams.
  *
  * Invariants:
- * - A server accepts the three sealed classes, a client only its own, an insecure endpoint only 'insecure'.
- * - A client accepts datagrams only from boots that answered its hello.
- * - Only a server answers hellos, and it keeps nothing about them.
+ * - A server accepts the sealed key classes, a client only its own, an insecure endpoint only 'insecure'.
+ * - A client accepts datagrams only from boots that replied to its hello.
+ * - Only a server replies to hellos, and it keeps no state for them.
  *
- * After CLIENT_BOOTS_MAX newer boots a server forgets a client's boot, and with it which of its datagrams have come. A
- * recorded datagram could then be accepted again. So the server takes another boot itself: existing channels go on, and
- * from any other sender it accepts only datagrams that are sealed for the new boot.
+ * After CLIENT_BOOTS_MAX newer boots, a server evicts a client's boot and its replay window. A recorded datagram could
+ * then be accepted again, so the server changes its own boot id: existing channels continue, and other senders must
+ * seal their datagrams for the new id.
  */
 
 import { assert } from '../base/assert.ts';
@@ -48,12 +49,13 @@ import type {
   EndpointCounters,
   IsWanted,
   KeyClass,
+  LinkCounters,
   OnFound,
   OnOver,
   Remote,
   Way,
 } from './interface.ts';
-import { type LinkCounters, Links } from './links.ts';
+import { Links } from './links.ts';
 import { MessageIds } from './message-ids.ts';
 import { Packer } from './packer.ts';
 import { FairBuckets } from './token-bucket.ts';
@@ -68,11 +70,11 @@ export interface EndpointOptions {
   readonly keys: KeyRing | null;
   readonly role: 'server' | 'client';
   /**
-   * The cluster of a server, CLUSTER_ID_BYTES long. Null for a server that has not joined a cluster yet: it talks to
-   * servers of any cluster, and they answer it. Such a server learns the cluster id by hello, and so does a client.
+   * A server's cluster id, CLUSTER_ID_BYTES long. Null for a server that has not joined a cluster yet: it can
+   * communicate with servers of any cluster. Such a server, like a client, learns the cluster id from the handshake.
    */
   readonly clusterId?: Uint8Array | null;
-  /** The largest datagram to send. By default the path decides, and for addresses on this machine the socket. */
+  /** The largest datagram to send. By default this is the path MTU, or the socket's limit for loopback addresses. */
   readonly datagramBytesMax?: number;
   /** The largest packet that this machine's own networks carry, if known. */
   readonly packetBytesMax?: number | null;
@@ -286,7 +288,7 @@ class DatagramEndpoint implements Endpoint {
     const header = decodeHeader(datagram);
     if (typeof header === 'string') return header;
     if (!this.#helloSeals.has(header.keyClass)) return 'class';
-    // This endpoint's own datagram, sent back. Taken for another server's answer, it would make this end talk to
+    // This endpoint's own datagram, reflected. Accepting it as another server's reply would connect the endpoint to
     // itself.
     if (equalBytes(header.boot, this.#boot)) return 'handshake';
     if (header.kind === 'hello-request') return this.#answerHello(header, datagram, from);
@@ -308,7 +310,7 @@ class DatagramEndpoint implements Endpoint {
     const frames = decodeFrames(plaintext);
     if (!frames.ok) return 'frame';
     channel.receive(frames.value);
-    // Parts of messages were copied. A whole message is a view of the plaintext, and its receiver keeps that view.
+    // Fragments were copied. An unfragmented message is a view of the plaintext, which its receiver retains.
     if (frames.value.every(({ type }) => type !== 'message')) discard(plaintext);
     discard(datagram, plaintext);
     return null;
@@ -384,10 +386,10 @@ class DatagramEndpoint implements Endpoint {
       const address = this.#destinations.asked(body.challenge);
       if (address === null) return 'handshake-stale';
       if (this.#belongs && !equalBytes(body.clusterId, this.#clusterId)) {
-        // A server without a cluster will join one, so it causes no warning. The first one of another cluster does.
+        // Warn once about a server of another cluster. A server without a cluster is about to join one, so ignore it.
         if (!this.#complained && !equalBytes(body.clusterId, NO_CLUSTER_ID)) {
           this.#complained = true;
-          logger.log('warn', 'a server of another cluster answered; it is not spoken to', {
+          logger.log('warn', 'ignoring a server of another cluster', {
             address,
             clusterId: hex(body.clusterId),
           });

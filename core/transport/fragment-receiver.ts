@@ -1,7 +1,8 @@
 /**
- * Receives the fragments of one remote: puts messages together, counts drops, and acknowledges at the end of the turn.
+ * Receives the fragments from one remote: reassembles messages, counts drops, and sends acknowledgements at the end of
+ * the event loop turn.
  *
- * Invariant: no timer is left when no message is incomplete.
+ * Invariant: a timer runs only while a message is incomplete.
  */
 
 import { ChurnSet } from '../base/churn.ts';
@@ -36,7 +37,7 @@ export class FragmentReceiver {
     this.#reassembly = new Reassembly(options.budget);
   }
 
-  /** When the last part of an incomplete message came. Null if no message is incomplete. */
+  /** When the last fragment of an incomplete message arrived. Null if no message is incomplete. */
   get progressAt(): number | null {
     return this.#reassembly.count === 0 ? null : this.#progressAt;
   }
@@ -50,7 +51,7 @@ export class FragmentReceiver {
       return null;
     }
     if (result.type === 'full') {
-      // The fragment is not acknowledged, so the sender sends it again. By then there may be room.
+      // The fragment is not acknowledged, so the sender retransmits it. By then there may be space.
       countDropped(this.#counters, 'reassembly-full');
       return null;
     }

@@ -1,24 +1,24 @@
 /**
- * The sending side of fragmented messages to one remote. It decides which fragment goes next, which ones are lost, and
- * when to give up. Time comes in as an argument; nothing here sends.
+ * The sending side of fragmented messages to one remote: scheduling, loss detection and timeouts. It performs no I/O,
+ * and takes the time as an argument.
  *
- * A window limits how many fragments are on the way.
- * - It doubles with each round trip until the first loss. After that it grows by about one each round trip.
- * - It shrinks on a loss, but only once for all fragments that were on the way then (as NewReno, RFC 5681 and 6582).
- * - It shrinks by half if the path's queues are full. Otherwise the path itself loses datagrams, and the window shrinks
- *   by a fifth (Fu and Liew, "TCP Veno", 2003).
+ * A congestion window limits the fragments in flight.
+ * - It doubles with each round trip until the first loss. After that it grows by about one per round trip.
+ * - It shrinks on a loss, but only once for all fragments that were in flight then (as NewReno, RFC 5681 and 6582).
+ * - It halves if the path's queues are full. Otherwise the loss is not due to congestion, and the window shrinks by a
+ *   fifth (Fu and Liew, "TCP Veno", 2003).
  *
  * A fragment counts as lost in three cases:
- * - A fragment that the same message sent three or more places later was acknowledged (RFC 9002 §6.1.1). Other messages
- *   say nothing, because each has its own acknowledgements.
- * - Nothing was acknowledged for the resend time (RFC 6298, with Karn's rule).
- * - Nothing of its message was acknowledged for four times as long.
+ * - A fragment of the same message that was sent three or more transmissions later was acknowledged (RFC 9002 §6.1.1).
+ *   Other messages do not count, because each has its own acknowledgements.
+ * - Nothing was acknowledged for the retransmission timeout, or RTO (RFC 6298, with Karn's rule).
+ * - No fragment of its message was acknowledged for four RTOs.
  *
  * Invariants:
- * - An acknowledged fragment is never sent again.
- * - At most `window` fragments are on the way.
- * - The messages under way fit the receiver's limits for one sender.
- * - Transfers take turns, so that a large one does not hold up a small one.
+ * - An acknowledged fragment is never retransmitted.
+ * - At most `window` fragments are in flight.
+ * - The messages in flight fit the receiver's per-sender limits.
+ * - Transfers are served round-robin, so that a large one does not block a small one.
  */
 
 import { assert } from '../base/assert.ts';
@@ -49,7 +49,7 @@ import {
 
 export type { Outgoing };
 
-/** A message that has arrived whole, and how it was cut. */
+/** A fully delivered message, and how it was fragmented. */
 export interface Delivered extends Outgoing {
   readonly id: number;
   readonly shape: Geometry;
@@ -64,18 +64,20 @@ interface Waiting extends Outgoing {
 interface Flight {
   readonly transfer: Transfer;
   readonly index: number;
-  /** `order` numbers the sendings of all messages, `sending` those of this message. */
+  /** `order` numbers the transmissions of all messages, `transmission` those of this message. */
   readonly order: number;
   readonly sending: number;
   readonly sentAt: number;
 }
 
 const REORDERING = 3;
-/** If fewer fragments wait in the path's queues, a loss has another cause than full queues. */
+/** With fewer fragments than this in the path's queues, a loss is not attributed to congestion. */
 const QUEUED_MIN = 3;
-/** How many transfers take turns. With more, each would be silent for so long on a slow line that both ends give up. */
+/**
+ * How many transfers are interleaved. With more, each would be idle for so long on a slow link that both ends time out.
+ */
 const TURNS = 8;
-/** After so many resend times without an acknowledgement of it a message has stalled, even if others get through. */
+/** A message has stalled after this many RTOs without an acknowledgement, even if other messages make progress. */
 const STALLED_AFTER = 4;
 
 export class FragmentSender {
@@ -89,21 +91,20 @@ export class FragmentSender {
   #nextOrder = 1;
   #recovery = 0;
   #window = FRAGMENT_WINDOW_START;
-  /** From this size on the window grows slowly: it is what the path carried at the last loss. */
+  /** The slow start threshold: what the path carried at the last loss. Above it the window grows slowly. */
   #steadyFrom = FRAGMENT_WINDOW_MAX;
   #roundTripMs: number | null = null;
   #variationMs = 0;
   /** The shortest round trip so far: the one with empty queues. */
   #leastMs = Number.POSITIVE_INFINITY;
   #backoff = 1;
-  /** When the resend timer started: at the last progress, or at the first fragment sent when nothing was on the way. */
+  /** When the retransmission timer started: at the last progress, or when a fragment was sent with none in flight. */
   #timerFrom = 0;
-  /** When the last acknowledgement came. */
   #heardAt = Number.NEGATIVE_INFINITY;
   resent = 0;
-  /** How often the resend time has passed since the last acknowledgement. */
+  /** The number of retransmission timeouts since the last acknowledgement. */
   timeouts = 0;
-  /** The bytes of all messages that were added and are neither delivered, given up nor taken back. */
+  /** The total size of the messages that are not yet delivered, timed out or cancelled. */
   queuedBytes = 0;
 
   /** `nextId` gives each message an id that no other message of the sender's boot has. */
@@ -120,7 +121,7 @@ export class FragmentSender {
     return this.#flights.length;
   }
 
-  /** Messages that were added and are neither delivered nor given up. */
+  /** The number of messages that are not yet delivered or timed out. */
   get count(): number {
     return this.#active.length + this.#waiting.length;
   }
@@ -140,7 +141,7 @@ export class FragmentSender {
     return Math.min(RESEND_MAX_MS, Math.max(RESEND_MIN_MS, measured) * this.#backoff);
   }
 
-  /** When `expire` is due; null while nothing is under way. */
+  /** When `expire` is due; null while nothing is in flight. */
   get deadline(): number | null {
     if (this.#active.length === 0) return null;
     let deadline = this.#timerFrom + this.resendMs;
@@ -188,13 +189,13 @@ export class FragmentSender {
     };
   }
 
-  /** Cuts messages into parts of at most `partBytesMax` from now on. Transfers with larger parts begin again. */
+  /** Sets the maximum fragment size. Transfers with larger fragments restart. */
   resize(partBytesMax: number, nowMs: number): void {
     this.#partBytesMax = partBytesMax;
     this.cutAnew(({ shape }) => shape.partBytes > partBytesMax, nowMs);
   }
 
-  /** Begins transfers again under new ids. Fragments that have already arrived are sent again. */
+  /** Restarts transfers under new ids. Fragments that have already arrived are sent again. */
   cutAnew(which: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): void {
     const outdated = new Set(this.#active.filter(which));
     if (outdated.size === 0) return;
@@ -204,12 +205,12 @@ export class FragmentSender {
     );
   }
 
-  /** Returns true if a message of this id is under way. */
+  /** Whether a message with this id is in flight. */
   has(id: number): boolean {
     return this.#active.some((transfer) => transfer.id === id);
   }
 
-  /** Returns true if a message is under way that was sent to this address, and is no reply. */
+  /** Whether a message other than a reply is in flight to this address. */
   sendsTo(address: Address): boolean {
     return this.#active.some(({ to }) => to === address);
   }
@@ -219,7 +220,7 @@ export class FragmentSender {
     if (this.#flights.length >= this.window) return null;
     const next = this.#take(nowMs);
     if (next !== null || this.#active.length >= REASSEMBLY_MESSAGES_PER_SENDER) return next;
-    // Everything of the active transfers is on the way, and the window has room for another transfer.
+    // All fragments of the active transfers are in flight, and the window has room for another transfer.
     this.#activate(nowMs, this.#active.length + 1);
     return this.#take(nowMs);
   }
@@ -297,7 +298,7 @@ export class FragmentSender {
     );
   }
 
-  /** `share` is the part of the window that remains after a loss. */
+  /** `decreaseFactor` is the fraction of the window that remains after a loss. */
   #lose(isLost: (flight: Flight) => boolean, share: number): void {
     let highestLost = 0;
     this.#flights = this.#flights.filter((flight) => {
@@ -314,8 +315,8 @@ export class FragmentSender {
   }
 
   /**
-   * Call this at the deadline. If nothing was acknowledged for the resend time, all fragments on the way count as lost.
-   * Returns the messages that are given up.
+   * Call this at the deadline. If nothing was acknowledged for the RTO, all fragments in flight count as lost. Returns
+   * the messages that have timed out.
    */
   expire(nowMs: number): readonly Outgoing[] {
     if (nowMs >= this.#timerFrom + this.resendMs) {
@@ -327,7 +328,7 @@ export class FragmentSender {
     this.#loseStalled(nowMs);
     // Add, as `deadline` does. A subtraction rounds differently, and at the deadline there would be nothing to do.
     const isOver = (sinceMs: number) => sinceMs + TRANSFER_SILENT_MS <= nowMs;
-    // If the remote is silent, a waiting message is given up as early as one under way.
+    // If the remote is unresponsive, a queued message times out as early as one in flight.
     const isWaste = ({ addedAt }: Waiting) => isOver(addedAt) && isOver(this.#heardAt);
     const unsent = this.#takeWaiting(isWaste);
     const silent = this.#active.filter(({ heardAt }) => isOver(heardAt));
@@ -353,11 +354,11 @@ export class FragmentSender {
     this.#flights = this.#flights.filter((flight) => flight.transfer !== transfer);
     this.#activeBytes -= transfer.shape.size;
     this.queuedBytes -= transfer.shape.size;
-    assert(this.#activeBytes >= 0, () => `${this.#activeBytes} bytes under way`);
+    assert(this.#activeBytes >= 0, () => `${this.#activeBytes} bytes in flight`);
     this.#activate(nowMs);
   }
 
-  /** Takes back the undelivered messages that `which` picks. */
+  /** Cancels and returns the undelivered messages that match `predicate`. */
   takeBack(which: (outgoing: Outgoing) => boolean, nowMs: number): Outgoing[] {
     const unsent = this.#takeWaiting(which);
     const active = this.#active.filter(which);

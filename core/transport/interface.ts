@@ -1,22 +1,22 @@
 /**
- * The two ports to the network. DatagramSocket is the lower one: core/node or a simulator implements it. Endpoint is
- * the upper one: it carries messages of any size between authenticated boots, and transport/endpoint.ts implements it.
+ * The two network interfaces. DatagramSocket is the lower layer, implemented by udp.ts or a simulator. Endpoint is the
+ * upper layer, implemented by endpoint.ts: it carries authenticated messages of any size between boots. A boot is one
+ * incarnation of a process, identified by a random id.
  */
 
 import type { KeyClass } from '../wire/frame.ts';
-import type { LinkCounters } from './links.ts';
 
 export type { KeyClass } from '../wire/frame.ts';
 
 /** `host:port`, with an IPv6 host in brackets. Hosts are IP addresses here: core/node resolves names. */
 export type Address = string;
 
-/** Tells the sender of a message whether it was delivered. */
+/** Notifies the sender of a message whether it was delivered. */
 export type OnOver = (isDelivered: boolean) => void;
 
 /**
- * `isNew`: the server has another boot than before. `isOther`: it belongs to another cluster than the servers that
- * answered this client before.
+ * `isNewBoot`: the server's boot id has changed. `isOtherCluster`: it belongs to a different cluster than the servers
+ * that replied to this client before.
  */
 export type OnFound = (address: Address, isNew: boolean, isOther: boolean) => void;
 
@@ -28,9 +28,9 @@ export type IsWanted = (from: Remote, id: number, start: Uint8Array) => boolean;
  */
 export interface DatagramSocket {
   readonly address: Address;
-  /** The largest datagram that sockets on this machine take in bursts. The default is DATAGRAM_BYTES_LOOPBACK. */
+  /** The largest datagram that local sockets accept in bursts. The default is DATAGRAM_BYTES_LOOPBACK. */
   readonly loopbackBytesMax?: number;
-  /** Says in words what stands in the way to an address that does not answer. Null if the network said nothing. */
+  /** Describes why an address is unreachable. Null if the network reported no error. */
   complaint?(to: Address): string | null;
   /** The socket owns the datagram from now on: the caller must not change it. */
   send(datagram: Uint8Array, to: Address): void;
@@ -39,14 +39,14 @@ export interface DatagramSocket {
   close(): Promise<void>;
 }
 
-/** The authenticated other end of an exchange: one boot of one program. Replies are sent to it. */
+/** The authenticated other end of an exchange: one boot of one process. Replies are sent to it. */
 export interface Remote {
   /** 32 random hexadecimal digits, new at each start of the program. A server may also change them while it runs. */
   readonly boot: string;
   readonly keyClass: KeyClass;
-  /** The address that its newest authentic datagram came from. It changes when the remote moves. */
+  /** The source address of its newest authenticated datagram. It changes when the remote moves. */
   readonly address: Address;
-  /** More than half of the send queue for this remote is in use. Large messages had better wait. */
+  /** More than half of the send queue for this remote is in use. Callers should defer large messages. */
   readonly isBusy?: boolean;
 }
 
@@ -56,11 +56,23 @@ export interface Way {
   readonly datagramBytes: number;
   /** The smallest datagram size that was lost repeatedly; 0 if there is none. */
   readonly lostBytes: number;
-  /** When the last part of an incomplete message came from there. Null if no message is incomplete. */
+  /** When the last fragment of an incomplete message arrived on this path. Null if no message is incomplete. */
   readonly progressAt: number | null;
 }
 
-/** The counters of an endpoint. Each only grows. */
+/** The monotonic counters of the link to one address. */
+export interface LinkCounters {
+  datagramsSent: number;
+  datagramsReceived: number;
+  /** Incoming datagrams that were still missing after LATE_DATAGRAMS later ones had arrived (links.ts). */
+  datagramsLost: number;
+  datagramsDuplicated: number;
+  /** Datagrams that arrived after a later one. */
+  datagramsReordered: number;
+  fragmentsResent: number;
+}
+
+/** The monotonic counters of an endpoint. */
 export interface EndpointCounters {
   datagramsSent: number;
   datagramsReceived: number;
@@ -71,52 +83,52 @@ export interface EndpointCounters {
   fragmentsResent: number;
   /** Datagrams refused, by reason. counters.ts lists the reasons. */
   refused: Record<string, number>;
-  /** Messages given up or not accepted, by reason. counters.ts lists the reasons. */
+  /** Messages dropped or not accepted, by reason. counters.ts lists the reasons. */
   dropped: Record<string, number>;
 }
 
 /**
- * Sends and receives messages up to MESSAGE_BYTES_MAX, sealed, and cut into fragments if needed. A message may still be
- * lost, or arrive twice.
+ * Sends and receives messages up to MESSAGE_BYTES_MAX, encrypted, and fragmented if needed. A message may still be lost
+ * or duplicated.
  */
 export interface Endpoint {
   readonly boot: string;
   readonly address: Address;
   readonly counters: EndpointCounters;
   /**
-   * Sends a message to an address. If the boot there is unknown, the endpoint says hello first. Returns false if the
-   * message was dropped at once because a queue is full.
+   * Sends a message to an address, after a handshake if the boot id there is unknown. Returns false if the message was
+   * dropped immediately because a queue is full.
    *
-   * `onOver` is called when the endpoint sends nothing more of the message. It says nothing about the answer.
-   * - True: every fragment was acknowledged. A message that fits one datagram reports true at once.
-   * - False: the endpoint gave the message up.
+   * `onSettled` is called when the endpoint has finished sending the message. It implies nothing about a response.
+   * - True: every fragment was acknowledged. A message that fits one datagram reports true immediately.
+   * - False: the endpoint dropped the message.
    */
   send(to: Address, message: Uint8Array, onOver?: OnOver): boolean;
-  /** Sends a message to a remote that has sent one. Works like `send`, but never says hello. */
+  /** Sends a message to a remote that has sent one. Works like `send`, but never starts a handshake. */
   reply(to: Remote, message: Uint8Array, onOver?: OnOver): boolean;
-  /** Sends the messages of this turn of the loop now, not at its end. Call it when no more messages will follow. */
+  /** Sends the queued messages now instead of at the end of the event loop turn. Call it when no more will follow. */
   flush(): void;
   /**
-   * Says hello again, because answers are missing and the boot behind the address may have changed. Does nothing if
-   * messages already go to `speaks`, the boot that was last heard from there.
+   * Repeats the handshake, because responses are missing and the boot id at the address may have changed. Does nothing
+   * if messages already go to `lastSeenBoot`, the boot that last sent from there.
    */
   suspect(to: Address, speaks?: string): void;
   /** Counts the datagrams to and from an address, from the first call on. */
   watch(address: Address): LinkCounters;
-  /** Returns null for an address that has not answered yet. */
+  /** Returns null for an address that has not replied yet. */
   way(to: Address): Way | null;
-  /** See DatagramSocket.complaint. */
+  /** See DatagramSocket.diagnose. */
   complaint(to: Address): string | null;
   onMessage(handler: (from: Remote, message: Uint8Array) => void): void;
   /**
-   * Sets the function that is called when the first fragment of a message has come. `id` names the message within its
-   * sender's boot. If the function returns false, the endpoint drops the message and acknowledges it as a whole. So its
+   * Sets a filter that is called when the first fragment of a message arrives. `id` identifies the message within its
+   * sender's boot. If the filter returns false, the endpoint drops the message and acknowledges all of it, so that the
    * sender stops.
    */
   onBegun(isWanted: IsWanted): void;
   /**
-   * Sets the function that is called when a suspected address has answered a hello. A new boot there has lost what the
-   * old one was sent.
+   * Sets the handler that is called when a suspected address replies to a hello. A new boot there has lost whatever was
+   * sent to the old one.
    */
   onFound(handler: OnFound): void;
   close(): Promise<void>;

@@ -5,19 +5,9 @@
 
 import { PEERS_KNOWN_MAX } from '../base/limits.ts';
 import type { ReplayWindow } from '../wire/replay-window.ts';
-import type { Address } from './interface.ts';
+import type { Address, LinkCounters } from './interface.ts';
 
-/** Each only grows. */
-export interface LinkCounters {
-  datagramsSent: number;
-  datagramsReceived: number;
-  /** Datagrams of the other end that had not arrived when LATE_DATAGRAMS later ones had. */
-  datagramsLost: number;
-  datagramsDuplicated: number;
-  /** Datagrams that arrived after a later one. */
-  datagramsReordered: number;
-  fragmentsResent: number;
-}
+export type { LinkCounters };
 
 /** A datagram counts as lost when so many later ones have arrived. Between idle servers that takes about a second. */
 const LATE_DATAGRAMS = 32;
@@ -48,16 +38,18 @@ export class Links {
 
 /** Finds the gaps in the numbers of one sender. Each gap is reported once. */
 export class Gaps {
-  /** Every number up to this one has been judged. Null before the first datagram. */
+  /** Every counter up to this one is classified as received or lost. Null before the first datagram. */
   #judged: number | null = null;
 
-  /** Returns how many datagrams count as lost now that `counter` has come. Call it before marking `counter` as seen. */
+  /**
+   * Returns how many datagrams count as lost now that `counter` has arrived. Call it before marking `counter` as seen.
+   */
   lostBy(counter: number, seen: ReplayWindow): number {
     this.#judged ??= counter - 1;
     const until = counter - LATE_DATAGRAMS;
     if (until <= this.#judged) return 0;
     const { highest } = seen;
-    // No datagram above the highest number has come. Below it, the window knows which ones have.
+    // Nothing above the highest counter has arrived. Below it, the replay window records what has.
     let lost = Math.max(0, until - Math.max(highest, this.#judged));
     for (let one = this.#judged + 1; one <= Math.min(until, highest); one++) if (seen.fresh(one)) lost++;
     this.#judged = until;

@@ -1,4 +1,4 @@
-/** The ids of messages in fragments. An id names one message within its sender's boot. */
+/** Generates the ids of fragmented messages. An id is unique within its sender's boot. */
 
 import type { Entropy } from '../base/ports.ts';
 

@@ -14,7 +14,7 @@ export type Emit = (plaintext: Uint8Array, to: Address) => void;
 export class Packer {
   readonly #writer = new Writer();
   #capacity = 0;
-  /** The capacity of the present datagram. */
+  /** The capacity of the current datagram. */
   #room = 0;
   #emit: Emit = () => {};
   #to: Address = '';

@@ -1,19 +1,20 @@
 /**
- * Finds out how large the datagrams to one remote may be (RFC 8899).
+ * Path MTU discovery for one remote (RFC 8899).
  *
- * A path silently loses datagrams that are too large for it, and where ICMP is filtered the sender hears nothing of it.
- * So the sender starts with datagrams of DATAGRAM_BYTES_MAX. It uses a larger size only after a probe of that size has
- * arrived. black-hole.ts handles paths that carry less.
+ * A path drops datagrams that are too large for it, and where ICMP is filtered the sender is not notified. The sender
+ * therefore starts with DATAGRAM_BYTES_MAX, and uses a larger size only after a probe of that size has arrived.
+ * black-hole.ts handles paths that carry less.
  *
- * A probe is a fragment of a message that was already delivered, padded to the size. The receiver acknowledges that
- * message once more and drops the fragment. So a lost probe loses nothing, and every version of bramble answers probes.
+ * A probe is a padded fragment of a message that was already delivered. The receiver acknowledges that message again
+ * and drops the fragment. A lost probe therefore loses no data, and every release of bramble responds to probes.
  *
- * Probes follow large messages, because smaller ones gain nothing. So an idle path has no timer. Only fragments use the
- * larger size: endpoints do not acknowledge whole messages, so the sender could not tell that the path has shrunk.
+ * Probes follow large messages, because smaller ones would not benefit, so an idle path needs no timer. Only fragments
+ * use the larger size: unfragmented messages are not acknowledged, so the sender could not detect that the MTU has
+ * shrunk.
  *
  * Invariants:
- * - Only one probe is on the way at a time.
- * - A size is used only after a probe of it was acknowledged, and no longer once the path has shrunk.
+ * - At most one probe is in flight.
+ * - A size is used only after its probe was acknowledged, and only until the MTU shrinks.
  */
 
 import { Writer } from '../base/bytes.ts';
@@ -49,8 +50,8 @@ export class PathSize {
   #restsUntil = Number.NEGATIVE_INFINITY;
 
   /**
-   * `fixedBytes` is the size of a path if it is known; null lets probes find it. `packetBytesMax` is the largest packet
-   * that leaves this machine.
+   * `fixedBytes` is the path's datagram size if it is known; null enables probing. `packetBytesMax` is the largest
+   * packet that can leave this machine.
    */
   constructor(fixedBytes: number | null, packetBytesMax = Number.POSITIVE_INFINITY) {
     this.#candidates = PATH_BYTES_PROBED.filter((bytes) => bytes + HEADERS_BYTES <= packetBytesMax);
@@ -94,7 +95,7 @@ export class PathSize {
     return true;
   }
 
-  /** Goes back to small datagrams after repeated losses. Returns false if their size cannot be the cause. */
+  /** Falls back to the default size after repeated losses. Returns false if the size cannot be the cause. */
   shrink(): boolean {
     if (this.isFixed || this.bytes === DATAGRAM_BYTES_MAX) return false;
     this.bytes = DATAGRAM_BYTES_MAX;

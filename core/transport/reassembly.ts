@@ -1,11 +1,11 @@
 /**
- * Puts together the fragmented messages of one remote.
+ * Reassembles the fragmented messages from one remote.
  *
  * Invariants:
  * - The incomplete messages of one sender are limited in number and bytes.
- * - All senders of a group share a budget. A message counts with its full size from its first fragment on.
- * - A message of which nothing arrives for REASSEMBLY_IDLE_MS is dropped.
- * - A finished message is remembered for a while, so that it is not delivered twice.
+ * - All senders of a group share a budget. A message is charged its full size when its first fragment arrives.
+ * - A message that makes no progress for REASSEMBLY_IDLE_MS is dropped.
+ * - A completed message is remembered for a while, so that it is not delivered twice.
  */
 
 import { assert } from '../base/assert.ts';
@@ -20,10 +20,10 @@ import {
 import { Assembly, claimedGeometry, wholeAcknowledgement } from '../wire/fragment.ts';
 import type { Fragment, FragmentAck } from '../wire/frame.ts';
 
-/** A sender repeats a lost fragment sooner, as long as its message counts. */
+/** A sender retransmits a lost fragment within this time, unless it has abandoned the message. */
 const REPLACED_AFTER_MS = 2 * RESEND_START_MS;
 
-/** A number of bytes that all senders of a group share. */
+/** A memory budget in bytes that all senders of a group share. */
 export class Budget {
   readonly #max: number;
   #used = 0;
@@ -48,10 +48,18 @@ export class Budget {
   }
 }
 
+/** The memory budgets that all remotes of a key class share. */
+export interface Budgets {
+  /** For partly received messages. */
+  readonly reassembly: Budget;
+  /** For queued outgoing messages. */
+  readonly sending: Budget;
+}
+
 export type Reassembled =
   | { readonly type: 'refused' }
   | { readonly type: 'full' }
-  /** Acknowledge the message after all frames of this turn. `begins`: an incomplete message's first fragment came. */
+  /** Acknowledge the message after all frames of this turn. `isFirst`: this is fragment 0 of an incomplete message. */
   | { readonly type: 'kept'; readonly begins?: boolean }
   | { readonly type: 'whole'; readonly message: Uint8Array };
 
@@ -113,9 +121,9 @@ export class Reassembly {
   }
 
   /**
-   * The sender keeps to the same limits, so if it begins one message more, it has given up an earlier one: it begins a
-   * message again under another id when the path has shrunk. Most likely that is the one that has been idle for longest.
-   * Returns false if even that one may still be on its way.
+   * The sender observes the same limits, so if it exceeds them it has abandoned an earlier message, as it does when it
+   * restarts one under a new id after the MTU has shrunk. That is most likely the message that has been idle longest.
+   * Returns false if even that one may still be in flight.
    */
   #replaceOldest(nowMs: number): boolean {
     for (const [id, { assembly, heardAt }] of this.#assemblies) {

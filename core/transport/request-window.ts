@@ -1,10 +1,10 @@
 /**
- * Numbers the requests of one session, and limits how many are under way.
+ * Assigns sequence numbers to a session's requests, and limits how many are in flight.
  *
  * Invariants:
- * - Sequences grow by one and are never used again.
- * - Every open sequence lies in [answeredBelow, answeredBelow + SESSION_WINDOW). The server's table covers exactly this
- *   range.
+ * - Sequence numbers increase by one and are never reused.
+ * - Every open sequence number is in [answeredBelow, answeredBelow + SESSION_WINDOW). The server's table covers exactly
+ *   this range.
  */
 
 import { assert } from '../base/assert.ts';
@@ -17,7 +17,7 @@ export class SequenceWindow {
   readonly #open: boolean[] = Array(SESSION_WINDOW).fill(false);
   #openCount = 0;
 
-  /** All sequences below this one are answered or given up. It is at least 1. */
+  /** All requests below this sequence number are completed or abandoned. It is at least 1. */
   get answeredBelow(): number {
     return this.#answeredBelow;
   }
@@ -26,7 +26,7 @@ export class SequenceWindow {
     return this.#openCount;
   }
 
-  /** How many more requests may begin before the oldest open one is answered. */
+  /** How many more requests may start before the oldest open one completes. */
   get room(): number {
     return this.#answeredBelow + SESSION_WINDOW - this.#next;
   }
@@ -40,7 +40,7 @@ export class SequenceWindow {
     return sequence;
   }
 
-  /** Call this when the request is answered, or when it was given up and will never be sent again. */
+  /** Call this when the request has a response, or was abandoned and will never be retransmitted. */
   finish(sequence: number): void {
     const isOpen = sequence >= this.#answeredBelow && this.#open[sequence % SESSION_WINDOW] === true;
     assert(isOpen, () => `request ${sequence} finished twice`);

@@ -1,11 +1,11 @@
 /**
- * The address of a remote, whether the remote has proved to be there, and how much may be sent there.
+ * A remote's address, whether that address is validated, and how much may be sent there.
  *
- * A sender without a key may have forged its address, and a long answer would then flood a stranger. So an unproven
- * address gets one fragment for each datagram that comes from it. That ends when the remote acknowledges a message by
- * an id that only its receiver can know. A remote with a key counts as proven at once.
+ * A sender without a key may have spoofed its address, and a long response would then flood a third party. An
+ * unvalidated address therefore gets one fragment per datagram received from it. It becomes validated when the remote
+ * acknowledges a message by an id that only its receiver can know. A remote with a key is validated immediately.
  *
- * Invariant: a message that needs no acknowledgement is sent only in a size that the black hole detector watches.
+ * Invariant: a message that needs no acknowledgement is sent only in a size that the black hole detector monitors.
  */
 
 import { DATAGRAM_BYTES_MAX, FRAGMENT_BURST_MAX } from '../base/limits.ts';
@@ -17,13 +17,13 @@ export class Route {
   address: Address;
   path: PathSize;
   blackHole: BlackHoleDetector;
-  /** True if the remote has proved to be at `address`. */
+  /** True if the remote has proved that it receives datagrams at `address`. */
   isProven: boolean;
   /** The bytes of a datagram that are not frames: the header and the seal. */
   readonly envelopeBytes: number;
   readonly #hasKey: boolean;
   readonly #sizeFor: (address: Address) => PathSize;
-  /** True if an unproven remote has sent a datagram since it last got a fragment. */
+  /** True if an unvalidated remote has sent a datagram since it was last sent a fragment. */
   #hasAsked = false;
 
   constructor(options: {

@@ -1,13 +1,13 @@
 /**
- * Injects network faults inside the process. The shaper is a DatagramSocket in front of the real one. It delays, drops,
- * doubles, changes or holds back the datagrams between this server and its peers. It serves machines where netem is
- * missing or not allowed. What each kind does to a datagram is in base/fault-kinds.ts.
+ * In-process network fault injection, for machines where netem is missing or not permitted. The shaper wraps a
+ * DatagramSocket, and delays, drops, duplicates, corrupts or holds back the datagrams between this server and its
+ * peers. base/fault-kinds.ts defines the effect of each kind of fault.
  *
  * Invariants:
- * - Without rules every datagram passes at once and unchanged.
- * - Only datagrams to and from peers are touched, never those of clients.
- * - The number of waiting datagrams is limited. Datagrams with the same delay keep their order.
- * - No timer is left after `close`.
+ * - Without rules, every datagram passes immediately and unchanged.
+ * - Only peer traffic is affected, never client traffic.
+ * - The number of delayed datagrams is limited. Datagrams with the same delay keep their order.
+ * - No timer remains after `close`.
  */
 
 import { FAULT_KINDS, type Fate } from '../base/fault-kinds.ts';
@@ -36,8 +36,8 @@ export class Shaper implements DatagramSocket {
   /** Sorted by dueAt. */
   readonly #waiting: Waiting[] = [];
   /**
-   * For each rule, when the line to or from each peer is free again. Each direction of each peer is a line of its own,
-   * as in the kernel.
+   * For each rule, when the link to or from each peer is free again. As in the kernel, each direction of each peer is a
+   * separate link.
    */
   readonly #lines = new WeakMap<ShaperRule, Map<string, { freeAt: number }>>();
   #timer: Timer | null = null;
@@ -53,7 +53,7 @@ export class Shaper implements DatagramSocket {
     return this.#socket.address;
   }
 
-  /** Replaces the faults in force. `peerAt` returns the server at an address, or null if a client is there. */
+  /** Replaces the active faults. `peerAt` returns the server at an address, or null for a client. */
   shape(rules: readonly ShaperRule[], peerAt: (address: Address) => string | null): void {
     this.#rules = rules;
     this.#peerAt = peerAt;
@@ -80,7 +80,7 @@ export class Shaper implements DatagramSocket {
     const fate = this.#fate(way, datagram, peer);
     if (fate === null) return;
     for (let left = fate.copies; left > 0; left--) {
-      // Each receiver owns its datagram and may change it, so every copy but the last is a real one.
+      // Each receiver owns its datagram and may modify it, so all duplicates but the last need their own buffer.
       const one = left > 1 ? fate.datagram.slice() : fate.datagram;
       if (fate.delayMs <= 0) deliver(one);
       else this.#later(fate.delayMs, () => deliver(one));

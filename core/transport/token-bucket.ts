@@ -1,6 +1,6 @@
 /**
- * Rate limits. A `TokenBucket` allows a number of events a second, and as many at once. `FairBuckets` limits the total
- * and, within it, the share of each source and each host. So a flood from one of them leaves room for the others.
+ * Rate limiters. A `TokenBucket` allows a number of events per second, and an equal burst. `FairBuckets` limits the
+ * total and, within it, the share of each source and each host, so that a flood from one cannot starve the others.
  *
  * Invariants:
  * - Sources share a fixed number of buckets by a salted hash. So their number costs no memory, and no sender can choose
@@ -27,7 +27,7 @@ export class TokenBucket {
     return this.#tokens >= 1;
   }
 
-  /** As `has`, and takes the event from the bucket. */
+  /** Like `has`, but also consumes a token. */
   take(nowMs: number): boolean {
     if (!this.has(nowMs)) return false;
     this.#tokens--;
@@ -39,9 +39,9 @@ const SOURCE_BUCKETS = 64;
 /** The share of the total that one source may take. */
 const SOURCE_SHARE = 1 / 8;
 /**
- * The share of the total that all ports of one host may take: a host has 65,535 of them. It is large because thousands
- * of clients may share one address, and after a change of leaders each must say hello before its lease ends. The rest
- * is enough for servers, which need only a few hellos.
+ * The share of the total for all ports of one host, of which there are 65,535. It is large because thousands of clients
+ * may share one address, and after a leader change each must complete a handshake before its lease expires. The rest is
+ * enough for servers, which need only a few hellos.
  */
 const HOST_SHARE = 7 / 8;
 

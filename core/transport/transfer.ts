@@ -1,10 +1,12 @@
-/** One message on its way in fragments: which of them were sent, lost or acknowledged, and which one goes next. */
+/**
+ * The state of one fragmented message in flight: which fragments were sent, lost or acknowledged, and which is next.
+ */
 
 import { acknowledges, type Geometry } from '../wire/fragment.ts';
 import { ACK_BITMAP_BYTES, type FragmentAck } from '../wire/frame.ts';
 import type { Address, OnOver } from './interface.ts';
 
-/** A message to send. With `to` null it goes to the remote's present address. */
+/** A message to send. If `to` is null, it goes to the remote's current address. */
 export interface Outgoing {
   readonly message: Uint8Array;
   readonly to: Address | null;
@@ -24,7 +26,7 @@ export interface Transfer extends Outgoing {
   /** The lowest fragment that is not acknowledged. */
   base: number;
   /**
-   * `sendings` counts the fragments sent, repetitions included. `landed` is the newest of these sendings that was
+   * `transmissions` counts the fragments sent, including retransmissions. `largestAcked` is the newest of them that was
    * acknowledged.
    */
   sendings: number;
@@ -32,7 +34,7 @@ export interface Transfer extends Outgoing {
   nextUnsent: number;
   lost: number[];
   unacknowledged: number;
-  /** When the transfer began, or when an acknowledgement of it last came. */
+  /** When the transfer started or was last acknowledged. */
   heardAt: number;
   /** How often it has stalled since then. */
   stalls: number;
@@ -54,10 +56,10 @@ export function takeIndex(transfer: Transfer): number | null {
   return transfer.nextUnsent++;
 }
 
-/** Returns how many fragments this acknowledgement is the first to cover. */
+/** Returns the number of newly acknowledged fragments. */
 export function markAcknowledged(transfer: Transfer, ack: FragmentAck): number {
   const { states, shape } = transfer;
-  // The receiver can acknowledge fragments that were never sent only as a whole message: it does not want the message.
+  // Unsent fragments can be acknowledged only as part of the whole message, which means that the receiver declines it.
   const isOver = ack.base === shape.count;
   const high = Math.min(shape.count, ack.base + 1 + ack.bitmap.length * 8);
   let newly = 0;

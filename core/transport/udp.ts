@@ -2,11 +2,12 @@
  * The real DatagramSocket: one UDP socket.
  *
  * Invariants:
- * - Hosts are IP addresses, so sending never waits for a name.
+ * - Hosts are IP addresses, so sending never waits for name resolution.
  * - Errors are counted by their code and never thrown.
- * - Datagrams that the kernel does not take at once are kept, up to SOCKET_BUFFER_BYTES. Further ones are lost.
+ * - Datagrams that the kernel does not accept immediately are queued, up to SOCKET_BUFFER_BYTES. Further ones are
+ *   dropped.
  *
- * The kernel may grant a smaller buffer than was asked for, without an error. `buffers` says what it granted.
+ * The kernel may silently grant a smaller buffer than requested. `buffers` reports the actual sizes.
  */
 
 import { createSocket, type Socket } from 'node:dgram';
@@ -20,12 +21,12 @@ import {
 import { formatAddress, type HostPort, parseAddress } from './address.ts';
 import type { Address, DatagramSocket } from './interface.ts';
 
-/** How many addresses are kept in parsed form. When there are more, all are forgotten and parsed again. */
+/** The capacity of the cache of parsed addresses. It is cleared when full. */
 const PARSED_KEPT_MAX = 16_384;
 
 export interface UdpSocket extends DatagramSocket {
   readonly loopbackBytesMax: number;
-  /** The buffer sizes that the kernel granted, in bytes. Linux reports twice what was asked for (its own overhead). */
+  /** The buffer sizes that the kernel granted. Linux reports twice the requested size, to cover its own overhead. */
   readonly buffers: { readonly receiveBytes: number; readonly sendBytes: number };
   /** The number of errors by code, such as ENETUNREACH. `queue-full` and `bad-address` come from this file. */
   readonly errors: Readonly<Record<string, number>>;
@@ -39,7 +40,7 @@ export async function openUdpSocket(bind: HostPort): Promise<UdpSocket> {
   const family = bind.host.includes(':') ? 6 : 4;
   const socket = createSocket({
     type: family === 6 ? 'udp6' : 'udp4',
-    // Without this, Node asks its resolver even for an IP address.
+    // Without this, Node calls its resolver even for an IP address.
     lookup: (host, _options, callback) => callback(null, host, family),
   });
   await new Promise<void>((resolve, reject) => {
@@ -77,7 +78,7 @@ class BoundUdpSocket implements UdpSocket {
     this.loopbackBytesMax = Math.min(DATAGRAM_BYTES_ACCEPTED, Math.max(DATAGRAM_BYTES_LOOPBACK, share));
   }
 
-  /** Linux cuts a size that is above its limit. Other systems refuse it, and then the buffer keeps its size. */
+  /** Linux clamps a size above its limit. Other systems reject it, and the buffer then keeps its size. */
   #ask(set: () => void): void {
     try {
       set();

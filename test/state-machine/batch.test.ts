@@ -17,7 +17,7 @@ function stage(fence: { lock: string; token: number } | null = null) {
   return { driver, session, run };
 }
 
-test('batch: all writes happen in one entry, and each sees the effects of the earlier ones', (t) => {
+test('transaction: all writes apply in one entry, and each sees the effects of the earlier ones', (t) => {
   const { driver, run } = stage();
   const answer = run([
     put('a', '1'),
@@ -42,7 +42,7 @@ test('batch: all writes happen in one entry, and each sees the effects of the ea
   t.is(driver.effects.kvChanges.length, 5);
 });
 
-test('batch: if one write fails, nothing changes, and the refusal says which write it was', (t) => {
+test('transaction: if one write fails, nothing changes, and the rejection identifies that write', (t) => {
   const { driver, run } = stage();
   run([put('text', 'x'), put('large', `${Number.MAX_SAFE_INTEGER}`)]);
   const before = driver.machine.image();
@@ -73,7 +73,7 @@ test('batch: if one write fails, nothing changes, and the refusal says which wri
   );
 });
 
-test('batch: the fence must hold for every log in it', (t) => {
+test('transaction: the fencing token must be valid for every log in it', (t) => {
   const { driver, session, run } = stage();
   const append: BatchWrite = { type: 'append', log: 'guarded', data: bytes('x') };
   t.deepEqual(run([put('a', '1'), append]), refusal(2, 'token-required'));
@@ -84,7 +84,7 @@ test('batch: the fence must hold for every log in it', (t) => {
   t.is(run([put('a', '1'), append], { lock: 'g', token })?.code, 0);
 });
 
-test('batch: a random batch has the same effect as its writes one by one, or no effect', (t) => {
+test('transaction: a random one has the same effect as its writes one by one, or no effect', (t) => {
   const prng = new Prng(3);
   const { driver, session, run } = stage();
   const single = stage();

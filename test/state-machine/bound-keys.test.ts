@@ -17,7 +17,7 @@ function stage() {
   return { driver, session, write, keys };
 }
 
-test('kv-bind: however a grant ends, its keys are deleted in the same entry', (t) => {
+test('kv-bind: however a grant ends, its ephemeral keys are deleted in the same entry', (t) => {
   const ends: ((driver: Driver, session: number, token: number) => unknown)[] = [
     (driver, session, token) => driver.release(session, 'l', token),
     (driver, _, token) => driver.expire('l', token),

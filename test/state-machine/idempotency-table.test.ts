@@ -7,12 +7,12 @@ import { Driver, done, refusal } from './kit.ts';
 
 const put = (value: string): WriteOperation => ({ type: 'kv-put', key: 'k', value });
 
-/** One letter stands for the whole digest. */
+/** Digests are abbreviated to one letter. */
 function once(key: string, operation: WriteOperation, letter = 'a') {
   return { type: 'once', key, digest: letter.repeat(32), operation } as const;
 }
 
-test('once: a repeated request gets the first answer in any session, and is not executed again', (t) => {
+test('once: a retry gets the cached result in any session, and is not executed again', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   t.deepEqual(driver.run(first, once('17', put('1')), [], 0), done(1));
@@ -30,17 +30,17 @@ test('once: another request with the same key is refused', (t) => {
   t.is(driver.machine.kv.get('k')?.value, '1');
 });
 
-test('once: a refusal is remembered as a first answer too', (t) => {
+test('once: a rejection is cached too', (t) => {
   const driver = new Driver();
   const session = driver.open();
   const append = { type: 'append', log: 'l', data: new Uint8Array(1), fence: null } as const;
   t.deepEqual(driver.run(session, once('17', append), [], 0), refusal(1, 'no-such-log'));
   driver.run(session, { type: 'create-log', log: 'l', guard: null });
   t.deepEqual(driver.run(session, once('17', append), [], 0), refusal(1, 'no-such-log'));
-  t.is(driver.machine.log('l')?.count, 0, 'the client was told that nothing had happened');
+  t.is(driver.machine.log('l')?.count, 0, 'the cached rejection is final');
 });
 
-test('once: a refusal because of the token is not remembered, so the next holder may repeat the request', (t) => {
+test('once: a fencing rejection is not cached, so the next holder may retry the request', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, { type: 'create-log', log: 'l', guard: 'g' });
@@ -61,7 +61,7 @@ test('once: a refusal because of the token is not remembered, so the next holder
   t.is(driver.machine.log('l')?.count, 1);
 });
 
-test('once: an answer is kept for exactly ten minutes, measured by the times in the entries', (t) => {
+test('once: a result is cached for exactly ten minutes of cluster time', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, once('17', put('1')), [], 1_000);
@@ -72,7 +72,7 @@ test('once: an answer is kept for exactly ten minutes, measured by the times in 
   t.is(driver.machine.counts.firstAnswers, 1);
 });
 
-test('once: a restored state has the answers and their times', (t) => {
+test('once: a restored state has the cached results and their times', (t) => {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, once('17', put('1')), [], 1_000);
@@ -87,7 +87,7 @@ test('once: a restored state has the answers and their times', (t) => {
   t.is(machine.kv.revision, 1);
 });
 
-test('FirstAnswers.once: a full table refuses new keys until its oldest answers expire, and forgets none early', (t) => {
+test('IdempotencyTable.once: a full table rejects new keys until its oldest results expire, and evicts none early', (t) => {
   const answers = new FirstAnswers();
   const digest = '';
   let asked = 0;
@@ -107,7 +107,7 @@ test('FirstAnswers.once: a full table refuses new keys until its oldest answers 
   t.is(ask().code, 0);
 });
 
-test('FirstAnswers.once: the answer to a batch takes room in proportion to its results', (t) => {
+test('IdempotencyTable.once: a transaction is charged in proportion to its number of results', (t) => {
   const answers = new FirstAnswers();
   const results = Array.from({ length: 100 }, (_, at) => at);
   const writes = results.map(() => ({ type: 'kv-delete', key: 'k' }) as const);
@@ -122,7 +122,7 @@ test('FirstAnswers.once: the answer to a batch takes room in proportion to its r
   t.is(asked, Math.floor(FIRST_ANSWERS_BYTES_MAX / 1_200));
 });
 
-test('FirstAnswers: old answers are forgotten one by one, in the order of their times', (t) => {
+test('IdempotencyTable: results expire individually, in time order', (t) => {
   const answers = new FirstAnswers();
   const keys = () => answers.image().map(({ key }) => key);
   const expected: string[] = [];

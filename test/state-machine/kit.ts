@@ -1,5 +1,5 @@
-// Drives a state machine as a client would. The driver tracks sequences, indexes and answers, and checks the invariants
-// after every command.
+// Drives a state machine as a client would. The driver tracks sequence numbers, indexes and results, and checks the
+// invariants after every command.
 
 import { assert } from '#core/base/assert.ts';
 import type {
@@ -43,7 +43,7 @@ export class Driver {
     return (this.#sequences.get(session) ?? 0) + 1;
   }
 
-  /** Runs the session's next request; returns its answer, or null while it waits. */
+  /** Runs the session's next request. Returns its result, or null if it was queued. */
   run(
     session: number,
     operation: Operation,
@@ -57,7 +57,7 @@ export class Driver {
     return this.answerOf(session, sequence);
   }
 
-  /** What the last command answered to a request, or null. */
+  /** The result that the last command produced for a request, or null. */
   answerOf(session: number, sequence: number): Answer | null {
     const found = this.effects.answers.filter(
       (entry) => entry.session === session && entry.sequence === sequence,

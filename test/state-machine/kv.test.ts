@@ -33,7 +33,7 @@ function filled(count: number, value = 'v'): Kv {
   return kv;
 }
 
-test('Kv.put: each change raises the revision, and the answer is the new revision', (t) => {
+test('Kv.put: each change increments the revision and returns it', (t) => {
   const { driver, put } = client();
   t.deepEqual(put('a', 'x'), done(1));
   t.deepEqual(put('a', 'x'), done(2));
@@ -42,7 +42,7 @@ test('Kv.put: each change raises the revision, and the answer is the new revisio
   t.is(driver.machine.kv.get('b'), null);
 });
 
-test('Kv.delete: removes the key; for an absent key it answers code 1 and changes nothing', (t) => {
+test('Kv.delete: removes the key; for an absent key it returns code 1 and changes nothing', (t) => {
   const { driver, put, remove } = client();
   t.deepEqual(remove('a'), refusal(1, 'no-such-key'));
   t.is(driver.machine.kv.revision, 0);
@@ -51,7 +51,7 @@ test('Kv.delete: removes the key; for an absent key it answers code 1 and change
   t.deepEqual(driver.effects.kvChanges, [{ key: 'a', value: null, revision: 2 }]);
   t.is(driver.machine.kv.get('a'), null);
   t.deepEqual(driver.machine.kv.list('', '', 10), { entries: [], more: false });
-  t.deepEqual(put('a', 'y'), done(3), 'it can come again');
+  t.deepEqual(put('a', 'y'), done(3), 'the key can be recreated');
 });
 
 test('Kv.compareAndSet: handles a value that matches, a value that differs, a key that exists and a key that is absent', (t) => {
@@ -109,7 +109,7 @@ test('Kv: values are 0 to 65,536 bytes of UTF-8', (t) => {
   for (const value of ['', 'v'.repeat(65_536), '\u00e9'.repeat(32_768), '\0']) t.is(put('k', value)?.code, 0);
 });
 
-test('Kv.put: all values together have a limit, and what is deleted makes room', (t) => {
+test('Kv.put: the total size of the values is limited, and deletions free space', (t) => {
   const kv = new Kv();
   const draft = noEffects();
   const value = 'v'.repeat(VALUE_BYTES_MAX);
@@ -117,13 +117,13 @@ test('Kv.put: all values together have a limit, and what is deleted makes room',
   for (let number = 0; number < count; number++) t.is(kv.put(`${number}`, value, draft).code, 0);
   t.deepEqual(kv.put('more', value, draft), refusal(4, 'values-full'));
   t.is(kv.get('more'), null);
-  t.is(kv.put('0', `${value.slice(1)}w`, draft).code, 0, 'in the place of another value');
+  t.is(kv.put('0', `${value.slice(1)}w`, draft).code, 0, 'replacing a value succeeds');
   kv.delete('1', draft);
   t.is(kv.put('more', value, draft).code, 0);
   t.is(kv.bytes, count * VALUE_BYTES_MAX);
 });
 
-test('Kv.changesSince: the changes that are kept have a limit in bytes, also after a restart', (t) => {
+test('Kv.changesSince: the change history is limited in bytes, also after a restart', (t) => {
   const kv = new Kv();
   const draft = noEffects();
   const value = 'é'.repeat(VALUE_BYTES_MAX / 2);
@@ -210,7 +210,7 @@ test('Kv.load: trimmed changes stay trimmed, and new changes continue in the sam
   t.deepEqual(loaded.image(), kv.image());
 });
 
-test('Kv.changesSince: a long list comes in pages that go on where the last one ended', (t) => {
+test('Kv.changesSince: a long history is paginated without gaps', (t) => {
   const kv = filled(500, 'v'.repeat(2_000));
   const revisions: number[] = [];
   for (let since = 0; since < kv.revision; ) {

@@ -1,4 +1,4 @@
-// Compares the locks with a model that is too simple to be wrong: it walks plain lists for every question.
+// Compares the locks with a naive reference model, which scans plain lists for every query.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -13,7 +13,7 @@ class Model {
   token = 0;
   readonly held = new Map<string, Held[]>();
   readonly waiting = new Map<string, Party[]>();
-  /** Answers that the present step gives, by "session/sequence". */
+  /** The results of the current step, by "session/sequence". */
   answers = new Map<string, Answer>();
 
   grants = (lock: string): Held[] => this.held.get(lock) ?? [];
@@ -110,7 +110,7 @@ class Model {
     this.settle(lock);
   }
 
-  /** Locks pass on in the order that numbers the new tokens: first the held ones by token, then the awaited ones. */
+  /** Locks are handed over in the order that determines the new tokens: held ones by token, then awaited ones. */
   endSession(session: number, places: ReadonlyMap<string, number>): void {
     const locks = [...new Set([...this.held.keys(), ...this.waiting.keys()])];
     const held = locks.flatMap((lock) =>
@@ -141,7 +141,7 @@ class Model {
   }
 }
 
-/** Sorts by request, because the model does not predict the order of one step's answers. */
+/** Sorts by request, because the model does not predict the order of one step's results. */
 function sorted(answers: ReadonlyMap<string, Answer>): [string, Answer][] {
   return [...answers].sort(([a], [b]) => (a < b ? -1 : 1));
 }
@@ -200,7 +200,7 @@ for (let seed = 1; seed <= scale(200); seed++) {
         model.endSession(session, places);
         driver.apply({ type: 'end-session', session, silent: [] });
         sessions[sessions.indexOf(session)] = driver.open();
-        // Opening the session was a separate step, so this step's answers are not compared.
+        // Opening the session was a separate step, so this step's results are not compared.
         model.answers = new Map();
         driver.effects = { ...driver.effects, answers: [] };
       }

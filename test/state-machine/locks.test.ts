@@ -7,7 +7,7 @@ function withSessions(count: number): { driver: Driver; sessions: number[] } {
   return { driver, sessions: Array.from({ length: count }, () => driver.open()) };
 }
 
-test('Locks.acquire: a free lock is granted with a new token and the ttl that was asked', (t) => {
+test('Locks.acquire: a free lock is granted with a new token and the requested TTL', (t) => {
   const { driver, sessions } = withSessions(1);
   t.deepEqual(driver.acquire(sessions[0]!, 'a', { ttlMs: 1_234 }), done(1, 1_234));
   t.deepEqual(driver.effects.granted, [
@@ -86,14 +86,14 @@ test('Locks.acquire: a very large owner number is not confused with a small one 
   }
 });
 
-test('Locks.acquire: a shared holder that asks for exclusive is refused with code 4, even alone', (t) => {
+test('Locks.acquire: an upgrade from shared to exclusive is refused with code 4, even for the only holder', (t) => {
   const { driver, sessions } = withSessions(1);
   const token = driver.hold(sessions[0]!, 'a', { mode: 'shared' });
   t.deepEqual(driver.acquire(sessions[0]!, 'a'), refusal(4, 'shared-holder-asks-exclusive'));
   t.deepEqual(driver.acquire(sessions[0]!, 'a', { mode: 'shared' }), done(token, 2_000));
 });
 
-test('Locks.acquire: an owner that already waits is refused with code 4 and keeps its place', (t) => {
+test('Locks.acquire: an owner that already waits is refused with code 4 and keeps its queue position', (t) => {
   const { driver, sessions } = withSessions(2);
   const token = driver.hold(sessions[0]!, 'a');
   driver.acquire(sessions[1]!, 'a');
@@ -102,7 +102,7 @@ test('Locks.acquire: an owner that already waits is refused with code 4 and keep
   t.is(driver.machine.holderOf('a')?.session, sessions[1]);
 });
 
-test('Locks.acquire: without waiting, a busy lock answers code 2 with the exclusive token or 0', (t) => {
+test('Locks.acquire: without waiting, a busy lock returns code 2 with the exclusive token or 0', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -130,7 +130,7 @@ test('Locks.acquire: a ttl of 0 or above an hour is code 4', (t) => {
   t.deepEqual(driver.acquire(sessions[0]!, 'b', { owner: 0 }), refusal(4, 'malformed'));
 });
 
-test('Locks: tokens come from one counter and are not reset when a lock is forgotten', (t) => {
+test('Locks: tokens come from one counter and are not reset when a lock is removed', (t) => {
   const { driver, sessions } = withSessions(1);
   for (let token = 1; token <= 4; token++) {
     const lock = token % 2 === 0 ? 'a' : 'b';
@@ -198,7 +198,7 @@ test('Locks.passOver: the named waiters leave the queue, and the readers behind 
   t.false(driver.apply({ type: 'pass-over', silent: named }).executed);
 });
 
-test('Locks.expire: one command ends grants of many locks and passes each on', (t) => {
+test('Locks.expire: one command ends grants of many locks and hands each over', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   const grants = ['a', 'b', 'c'].map((lock) => ({ lock, token: driver.hold(first, lock) }));
@@ -224,7 +224,7 @@ test('Locks.expire: when a lease ends, the holder loses the lock however often i
   t.is(driver.machine.lock('a'), null);
 });
 
-test('Locks: a silent waiter is passed over only by the entry that passes the lock on', (t) => {
+test('Locks: an unresponsive waiter is skipped only by the entry that hands the lock over', (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -250,7 +250,7 @@ test('Locks: a silent waiter is passed over only by the entry that passes the lo
   });
 });
 
-test('Locks: cancel, force-release and the end of a session also pass over silent waiters', (t) => {
+test('Locks: cancel, force-release and the end of a session also skip unresponsive waiters', (t) => {
   const [holder, first, second, heard] = [1, 2, 3, 4];
   const silent = [first, second].map((session) => ({ lock: 'a', session, owner: 1 }));
   const ways: readonly ((driver: Driver) => unknown)[] = [
@@ -269,7 +269,7 @@ test('Locks: cancel, force-release and the end of a session also pass over silen
   }
 });
 
-test('Locks: a waiter named as silent is ignored if it does not exist or waits for another lock', (t) => {
+test('Locks: a waiter listed as unresponsive is ignored if it does not exist or waits for another lock', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   const a = driver.hold(first, 'a');
@@ -283,7 +283,7 @@ test('Locks: a waiter named as silent is ignored if it does not exist or waits f
   t.is(driver.machine.lock('b')?.waiters.length, 1);
 });
 
-test('Locks.cancel: takes the waiter out, answers its acquire with code 2 and itself with code 0', (t) => {
+test('Locks.cancel: dequeues the waiter, completes its acquire with code 2 and returns code 0', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   const token = driver.hold(first, 'a');
@@ -296,7 +296,7 @@ test('Locks.cancel: takes the waiter out, answers its acquire with code 2 and it
   t.is(driver.acquire(second, 'a'), null);
 });
 
-test('Locks.cancel: answers code 1 with the token if the wait was already granted, and with 0 if there is no wait', (t) => {
+test('Locks.cancel: returns code 1 with the token if the wait was already granted, and with 0 if there is no wait', (t) => {
   const { driver, sessions } = withSessions(2);
   const [first, second] = sessions as [number, number];
   driver.hold(first, 'a');
@@ -307,7 +307,7 @@ test('Locks.cancel: answers code 1 with the token if the wait was already grante
   t.deepEqual(driver.run(first, { type: 'cancel', lock: 'z', owner: 1 }), refusal(1, 'no-such-lock'));
 });
 
-test('Locks.cancel: when the first waiter leaves, the waiters behind it get the lock if they fit', (t) => {
+test('Locks.cancel: when the first waiter leaves, the waiters behind it get the lock if they are compatible', (t) => {
   const { driver, sessions } = withSessions(4);
   const [first, second, third, fourth] = sessions as [number, number, number, number];
   driver.hold(first, 'a', { mode: 'shared' });
@@ -325,7 +325,7 @@ test('Locks.cancel: when the first waiter leaves, the waiters behind it get the 
   );
 });
 
-test("Locks.endSession: ends the session's grants and waits, and passes its locks on", (t) => {
+test("Locks.endSession: ends the session's grants and waits, and hands its locks over", (t) => {
   const { driver, sessions } = withSessions(3);
   const [first, second, third] = sessions as [number, number, number];
   const token = driver.hold(first, 'a');
@@ -409,10 +409,10 @@ test("Locks: a session's grants and waits are limited to GRANTS_PER_SESSION_MAX,
   t.is(driver.acquire(driver.open(), 'b')?.code, 0);
   driver.release(session, 'a', 1, 1);
   t.is(driver.acquire(session, 'b'), null);
-  t.deepEqual(driver.acquire(session, 'c'), refusal(4, 'too-many-grants'), 'what waits counts too');
+  t.deepEqual(driver.acquire(session, 'c'), refusal(4, 'too-many-grants'), 'waiters count too');
 });
 
-test('Locks: a lock has at most WAITERS_PER_LOCK_MAX waiters; cancelling, ending sessions and passing on stay quick', (t) => {
+test('Locks: a lock has at most WAITERS_PER_LOCK_MAX waiters; cancelling, ending sessions and handovers stay fast', (t) => {
   const driver = new Driver({ check: false });
   const holder = driver.open();
   const token = driver.hold(holder, 'a');

@@ -12,7 +12,7 @@ function withLog(guard: string | null): { driver: Driver; session: number } {
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test('Logs.create: answers the id from a counter; an existing name is code 6', (t) => {
+test('Logs.create: returns an id from a counter; an existing name is code 6', (t) => {
   const { driver, session } = withLog('g');
   t.deepEqual(driver.run(session, { type: 'create-log', log: 'm', guard: null }), done(2));
   t.deepEqual(driver.effects.files, [{ type: 'create', id: 2, name: 'm' }]);

@@ -101,7 +101,7 @@ test('coursework: holder pauses past its lease and no client waits: its append a
   t.is(driver.machine.lock('files'), null);
 });
 
-test('coursework: release by a stranger is refused and changes nothing', (t) => {
+test('coursework: release by a non-holder is refused and changes nothing', (t) => {
   const { driver, first, second } = courseworkServer();
   const token = driver.hold(first, 'files');
   t.deepEqual(driver.release(second, 'files', token), refusal(2, 'not-this-owner', token));
@@ -155,7 +155,7 @@ test('coursework: empty data and data above 1 MiB are code 4, 1 byte and 1 MiB a
   t.deepEqual(driver.append(first, 'file_0', new Uint8Array(1_048_576), fence), done(1));
 });
 
-test('coursework: a repeated append gets the first answer and writes nothing again', (t) => {
+test('coursework: a retried append gets the cached result and is not written again', (t) => {
   const { driver, first } = courseworkServer();
   const fence = { lock: 'files', token: driver.hold(first, 'files') };
   const sequence = driver.next(first);

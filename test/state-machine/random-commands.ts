@@ -1,5 +1,5 @@
-// Random commands that a leader could have put into the log: mostly sensible, some repeated, late or senseless. The
-// generator looks at the machine that will apply them, so that tokens and sequences are often valid.
+// Generates random commands that a leader could have proposed: mostly valid, some duplicate, late or invalid. The
+// generator inspects the machine that will apply them, so that tokens and sequence numbers are often valid.
 
 import { hex } from '#core/base/bytes.ts';
 import type { Prng } from '#core/base/prng.ts';
@@ -83,7 +83,7 @@ export class RandomCommands {
     return this.#request(machine, this.#session(sessions));
   }
 
-  /** A command that only reports for how long the cluster has had a leader. */
+  /** A command that only advances the cluster time. */
   #told(): Command {
     this.#timeMs += this.#rng.between(0, 60_000);
     const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
@@ -107,7 +107,8 @@ export class RandomCommands {
   }
 
   /**
-   * Usually the next number in a slot whose request is answered. Otherwise what a late copy or a faulty client sends.
+   * Usually the next number in a slot whose request has completed. Otherwise that of a late duplicate or a faulty
+   * client.
    */
   #inTable(machine: Machine, session: number, next: number): Command {
     const rng = this.#rng;

@@ -1,4 +1,4 @@
-// Sessions with a table of open requests: what a slot remembers, what closes it, and how an acquire is taken back.
+// Sessions with a request table: what a slot caches, what closes a request, and how an acquire is cancelled.
 
 import test from 'ava';
 import { SESSION_SLOTS_MAX } from '#core/base/limits.ts';
@@ -7,7 +7,7 @@ import { acquire, Driver, done, nonce, refusal } from './kit.ts';
 
 const put = (value: string): Operation => ({ type: 'kv-put', key: 'k', value });
 
-/** A session with a table, and a way to ask in it. */
+/** A session with a request table, and a function that sends requests in it. */
 function withTable(driver = new Driver()) {
   const { opened } = driver.apply({
     type: 'open-session',
@@ -24,7 +24,7 @@ function withTable(driver = new Driver()) {
   return { driver, session, ask, state };
 }
 
-test('RequestTable: an answered request gets the same answer until its slot is used again; then it never runs', (t) => {
+test('RequestTable: a completed request gets the cached result until its slot is reused, and never runs again', (t) => {
   const { driver, ask, state } = withTable();
   t.deepEqual(ask(0, 1, put('first')), done(1));
   t.is(ask(0, 1, put('again')), null);
@@ -65,7 +65,7 @@ test('RequestTable: slots beyond the last, and requests without one, are refused
   t.is(driver.machine.requestState(driver.open(), 1, 1, 0).type, 'above');
 });
 
-test('take-back: a waiting acquire leaves the queue, and both requests get the same answer', (t) => {
+test('take-back: a waiting acquire leaves the queue, and both requests get the same result', (t) => {
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });
@@ -89,7 +89,7 @@ test('take-back: an acquire that arrives after its take-back never waits', (t) =
   t.is(driver.machine.counts.waiters, 0);
 });
 
-test('take-back: if the lock was already granted, the grant stays and is the answer', (t) => {
+test('take-back: if the lock was already granted, the grant stays and is the result', (t) => {
   const { driver, ask } = withTable();
   const granted = ask(0, 1, acquire('a'));
   t.deepEqual(ask(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);

@@ -4,7 +4,7 @@ import { Prng } from '#core/base/prng.ts';
 import { Keeps } from '#core/state-machine/retention.ts';
 import { Driver, done, refusal } from './kit.ts';
 
-test('Keeps.agedBefore: a record is due for trimming at between 1 and 1.25 times the age that its log keeps', (t) => {
+test('RetentionTable.agedBefore: a record is due for trimming at between 1 and 1.25 times the age limit', (t) => {
   const prng = new Prng(1);
   const ageMs = 1_000;
   const keeps = new Keeps();
@@ -26,7 +26,7 @@ test('Keeps.agedBefore: a record is due for trimming at between 1 and 1.25 times
   t.true(gone > 1_000);
 });
 
-test('Keeps: existing records count as new when the age is set, and expire without a further append', (t) => {
+test('RetentionTable: existing records count as new when the age is set, and expire without a further append', (t) => {
   const keeps = new Keeps();
   keeps.set({ name: 'l', count: 50 }, { ageMs: 100 }, 1_000);
   t.is(keeps.agedBefore('l', 1_099), 0);
@@ -58,7 +58,7 @@ test('keep-log, trim: a trim names the log by its id, so that a log of the same 
   );
 });
 
-test('Keeps.change: under any changes of the age limit, no record goes early and the marks stay bounded', (t) => {
+test('RetentionTable.change: under any changes of the age limit, no record expires early and the marks stay bounded', (t) => {
   const prng = new Prng(2);
   const keeps = new Keeps();
   let ageMs = 100;

@@ -66,7 +66,7 @@ test('Sessions.requestState: unseen requests of the window are new in any order'
   t.is(driver.machine.kv.revision, 3);
 });
 
-test('Sessions.requestState: an answered request gets the same answer, whatever is asked the second time', (t) => {
+test('Sessions.requestState: a completed request gets the cached result, whatever the retry contains', (t) => {
   const driver = new Driver();
   const session = driver.open();
   const numbers = { session, sequence: 1, answeredBelow: 1 };
@@ -97,7 +97,7 @@ test('Sessions.requestState: refuses a sequence above the window, and accepts th
   t.false(request(driver, { session, sequence: 33, answeredBelow: 1 }, put('v')).executed);
 });
 
-test('Sessions.requestState: answeredBelow only grows; answers below it are forgotten, and requests below it are dropped', (t) => {
+test('Sessions.requestState: answeredBelow only increases; results and requests below it are dropped', (t) => {
   const driver = new Driver();
   const session = driver.open();
   for (let sequence = 1; sequence <= 5; sequence++) {
@@ -120,7 +120,7 @@ test('Sessions.requestState: sequence 0 is never executed', (t) => {
   t.false(request(driver, { session, sequence: 0, answeredBelow: 0 }, put('v')).executed);
 });
 
-test('Sessions.requestState: a waiter keeps its place even if its client claims to have the answer already', (t) => {
+test('Sessions.requestState: a waiter stays queued even if its client acknowledges the request early', (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   const token = driver.hold(first, 'a');
@@ -143,14 +143,14 @@ test('Sessions: a request of an unknown or ended session executes nothing', (t) 
   t.is(driver.machine.kv.revision, 0);
 });
 
-test('Machine.apply: the end of a session that is not there executes nothing', (t) => {
+test('Machine.apply: the end of a session that does not exist executes nothing', (t) => {
   const driver = new Driver();
   const effects = driver.apply({ type: 'end-session', session: 1, silent: [] });
   t.false(effects.executed);
   t.deepEqual(effects.endedSessions, []);
 });
 
-test("Machine.apply: close-session gets an answer, passes the session's locks on and ends its waits", (t) => {
+test("Machine.apply: close-session returns a result, hands the session's locks over and ends its waits", (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');
@@ -165,7 +165,7 @@ test("Machine.apply: close-session gets an answer, passes the session's locks on
   t.deepEqual(driver.machine.sessions(), [second]);
 });
 
-test('Machine.session: reports what a session holds, waits for and keeps', (t) => {
+test("Machine.session: reports a session's grants, waiters and cached results", (t) => {
   const driver = new Driver();
   const [first, second] = [driver.open(), driver.open()];
   driver.hold(first, 'a');

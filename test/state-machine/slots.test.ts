@@ -13,7 +13,7 @@ function stage() {
   return { driver, session, tokens };
 }
 
-test('slots: a lock admits as many holders as it has slots, and waiters follow in their order of arrival', (t) => {
+test('semaphore: admits as many holders as it has slots, and waiters follow in arrival order', (t) => {
   const { driver, session, tokens } = stage();
   for (const owner of [1, 2, 3]) driver.hold(session, 'l', slots(3, owner));
   t.is(driver.acquire(session, 'l', slots(3, 4)), null);
@@ -25,20 +25,20 @@ test('slots: a lock admits as many holders as it has slots, and waiters follow i
   t.is(driver.machine.grant(4)?.owner, 4);
 });
 
-test('slots: if the holders and the next waiter name different numbers, the smallest counts', (t) => {
+test('semaphore: if the holders and the next waiter specify different sizes, the smallest applies', (t) => {
   const { driver, session, tokens } = stage();
   driver.hold(session, 'l', slots(5, 1));
   driver.hold(session, 'l', slots(2, 2));
-  t.is(driver.acquire(session, 'l', slots(5, 3)), null, 'the second allows only one beside it');
+  t.is(driver.acquire(session, 'l', slots(5, 3)), null, 'the second holder allows only two holders');
   driver.release(session, 'l', 2, 2);
   t.deepEqual(tokens(), [1, 3]);
-  t.is(driver.acquire(session, 'l', slots(2, 4)), null, 'it wants no more than one beside it');
-  t.is(driver.acquire(session, 'l', slots(5, 5)), null, 'it came later');
+  t.is(driver.acquire(session, 'l', slots(2, 4)), null, 'this request allows only two holders');
+  t.is(driver.acquire(session, 'l', slots(5, 5)), null, 'queued behind an earlier waiter');
   driver.release(session, 'l', 1, 1);
   t.deepEqual(tokens(), [3, 4]);
 });
 
-test('slots: without a number, an exclusive request needs the whole lock and a shared one takes a slot', (t) => {
+test('semaphore: without a size, an exclusive request needs the whole lock and a shared one takes a slot', (t) => {
   const { driver, session, tokens } = stage();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', { mode: 'shared', owner: 2 });
@@ -51,7 +51,7 @@ test('slots: without a number, an exclusive request needs the whole lock and a s
   t.is(driver.machine.holderOf('l')?.owner, 4);
 });
 
-test('slots: a holder can write keys under its token while it holds the lock, but cannot append to a guarded log', (t) => {
+test('semaphore: a holder can write keys under its token while it holds the lock, but cannot append to a guarded log', (t) => {
   const { driver, session } = stage();
   driver.run(session, { type: 'create-log', log: 'guarded', guard: 'l' });
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
@@ -66,7 +66,7 @@ test('slots: a holder can write keys under its token while it holds the lock, bu
   t.deepEqual(driver.run(session, put), refusal(2, 'token-not-current'));
 });
 
-test('slots: a restored state has the slot numbers of holders and waiters', (t) => {
+test('semaphore: a restored state has the sizes that holders and waiters specified', (t) => {
   const { driver, session } = stage();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', slots(2, 2));
@@ -79,7 +79,7 @@ test('slots: a restored state has the slot numbers of holders and waiters', (t) 
   t.deepEqual(machine.image(), image);
 });
 
-test('slots: wrong numbers are refused', (t) => {
+test('semaphore: invalid sizes are refused', (t) => {
   const { driver, session } = stage();
   for (const wrong of [slots(1, 1), slots(0, 1), slots(1_001, 1), { mode: 'exclusive', slots: 2 } as const])
     t.deepEqual(driver.acquire(session, 'l', wrong), refusal(4, 'bad-slots'));

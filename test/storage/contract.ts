@@ -1,4 +1,4 @@
-// Tests that every storage, real or fake, keeps the promises of core/storage/interface.ts.
+// The contract suite for core/storage/interface.ts, which every storage, real or fake, must pass.
 
 import type { TestFn } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
@@ -39,7 +39,7 @@ export function storageContract(
     await second.close();
   });
 
-  test(`${name}: takenOver drops the storage's own copy of the recovered snapshot and entries`, async (t) => {
+  test(`${name}: releaseRecovered drops the storage's own copy of the recovered snapshot and entries`, async (t) => {
     const disk = await make(t);
     const first = await disk.open();
     const watch = new DurableWatch(first);
@@ -86,7 +86,7 @@ export function storageContract(
     await again.close();
   });
 
-  test(`${name}: all types of entries and all bytes come back`, async (t) => {
+  test(`${name}: all types of entries and all bytes survive a restart`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const data = Uint8Array.from({ length: 256 }, (_, byte) => byte);
@@ -152,14 +152,14 @@ export function storageContract(
     await storage.close();
   });
 
-  /** Writes one entry, waits until it is durable, and returns the book's snapshot at its index. */
+  /** Writes one entry, waits until it is durable, and returns the model's snapshot at its index. */
   async function written(storage: Storage, book: LogBook) {
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
     return book.snapshot(1);
   }
 
-  test(`${name}: a read of a missing log or record is refused with an error that says so`, async (t) => {
+  test(`${name}: a read of a missing log or record is refused with a descriptive error`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
     const book = new LogBook();
@@ -211,7 +211,7 @@ export function storageContract(
     t.is(storage.fileState(1)?.count, 2);
     storage.applyFiles([book.append(1, 'y'), book.append(1, 'z')]);
     t.deepEqual(storage.fileState(1), { ...omitGuard(book, 1), start: 0 });
-    // A log that differs starts again, at the place where the other server's log starts.
+    // A log that differs restarts at the start offset of the other server's log.
     const place = await storage.recordsBefore(1, 2);
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 2, ...place }]);
     t.is(storage.fileState(1)?.count, 2);

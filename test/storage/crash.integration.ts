@@ -13,8 +13,7 @@ import { bookAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toE
 const DIRECTORY = '/data';
 const clock = abandonedClock;
 /**
- * How many logs a start checks. With none, each start repairs the logs' files later, as it does with thousands of
- * logs.
+ * How many logs are checked at startup. With none, the files are repaired in the background, as with thousands of logs.
  */
 const CHECKED = { few: 100, none: 0 } as const;
 
@@ -146,13 +145,13 @@ const TRIMMED: Readonly<Record<string, Omit<Setting, 'logsCheckedMax'>>> = {
 };
 
 for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
-  const when = `a start that checks ${checked} of the logs`;
+  const when = `startup checks ${checked} logs`;
 
   test(`saveSnapshot: a power cut at every call leaves everything that was durable; ${when}`, async (t) => {
     await enumerate(t, { steps: LIFE, snapshotsAfter: [2, 5], setting: { logsCheckedMax } });
   });
 
-  test(`applyFiles: a power cut at every call of a trim leaves the kept records; ${when}`, async (t) => {
+  test(`applyFiles: a power cut at every call of a trim leaves the retained records; ${when}`, async (t) => {
     const steps: Step[] = [
       ...LIFE,
       { type: 'trim', id: 1, before: 1 },

@@ -10,7 +10,7 @@ import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 import { refusesFlips, writeLog } from './damaged-log.ts';
 
-test('server: a flipped bit with a valid record behind it is refused wherever it is', async (t) => {
+test('server: a flipped bit followed by a valid record is refused wherever it is', async (t) => {
   t.timeout(600_000);
   await refusesFlips(t, await writeLog(t, 'SIGKILL'), { flips: scale(40), prng: new Prng(11) });
   await refusesFlips(t, await writeLog(t, 'SIGTERM'), { flips: scale(40), prng: new Prng(12) });
@@ -48,5 +48,5 @@ test('server: refuses a damaged or truncated end of a segment once another segme
   const reader = await connect({ servers: [again.address], insecure: true });
   t.teardown(() => reader.close());
   const { count } = await reader.read('open', { limit: 1 });
-  t.is(count, 20, 'whole again, it starts with everything');
+  t.is(count, 20, 'once repaired, it starts with all records');
 });

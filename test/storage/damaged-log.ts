@@ -1,5 +1,5 @@
-// Flips bits in the log of a real server and starts the program on it. The server must refuse a damaged log and name
-// the file and the offset. It must cut off a torn last batch.
+// Flips bits in the WAL of a real server and restarts it. The server must reject a corrupt WAL, naming the file and the
+// offset, and must truncate a torn last batch.
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,17 +15,17 @@ const SEGMENT_NAME = '0000000000000001.wal';
 export interface WrittenLog {
   readonly dataDir: string;
   readonly bytes: Buffer;
-  /** Where each batch or mark begins, in order. */
+  /** The offset of each batch or seal, in order. */
   readonly offsets: readonly number[];
 }
 
-/** A directory with a log of some batches, of a server that was killed or stopped. */
+/** The data directory of a server that wrote some batches and was then killed or stopped. */
 export async function writeLog(t: ExecutionContext, end: 'SIGKILL' | 'SIGTERM'): Promise<WrittenLog> {
   const server = await startServer(t, { dataDir: join(temporaryFolder(t), 'data') });
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
   await client.logs.create('open');
-  // One after the other, so that each is a batch of its own and the last one is the last batch.
+  // Write sequentially, so that each write is a separate batch.
   for (let record = 0; record < RECORDS; record++) await client.append('open', `record ${record}\n`);
   process.kill(server.pid, end);
   await server.running.ended;
@@ -49,7 +49,7 @@ function flipped(t: ExecutionContext, log: WrittenLog, where: { at: number; bit:
   return copy;
 }
 
-/** Starts a server on a damaged directory, and returns its output once it has ended by itself. */
+/** Starts a server on a corrupt directory, and returns its output once it has exited. */
 function startOn(t: ExecutionContext, dataDir: string): Promise<Ended> {
   const args = ['server', '--insecure', '--listen', '127.0.0.1:0', '--data', dataDir];
   return bramble(t, args);

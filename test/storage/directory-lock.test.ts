@@ -114,12 +114,12 @@ test('lockFile: when the holder releases the lock, at most one of the competing 
   const waiting = Promise.all(Array.from({ length: 8 }, () => lockFile(path)));
   if (first.type === 'held') await first.release();
   const held = (await waiting).filter(({ type }) => type === 'held');
-  t.true(held.length <= 1, 'while the holder lets go, at most one other gets it');
+  t.true(held.length <= 1, 'at most one competitor gets the released lock');
   for (const lock of held) if (lock.type === 'held') await lock.release();
   t.is((await lockFile(path)).type, 'held');
 });
 
-test('lockFile: says why it cannot create the file', async (t) => {
+test('lockFile: reports why it cannot create the file', async (t) => {
   const lock = await lockFile(`${await temporaryDirectory(t)}/absent/locked`);
   t.is(lock.type, 'impossible');
   t.regex(lock.type === 'impossible' ? lock.problem : '', /ENOENT/);
@@ -180,7 +180,7 @@ test('openStorage: on a Mac, a process that reuses the id of a dead owner does n
   await (await openTest(directory, { fileSystem })).close();
 });
 
-test('processStart: `ps` reports the start time of a process as the same text each time', async (t) => {
+test('processStart: `ps` reports the start time of a process as the same string each time', async (t) => {
   const platform = Object.getOwnPropertyDescriptor(process, 'platform') as PropertyDescriptor;
   t.teardown(() => Object.defineProperty(process, 'platform', platform));
   Object.defineProperty(process, 'platform', { ...platform, value: 'darwin' });

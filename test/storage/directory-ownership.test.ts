@@ -25,10 +25,10 @@ test('openStorage: refuses a folder that holds foreign files, and leaves it unch
   ]) {
     const folder = await folderWith(t, paths);
     const before = await readdir(folder, { recursive: true });
-    // The storage sets its own damaged files aside, but never foreign files.
+    // The storage quarantines its own corrupt files, but never foreign files.
     const opened = openTest(folder, { setsDamageAside: true });
     const error = await t.throwsAsync(opened, { instanceOf: OtherThingsError }, paths.join());
-    t.regex(error?.message ?? '', /holds other things \(.*\)$/);
+    t.regex(error?.message ?? '', /contains unrelated files \(.*\)$/);
     t.deepEqual(await readdir(folder, { recursive: true }), before);
   }
   const error = await t.throwsAsync(openTest(await folderWith(t, ['a', 'b', 'c', 'd', 'e'])));

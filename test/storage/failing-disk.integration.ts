@@ -1,4 +1,4 @@
-// A disk whose sync fails: nothing is acknowledged, and the server ends and says why.
+// A disk whose sync fails: nothing is acknowledged, and the server exits with the cause.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ async function whole(seed: number) {
   return { disk, network, server };
 }
 
-test('server: ends when a sync fails, and does not acknowledge the waiting write', async (t) => {
+test('server: exits when a sync fails, and does not acknowledge the waiting write', async (t) => {
   const { disk, network, server } = await whole(1);
   t.teardown(() => server.die());
   const client = connectWhole(network, { timeoutMs: 3_000 });
@@ -35,7 +35,7 @@ test('server: ends when a sync fails, and does not acknowledge the waiting write
   };
   const appending = client.append('open', 'during\n');
   t.regex((await server.fatal).message, /EIO/);
-  t.is(failures, 1, 'a failed sync is not tried again');
+  t.is(failures, 1, 'a failed sync is not retried');
   const error = (await t.throwsAsync(appending)) as Error & { definite: boolean };
   t.false(error.definite, 'its outcome is unknown to the client');
 });
@@ -58,7 +58,7 @@ test('server: after a sync fails for lack of space, it acknowledges nothing unti
     acknowledged = true;
     return done;
   });
-  await eventually(() => failures >= 3, 'it is tried again');
+  await eventually(() => failures >= 3, 'the sync is retried');
   t.false(acknowledged);
   const cut = disk.powerCut({ names: 'synced', data: 'synced' });
   disk.intercept = () => {};
@@ -76,7 +76,7 @@ test('server: after a sync fails for lack of space, it acknowledges nothing unti
   );
 });
 
-test('bramble server: a card that fails at fdatasync ends the program with 1 and a message', async (t) => {
+test('bramble server: exits with 1 and a message when fdatasync fails', async (t) => {
   const folder = temporaryFolder(t);
   const marker = join(folder, 'fail');
   const dataDir = join(folder, 'data');

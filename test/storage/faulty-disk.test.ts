@@ -1,4 +1,4 @@
-// Tests the disk that pretends to be slow or full, on real files.
+// Tests the slow-disk and full-disk faults on real files.
 
 import test from 'ava';
 import { FaultyDisk } from '#core/storage/fs/faulty-disk.ts';
@@ -7,7 +7,7 @@ import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { temporaryFolder } from '../support/processes.ts';
 import { testClock } from '../support/storage-kit.ts';
 
-test('FaultyDisk: while it pretends to be full, only freed space can be written again', async (t) => {
+test('FaultyDisk: during a full-disk fault, only freed space can be written again', async (t) => {
   const folder = temporaryFolder(t);
   const disk = new FaultyDisk(realFileSystem, testClock);
   const { fileSystem } = disk;

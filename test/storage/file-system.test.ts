@@ -15,7 +15,7 @@ const MAKERS: Record<string, (t: ExecutionContext) => Promise<{ fileSystem: File
 };
 
 for (const [name, make] of Object.entries(MAKERS)) {
-  test(`${name}: a file is written, read, cut and seen under each of its names`, async (t) => {
+  test(`${name}: a file is written, read, truncated and visible under each of its names`, async (t) => {
     const { fileSystem, root } = await make(t);
     const file = await fileSystem.open(`${root}/a`, 'create');
     await file.write(Buffer.from('hello'), 0);

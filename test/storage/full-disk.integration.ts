@@ -9,7 +9,7 @@ import { eventually } from '../support/processes.ts';
 import { testClock } from '../support/storage-kit.ts';
 import { connectWhole, startWholeServer, visibleState, type WholeServer } from '../support/whole-server.ts';
 
-/** A restart frees the zeros that were written ahead of the log. That alone must not look like enough room. */
+/** A restart frees the WAL's preallocated zeros. That alone must not count as enough free space. */
 const RESERVE_BYTES = 2 * RUNWAY_BYTES;
 const ROOM_BYTES = 8 * 1_048_576;
 
@@ -70,7 +70,7 @@ test('server: on a full disk it refuses new data until there is room, but serves
   held.onRenewed(() => {
     renewals += 1;
   });
-  await eventually(() => renewals >= 2, 'renewals go on');
+  await eventually(() => renewals >= 2, 'renewals continue');
   await held.release();
   const next = await waiting;
   t.true(next.token > held.token);
@@ -81,7 +81,7 @@ test('server: on a full disk it refuses new data until there is room, but serves
     disk.capacityBytes -= freeBytes;
     await client.kv.delete(`key-${key}`);
   }
-  t.true(server.storage.counters.noSpace > 0, 'the ballast was needed');
+  t.true(server.storage.counters.noSpace > 0, 'the reserve was used');
 
   disk.capacityBytes += ROOM_BYTES;
   await eventually(() => server.storage.space === 'ok', 'the server notices that there is room');
@@ -93,16 +93,16 @@ test('server: on a full disk it refuses new data until there is room, but serves
   );
 });
 
-test('server: when its ballast is used up, accepted writes wait for room and none is lost', async (t) => {
+test('server: when its reserve is used up, accepted writes wait for space and none is lost', async (t) => {
   const setting = await start(t, 2);
   const { disk, server, client } = setting;
   for (let key = 0; key < 20; key++) await client.kv.put(`key-${key}`, 'x');
   await fill(setting);
-  // Any space that the ballast frees is taken at once.
+  // Any space that the reserve file releases is consumed immediately.
   disk.capacityBytes = 0;
-  // Fewer than a session's window, so that the next request finds a place.
+  // Fewer than a session's window, so that the next request can still be sent.
   const deletions = Array.from({ length: 20 }, (_, key) => client.kv.delete(`key-${key}`));
-  await eventually(() => server.storage.space === 'full', 'the ballast is gone');
+  await eventually(() => server.storage.space === 'full', 'the reserve is used up');
   t.regex(server.server.status().health, /^disk full/);
   await assertRefused(t, 'put', () => client.kv.put('colour', 'red'));
   disk.capacityBytes = 2 * ROOM_BYTES;
@@ -113,14 +113,14 @@ test('server: when its ballast is used up, accepted writes wait for room and non
   t.deepEqual(keys, { colour: 'red' });
 });
 
-test('server: does not log at every try that it has no room for its own files', async (t) => {
+test('server: does not log every retry when the disk has no space for its files', async (t) => {
   const disk = new FaultyFileSystem();
   // Identity and log fit; the files of the logs do not.
   disk.capacityBytes = 3 * 4_096;
   const network = new MemoryNetwork({ clock: testClock, seed: 5 });
   const server = await startWholeServer({ disk, network, seed: 5, reserveBytes: RESERVE_BYTES });
   t.teardown(() => server.die());
-  await eventually(() => server.storage.counters.noSpace > 6, 'it is tried again and again');
+  await eventually(() => server.storage.counters.noSpace > 6, 'the write is retried repeatedly');
   const said = server.logger.lines.filter(({ message }) => message.startsWith('disk space'));
   t.deepEqual(said.map(({ message }) => message).slice(-1), ['disk space is full']);
   t.true(said.length <= 3, `said ${said.length} times`);
@@ -153,7 +153,7 @@ test('server: restarts on a full disk with its records and locks', async (t) => 
 });
 
 for (const way of ['delete', 'trim'] as const) {
-  test(`server: on a disk that its logs have filled, a ${way} makes room, and appends go on`, async (t) => {
+  test(`server: on a disk that its logs have filled, a ${way} frees space, and appends resume`, async (t) => {
     const disk = new FaultyFileSystem();
     disk.capacityBytes = ROOM_BYTES;
     const network = new MemoryNetwork({ clock: testClock, seed: 6 });

@@ -7,10 +7,10 @@ import test, { type ExecutionContext } from 'ava';
 import { connect } from '#core/index.ts';
 import { bramble, eventually, startServer, type TestServer, temporaryFolder } from '../support/processes.ts';
 
-/** The ballast takes a sixteenth of the disk. The disk counts as low when less than that is free. */
+/** The reserve file takes a sixteenth of the disk. The disk counts as low when less than that is free. */
 const SIZE = '24m';
 
-/** A tmpfs of its own, gone when the test has ended. */
+/** A dedicated tmpfs, unmounted after the test. */
 function mountSmall(t: ExecutionContext): string {
   const folder = join(temporaryFolder(t), 'disk');
   mkdirSync(folder);
@@ -97,33 +97,33 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
     t.is(error.code, 5);
     t.is(error.reason, 'disk-full');
   }
-  t.is((await client.kv.get('colour'))?.value, 'red', 'reads go on');
+  t.is((await client.kv.get('colour'))?.value, 'red', 'reads continue');
   const status = await server.run(['status']);
   t.regex(status.stdout.toString() + status.stderr, /disk (nearly )?full/);
 
   await eventually(() => client.clock.now() > since + 3 * held.ttlMs, 'three leases pass');
-  t.true(held.held, 'renewals go on');
+  t.true(held.held, 'renewals continue');
   await held.release();
   const next = await waiting;
-  t.true(next.token > held.token, 'a release goes on, and passes the lock to the client that waited');
+  t.true(next.token > held.token, 'a release succeeds and hands the lock to the waiter');
   await next.release();
-  // Far more than what the server had written ahead: the ballast gives way.
+  // Far more than the WAL has preallocated, so the reserve file must shrink.
   const ballast = statSync(join(dataDir, 'reserve')).size;
   await Promise.all(keys.map((key) => client.kv.delete(key)));
-  t.true((await metric(server, 'no_space')) > 0, 'writes met the full disk');
-  t.true(statSync(join(dataDir, 'reserve')).size < ballast, 'and got room from the ballast');
+  t.true((await metric(server, 'no_space')) > 0, 'writes hit the full disk');
+  t.true(statSync(join(dataDir, 'reserve')).size < ballast, 'the reserve file has shrunk');
 
   makeRoom(folder);
   await eventually(async () => {
     const { code } = await server.run(['append', 'open', 'after']);
     return code === 0;
-  }, 'appends go on');
+  }, 'appends resume');
   const { records } = await client.read('open');
   const texts = records.map((record) => record.text);
   t.is(texts[0], 'before\n');
   t.is(texts.at(-1), 'after');
   t.false(texts.includes('during') || texts.includes('during\n'), 'nothing that was refused is there');
-  await eventually(() => statSync(join(dataDir, 'reserve')).size === ballast, 'the ballast is filled again');
+  await eventually(() => statSync(join(dataDir, 'reserve')).size === ballast, 'the reserve file is refilled');
   t.false(server.running.hasEnded);
 });
 
@@ -153,14 +153,14 @@ test('server: after a kill on a full disk it starts again with its records and l
   fill(folder);
   const full = await startServer(t, { dataDir, listen: first.address });
   makeRoom(folder);
-  await eventually(async () => (await full.run(['append', 'open', 'after'])).code === 0, 'appends go on');
+  await eventually(async () => (await full.run(['append', 'open', 'after'])).code === 0, 'appends resume');
   t.deepEqual(
     (await client.read('open')).records.map((record) => record.text),
     ['before\n', 'after'],
   );
 });
 
-test('server: does not start on a disk that is full from the beginning, and says why', async (t) => {
+test('server: does not start on a disk that is full from the beginning, and reports why', async (t) => {
   const folder = mountSmall(t);
   fill(folder);
   const args = ['server', '--insecure', '--listen', '127.0.0.1:0', '--data', join(folder, 'data')];
@@ -169,7 +169,7 @@ test('server: does not start on a disk that is full from the beginning, and says
   t.regex(stderr, /ENOSPC|no space/i);
 });
 
-test('bramble backup, restore: if the disk is too small, they say so, exit, and leave no files behind', async (t) => {
+test('bramble backup, restore: if the disk is too small, they report it, exit, and leave no files behind', async (t) => {
   t.timeout(300_000);
   const folder = mountSmall(t);
   const server = await startServer(t);

@@ -1,4 +1,4 @@
-// When the log starts its next batch on a slow disk. The tests move the clock by hand.
+// Tests when the WAL starts its next batch on a slow disk, with a manual clock.
 
 import test from 'ava';
 import { Gathering } from '#core/storage/wal/group-commit.ts';
@@ -9,7 +9,7 @@ function slowDisk() {
   return { clock, gathering: new Gathering(clock) };
 }
 
-test('Gathering: after a slow sync, a batch waits for the clients just answered, for at most a fifth of the sync time', (t) => {
+test('GroupCommit: after a slow sync, a batch waits for the clients just served, for at most a fifth of the sync time', (t) => {
   const { clock, gathering } = slowDisk();
   t.true(gathering.isComplete(1), 'nothing was written before');
   gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
@@ -22,7 +22,7 @@ test('Gathering: after a slow sync, a batch waits for the clients just answered,
   t.true(gathering.isComplete(39));
 });
 
-test('Gathering: a batch does not wait if there is only one client or the disk is fast', (t) => {
+test('GroupCommit: a batch does not wait if there is only one client or the disk is fast', (t) => {
   const { gathering } = slowDisk();
   gathering.synced({ written: 1, waiting: 0, syncMs: 15 });
   t.true(gathering.isComplete(1));
@@ -30,7 +30,7 @@ test('Gathering: a batch does not wait if there is only one client or the disk i
   t.true(gathering.isComplete(10));
 });
 
-test('Gathering: if the clients keep asking too late, fewer and fewer batches wait for them', (t) => {
+test('GroupCommit: if requests keep arriving too late, fewer and fewer batches wait for them', (t) => {
   const { clock, gathering } = slowDisk();
   let waited = 0;
   for (let batch = 0; batch < 200; batch++) {
@@ -43,7 +43,7 @@ test('Gathering: if the clients keep asking too late, fewer and fewer batches wa
   t.true(waited < 10, `${waited} of 200 batches waited`);
 });
 
-test('Gathering.wait: ends when its time is up, or as soon as look is called', async (t) => {
+test('GroupCommit.wait: resolves at its deadline, or as soon as notify is called', async (t) => {
   const { clock, gathering } = slowDisk();
   gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
   const inTime = gathering.wait();

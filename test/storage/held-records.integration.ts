@@ -17,7 +17,7 @@ const STEPS = 150;
 /** Every record that a log ever had, by log id. */
 type Records = ReadonlyMap<number, readonly Uint8Array[]>;
 
-/** Reads some records of one of these logs, and compares them and the place where they begin. */
+/** Reads some records of one of these logs, and verifies their contents and start position. */
 async function readSome(storage: Storage, logs: readonly LogInfo[], records: Records, prng: Prng) {
   const readable = logs.filter(({ start, count }) => start < count);
   if (readable.length === 0) return;

@@ -62,7 +62,7 @@ for (const version of VERSIONS) {
           name,
           (await client.read(name, { from: start })).records,
         ]);
-        // A restore renumbers the revisions and deletes the bound keys.
+        // A restore renumbers the revisions and deletes the ephemeral keys.
         const entries = await collect(client.kv.list());
         const keys = entries.filter(({ key }) => !bound.has(key)).map(({ key, value }) => [key, value]);
         return { keys, records: await Promise.all(records) };

@@ -8,7 +8,7 @@ test('server: a power cut inside a batch leaves exactly what was acknowledged', 
 });
 
 for (const part of [0, 0.5]) {
-  test(`client: requests in a batch of which ${part * 100} % was written are done once by the next server`, async (t) => {
+  test(`client: requests in a batch of which ${part * 100} % was written are executed once by the next server`, async (t) => {
     await goOnAfterPowerCut(t, { part, seed: 2 + part * 10 });
   });
 }

@@ -1,5 +1,4 @@
-// Cuts the power of a whole server while a batch is on its way to the disk, at every byte of it, and looks at what
-// clients find after the next start.
+// Cuts a server's power at every byte of an in-flight batch, and checks what clients read after the restart.
 
 import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -25,7 +24,7 @@ interface Stalled {
   readonly client: Client;
   /** The requests in the batch that never became durable. */
   readonly pending: Promise<unknown>[];
-  /** Where the last completed sync ended, and the log with the batch behind it. */
+  /** The end of the last completed sync, and the WAL including the batch after it. */
   readonly durableBytes: number;
   readonly log: Buffer;
 }
@@ -49,7 +48,7 @@ const WITH_BATCH = {
   ],
 };
 
-/** Makes the acknowledged state, then one batch of six commands that is written and whose sync never comes back. */
+/** Builds the acknowledged state, then writes one batch of six commands whose sync never returns. */
 async function stallInBatch(t: ExecutionContext, seed: number): Promise<Stalled> {
   const disk = new FaultyFileSystem();
   const network = new MemoryNetwork({ clock: testClock, seed });
@@ -75,7 +74,7 @@ async function stallInBatch(t: ExecutionContext, seed: number): Promise<Stalled>
   return { disk, network, client, pending, durableBytes, log: Buffer.from(recordsOf(disk.get(SEGMENT))) };
 }
 
-/** One more record is acknowledged; while its sync is held back the batch of `work` piles up behind it. */
+/** Acknowledges one more record, and delays its sync so that the writes of `work` queue up as one batch. */
 async function fillBatch(
   { disk, client, server }: { disk: FaultyFileSystem; client: Client; server: WholeServer },
   work: readonly (() => Promise<unknown>)[],
@@ -97,7 +96,7 @@ async function fillBatch(
   const index = server.server.status().members[0]?.commitIndex ?? 0;
   const pending: Promise<unknown>[] = [];
   for (const one of work) {
-    // One after the other, so that their order in the log is known.
+    // Send sequentially, so that their order in the WAL is known.
     const wanted = index + 1 + pending.length + 1;
     pending.push(one());
     const lastIndex = () => server.server.status().metrics.find(({ name }) => name === 'last_index')?.value;
@@ -131,8 +130,8 @@ async function stateOn(disk: FaultyFileSystem, seed: number): Promise<unknown> {
 }
 
 /**
- * First leaves the batch whole, and lets the clients that waited for it go on. Then cuts the batch at every `stride`th
- * byte, and at its last one.
+ * First leaves the batch intact and lets its clients continue. Then truncates the batch at every `stride`th byte, and
+ * at its last one.
  */
 export async function cutPowerAtBytes(
   t: ExecutionContext,
@@ -148,7 +147,7 @@ export async function cutPowerAtBytes(
   for (let cut = durableBytes; cut < log.length - 1; cut += stride) cuts.push(cut);
   let starts = 0;
   for (const cut of cuts) {
-    // A start mostly waits for timers, so the variants of one cut start side by side.
+    // Startup mostly waits for timers, so the variants of one cut start concurrently.
     const variants = remains(log, cut, prng).map(async (bytes, which) => {
       starts += 1;
       // Unsynced data in other files survives every second time.
@@ -160,11 +159,11 @@ export async function cutPowerAtBytes(
     await Promise.all(variants);
   }
   t.log(
-    `${log.length - durableBytes} bytes behind the last sync, ${starts} starts, each with exactly the acknowledged state`,
+    `${log.length - durableBytes} bytes after the last sync, ${starts} starts, each with exactly the acknowledged state`,
   );
 }
 
-/** The clients that waited for the torn batch go on with the next server as if nothing had happened. */
+/** The clients that waited for the torn batch must continue transparently with the restarted server. */
 async function goOn(
   t: ExecutionContext,
   stalled: Stalled,

@@ -1,4 +1,4 @@
-// The storage moves damaged files aside and starts as a new disk, even after a crash in the middle of the move.
+// The storage quarantines corrupt files and starts empty, even after a crash during the move.
 
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ test('openStorage: refuses a damaged directory, or with setsDamageAside moves th
   const storage = await openTest(directory, { setsDamageAside: true, logger, entropy: new Prng(2) });
   t.true(storage.recovered.fresh);
   t.deepEqual(storage.recovered.entries, []);
-  t.not(storage.recovered.storageId, id, 'nobody takes it for the disk that it was');
+  t.not(storage.recovered.storageId, id, 'the directory has a new storage id');
   t.is(logger.lines[0]?.fields.movedTo, join(directory, 'damaged-1'));
   await storage.close();
   t.deepEqual(await readdir(join(directory, 'damaged-1')), [
@@ -44,7 +44,7 @@ test('openStorage: refuses a damaged directory, or with setsDamageAside moves th
   ]);
 });
 
-test('openStorage: after a crash while damage is set aside, the directory still counts as damaged, not as empty or sound', async (t) => {
+test('openStorage: after a crash during the quarantine, the directory still counts as corrupt, not as empty or intact', async (t) => {
   const moved = ['identity', 'files', 'store', 'snapshots'];
   for (let count = 1; count <= moved.length; count++) {
     const { directory } = await damaged(t);
@@ -60,7 +60,7 @@ test('openStorage: after a crash while damage is set aside, the directory still 
   }
 });
 
-test('setAside: a disk that is damaged again and again is given up', async (t) => {
+test('quarantine: gives up on a disk that is corrupted repeatedly', async (t) => {
   const directory = await temporaryDirectory(t);
   const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});
   for (let count = 1; count <= 5; count++) t.is(await setAside(fileSystem), `damaged-${count}`);

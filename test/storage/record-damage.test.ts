@@ -11,7 +11,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 import { abandonedClock, LogBook, openTest, TestLogger, temporaryDirectory } from '../support/storage-kit.ts';
 import { DIRECTORY, dataFiles, makeLog, open, openAt, save, TINY } from './record-kit.ts';
 
-test('openStorage: a bit flipped in any file below the manifest is damage, named by file and offset', async (t) => {
+test('openStorage: a bit flipped in any file below the manifest is corruption, reported with file and offset', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma', 'delta']);
   for (const [path, bytes] of disk.contents()) {
     if (!/\/(store|snapshots)\/|\/identity$/.test(path)) continue;
@@ -36,7 +36,7 @@ test('openStorage: a bit flipped in any file below the manifest is damage, named
   }
 });
 
-test('openStorage: a record file that is missing or cut off is damage', async (t) => {
+test('openStorage: a record file that is missing or truncated is corruption', async (t) => {
   const { disk } = await makeLog(['alpha', 'b', 'gamma']);
   for (const name of ['1-1.data', '1-1.index']) {
     const path = `${DIRECTORY}/store/${name}`;
@@ -54,11 +54,11 @@ test('openStorage: a record file that is missing or cut off is damage', async (t
     const longer = disk.reboot();
     longer.put(path, Buffer.concat([whole, Buffer.from('rest of a write that no snapshot covers')]));
     await (await open(longer)).close();
-    t.deepEqual(longer.get(path), whole, 'what is beyond the manifest is cut off');
+    t.deepEqual(longer.get(path), whole, 'data beyond the manifest is truncated');
   }
 });
 
-test('openStorage: a damaged snapshot is not passed over for an older one', async (t) => {
+test('openStorage: does not fall back from a corrupt snapshot to an older one', async (t) => {
   const { disk, book } = await makeLog(['alpha']);
   const older = [...disk.contents()].find(([path]) => path.includes('/snapshots/'));
   const storage = await open(disk);
@@ -68,21 +68,21 @@ test('openStorage: a damaged snapshot is not passed over for an older one', asyn
   disk.put(older?.[0] ?? '', older?.[1] ?? Buffer.alloc(0));
   const both = disk.reboot();
   const opened = await open(both);
-  t.is(opened.recovered.snapshot?.index, 2, 'of two whole ones the newer counts');
+  t.is(opened.recovered.snapshot?.index, 2, 'the newer of two intact snapshots is used');
   t.is([...both.contents().keys()].filter((path) => path.includes('/snapshots/')).length, 1);
   disk.put(newer, disk.get(newer).subarray(0, 50));
   const error = await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError });
   t.is(error?.file, newer.slice(DIRECTORY.length + 1));
 });
 
-test('openStorage: data beyond the limit of the check at the start is scrubbed later, and reads of damaged records fail', async (t) => {
+test('openStorage: data beyond the startup verification limit is scrubbed later, and reads of damaged records fail', async (t) => {
   const record = (at: number) => String(at % 10).repeat(300_000);
   const { disk } = await makeLog(Array.from({ length: 10 }, (_, at) => record(at)));
   const path = `${DIRECTORY}/store/1-1.data`;
   const bytes = Buffer.from(disk.get(path));
   bytes[300_000 + 17] = 0;
   disk.put(path, bytes);
-  await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError }, 'compared at the start by default');
+  await t.throwsAsync(open(disk.reboot()), { instanceOf: DamageError }, 'verified at startup by default');
   const logger = new TestLogger();
   const storage = await openTest(DIRECTORY, { fileSystem: disk, logger, verifyBytesMax: 1_000_000 });
   const error = await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), {
@@ -90,7 +90,11 @@ test('openStorage: data beyond the limit of the check at the start is scrubbed l
   });
   t.is(error?.file, 'store/1-1.data');
   t.is(error?.offset, 300_000);
-  t.is((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).length, 1, 'others are whole');
+  t.is(
+    (await storage.readRecords(1, { from: 2, to: 3, bytesMax: 10 })).length,
+    1,
+    'other records are intact',
+  );
   while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
   await storage.close();
   // The start finds damage in the tail at once.
@@ -156,7 +160,7 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
   t.is(await readFile(`${directory}/files/.displaced-a-1`, 'utf8'), 'edited');
   t.is(await readFile(`${directory}/files/notes`, 'utf8'), 'mine');
   await t.throwsAsync(readFile(`${directory}/files/copy`), { code: 'ENOENT' });
-  t.true(logger.has('moved a file aside') && logger.has('no log'));
+  t.true(logger.has('renamed a foreign file') && logger.has('kept a foreign file in files/'));
   storage.applyFiles([book.create(3, 'c'), book.append(3, 'z')]);
   await save(storage, book, 2);
   t.is(await readFile(`${directory}/files/c`, 'utf8'), 'z');
@@ -178,7 +182,7 @@ test('openStorage: restores the hard links in a directory that was copied withou
   const storage = await openTest(copy, { logger });
   t.is((await stat(`${copy}/files/a`)).nlink, 2);
   t.deepEqual(await readdir(`${copy}/files`), ['a', 'b']);
-  t.false(logger.has('moved a file aside'));
+  t.false(logger.has('renamed a foreign file'));
   await storage.close();
 });
 
@@ -199,7 +203,7 @@ test('applyFiles: a file is not split at a damaged record, and the server contin
   t.deepEqual(failures, []);
 });
 
-test('openStorage: a segment that is missing, cut off or changed is damage', async (t) => {
+test('openStorage: a segment that is missing, truncated or modified is corruption', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openAt(disk, { keep: { ageMs: 1_000 } }, TINY);
   const book = new LogBook();
@@ -235,13 +239,13 @@ test("readRecords: detects that another program wrote into a log's file", async 
   await writeFile(`${directory}/files/a`, 'abcdef', { flag: 'r+' });
   await appendFile(`${directory}/files/a`, 'more');
   await (await openTest(directory)).close();
-  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'abcdef', 'what was added is cut off');
+  t.is(await readFile(`${directory}/files/a`, 'utf8'), 'abcdef', 'the added bytes are truncated');
 });
 
 test('readRecords: a record that ends before it begins is reported as damaged, not as trimmed', async (t) => {
   const { disk } = await makeLog(['one', 'two', 'three']);
   const storage = await open(disk);
-  // The end of the first record, behind the header's 64 bytes.
+  // The end of the first record, after the header's 64 bytes.
   disk.get(`${DIRECTORY}/store/1-1.index`).fill(1, 66, 67);
   const range = { from: 1, to: 2, bytesMax: 100 };
   const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
@@ -276,7 +280,7 @@ test('openStorage: if a log is trimmed to its end before its damaged index is ch
   await storage.close();
 });
 
-test('openStorage: damage that is found while the server runs is moved aside by the next start', async (t) => {
+test('openStorage: damage that is found while the server runs is quarantined by the next start', async (t) => {
   const directory = await temporaryDirectory(t);
   const logger = new TestLogger();
   const options = { logger, logsCheckedMax: 0, setsDamageAside: true };

@@ -60,7 +60,7 @@ class Run {
     this.#disk = this.#disk.powerCut({ names: 'synced', data: 'synced' });
     await this.#open();
     assert.deepEqual(this.#failures, []);
-    assert(!this.#logger.has('moved a file aside') && !this.#logger.has('does not match'));
+    assert(!this.#logger.has('renamed a foreign file') && !this.#logger.has('does not match'));
   }
 
   async #open(): Promise<void> {
@@ -152,7 +152,7 @@ class Run {
   }
 }
 
-/** A book of one log, so that its read begins at once. */
+/** A model with one log, so that its read starts immediately. */
 function bookOf([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogBook {
   const book = new LogBook();
   book.logs.set(id, log);

@@ -8,7 +8,7 @@ import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../suppo
 
 export const DIRECTORY = '/data';
 
-/** Makes a snapshot of the book at `index`, so that everything is in the files. */
+/** Makes a snapshot of the model at `index`, so that everything is in the files. */
 export async function save(storage: Storage, book: LogBook, index: number): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(index)] }));
@@ -50,7 +50,7 @@ export function dataFiles(disk: FaultyFileSystem): Record<string, number> {
   return Object.fromEntries(files.map(([path, { length }]) => [path.replace(/.*\//, ''), length]));
 }
 
-/** Throws unless the storage returns exactly the records that the book's logs keep. */
+/** Throws unless the storage returns exactly the records that the model retains. */
 export async function assertRecords(storage: Storage, book: LogBook): Promise<void> {
   for (const [id, { info, records }] of book.logs) {
     const range = { from: info.start, to: info.count, bytesMax: Number.MAX_SAFE_INTEGER };

@@ -99,7 +99,7 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   const third = await openTest(DIRECTORY, { fileSystem: disk });
   third.applyFiles(later, 2);
   await third.filesWritten();
-  t.is(counts.written, 0, 'the files hold already what is applied again');
+  t.is(counts.written, 0, 'the files already hold the replayed records');
   third.applyFiles([book.append(7, 'new')], 3);
   t.deepEqual((await third.readRecords(7, { from: 1, to: 9, bytesMax: 99 })).map(utf8Text), [
     ...['kept', 'late', 'new'],

@@ -26,7 +26,7 @@ async function withLog(cluster: Parameters<typeof openAt>[1]) {
   const storage = await openAt(disk, cluster, { clock, reserveBytes: RESERVE_BYTES_MIN });
   storage.applyFiles([book.create(1, 'a'), ...appends(book, 100)]);
   await save(storage, book, 1);
-  /** Lets the storage look at the free space, and act on it. */
+  /** Lets the storage sample the free space and react to it. */
   const pass = async (): Promise<void> => {
     for (let checks = 0; checks < 3; checks++) {
       void storage.space;
@@ -94,7 +94,7 @@ test('a replay of the write-ahead log does not write the records that it trims',
   await storage.close();
 });
 
-test('below cluster version 5 a trim only moves the start; after the raise the file is the first segment', async (t) => {
+test('below cluster version 5 a trim only moves the start; after the upgrade the file is the first segment', async (t) => {
   const cluster = { version: 4, keep: { bytes: 1_000_000 } };
   const { disk, book, storage, pass } = await withLog(cluster);
   t.is(await writtenBy(storage, [book.trim(1, 50)]), 0);
@@ -109,7 +109,7 @@ test('below cluster version 5 a trim only moves the start; after the raise the f
   await storage.close();
 });
 
-test('the raise frees what was trimmed before it, without a further write', async (t) => {
+test('the upgrade to cluster version 5 frees earlier trims without a further write', async (t) => {
   const cluster = { version: 4 };
   const { disk, book, storage, pass } = await withLog(cluster);
   await writtenBy(storage, [book.trim(1, 90)]);
@@ -151,7 +151,7 @@ for (const [version, before] of [
   });
 }
 
-test('below cluster version 5 a remainder that cannot fit is not copied, and the ballast stays whole', async (t) => {
+test('below cluster version 5 a remainder that cannot fit is not copied, and the reserve file is untouched', async (t) => {
   const { disk, book, storage, pass, fill } = await withLog({ version: 4 });
   await fill();
   t.is(await writtenBy(storage, [book.trim(1, 50)]), 0);
@@ -174,7 +174,7 @@ test('a write that waits for space does not hold up the deletion that frees it',
   await storage.close();
 });
 
-test('records that are held for a reader are given up when the disk runs short', async (t) => {
+test('records that are held for a reader are released when disk space runs low', async (t) => {
   const { disk, book, storage, fill } = await withLog({});
   const release = storage.holdRecords();
   storage.applyFiles([book.delete(1)]);

@@ -27,7 +27,7 @@ test('readRecords: reads any range of 10,000 small records', async (t) => {
   const read = async (from: number, to: number, bytesMax = 1_000_000) =>
     (await storage.readRecords(1, { from, to, bytesMax })).map(utf8Text);
   // This read happens while the records are still being written to the file.
-  // Compared as one text each, since comparing long lists takes ava seconds.
+  // Compared as one string each, since comparing long lists takes ava seconds.
   const whole = texts.join('|');
   t.true((await read(0, 10_000)).join('|') === whole);
   await save(storage, book, 1);
@@ -54,7 +54,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   for (const round of ['from memory', 'from the disk']) {
     const read = async (from: number, bytesMax: number) =>
       (await storage.readRecords(1, { from, to: 5, bytesMax })).length;
-    t.is(await read(0, 1), 1, `${round}: larger than asked for, but the first`);
+    t.is(await read(0, 1), 1, `${round}: the first record is returned even above the limit`);
     t.is(await read(0, 1_048_576), 1, round);
     t.is(await read(0, 1_048_577), 2, round);
     t.is(await read(0, 2_097_151), 2, round);
@@ -98,11 +98,11 @@ test('readRecords: a trimmed log keeps its record numbers, and below cluster ver
   t.is(
     await readFile(`${directory}/files/a`, 'utf8'),
     `${before}next`,
-    'what no snapshot covers is applied again',
+    'entries after the snapshot are replayed',
   );
 });
 
-test('readRecords: a read that is under way survives the trim, the deletion and the snapshot that follow', async (t) => {
+test('readRecords: an in-flight read survives the trim, the deletion and the snapshot that follow', async (t) => {
   const { disk, book } = await makeLog(['one', 'two', 'three']);
   const storage = await open(disk);
   const range = { from: 0, to: 3, bytesMax: 100 };
@@ -120,7 +120,7 @@ test('readRecords: a read that is under way survives the trim, the deletion and 
   );
 });
 
-test('close: a snapshot that is still syncing the files of many logs is given up, and nothing is lost', async (t) => {
+test('close: a snapshot that is still syncing the files of many logs is aborted, and nothing is lost', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
   const watch = new DurableWatch(storage);
@@ -148,7 +148,7 @@ for (const [what, at] of [
   ['whose state is being written', { folder: '/snapshots/', index: 1 }],
   ['from another server whose records are being synced', { folder: '/store/', index: 9 }],
 ] as const) {
-  test(`close: a snapshot ${what} is given up, and nothing is lost`, async (t) => {
+  test(`close: a snapshot ${what} is aborted, and nothing is lost`, async (t) => {
     const fileSystem = new FaultyFileSystem();
     const storage = await openTest(DIRECTORY, { fileSystem });
     storage.onFatal((error) => t.fail(error.message));
@@ -183,7 +183,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
   };
   storage.applyFiles(effects);
   await storage.close();
-  t.true(logger.has('left behind the log'));
+  t.true(logger.has('lag behind the WAL'));
   const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot() });
   t.true(again.recovered.sealed);
   again.applyFiles(effects);
@@ -301,7 +301,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
   }
 }
 
-test('onFatal: is called even if the disk stops answering after its first error', async (t) => {
+test('onFatal: is called even if the disk hangs after its first error', async (t) => {
   const { disk, book } = await makeLog(['alpha']);
   const storage = await openTest(DIRECTORY, { fileSystem: disk });
   const fatal = new Promise<Error>((resolve) => storage.onFatal(resolve));

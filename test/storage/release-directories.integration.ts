@@ -84,7 +84,7 @@ for (const [title, first, second, third] of [
   });
 }
 
-test('f2b6ee89 refuses a directory with segments, and does not set it aside as damaged', async (t) => {
+test('f2b6ee89 refuses a directory with segments, and does not quarantine it', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory, TINY);
   storage.setRetentionSource({ version: () => 5, keep: () => ({ bytes: 100 }) });

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '../support/storage-kit.ts';
 const SIZE = 16_384;
 
 test.serial(
-  'writeDurably: records over zeros, other writes between them, and a file that was opened anew',
+  'writeDurably: records over zeros, other writes between them, and a file that was reopened',
   async (t) => {
     const path = `${await temporaryDirectory(t)}/log`;
     const prng = new Prng(7);
@@ -49,7 +49,7 @@ test.serial(
     const record = new Uint8Array(200).fill(7);
     const written = () => Number(/^write_bytes: (\d+)/m.exec(readFileSync('/proc/self/io', 'latin1'))?.[1]);
     if (writer === null || !(await writer.write(record, { position: 0, zerosUntil: SIZE }, read))) {
-      t.log('this file system or its disk takes no single sectors');
+      t.log('this file system or its disk does not support single-sector writes');
     } else {
       t.false(await writer.write(record, { position: 200, zerosUntil: 511 }, read));
       const before = written();
@@ -66,9 +66,9 @@ test.serial(
   },
 );
 
-// Other systems do not tell how much address space a process has.
+// Other systems do not report how much address space a process has.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
-onLinux('SectorWriter: a log that begins one segment after the other keeps its address space', async (t) => {
+onLinux('SectorWriter: creating many WAL segments does not leak address space', async (t) => {
   const path = `${await temporaryDirectory(t)}/log`;
   await (await open(path, 'w+')).close();
   const gigabytes = () =>

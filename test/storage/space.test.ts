@@ -1,4 +1,4 @@
-// A disk that runs full, and one that fails.
+// Tests a disk that fills up, and one that fails.
 
 import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
@@ -37,7 +37,7 @@ async function leaveFree(fileSystem: FaultyFileSystem, bytes: number): Promise<v
   fileSystem.capacityBytes = 2 ** 40 - freeBytes + bytes;
 }
 
-test('Space: on a full disk the storage frees ballast, so that small writes continue', async (t) => {
+test('Space: on a full disk the storage shrinks the reserve file, so that small writes continue', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const logger = new TestLogger();
   const storage = await open(fileSystem, logger);
@@ -50,7 +50,7 @@ test('Space: on a full disk the storage frees ballast, so that small writes cont
   t.true(fileSystem.get(`${DIRECTORY}/reserve`).length < RESERVE);
   t.is(storage.space, 'low');
   await leaveFree(fileSystem, 4 * RESERVE);
-  await until('the ballast is whole again', () => storage.space === 'ok');
+  await until('the reserve file is refilled', () => storage.space === 'ok');
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE);
   t.true(logger.has('disk space is low') && logger.has('disk space is ok'));
   const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
@@ -58,7 +58,7 @@ test('Space: on a full disk the storage frees ballast, so that small writes cont
   await storage.close();
 });
 
-test('Space: when the ballast is used up too, writes wait, lose nothing, and go on by themselves', async (t) => {
+test('Space: when the reserve is used up too, writes wait, lose nothing, and resume automatically', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -79,7 +79,7 @@ test('Space: when the ballast is used up too, writes wait, lose nothing, and go 
   await leaveFree(fileSystem, 10 * RESERVE);
   await watch.reach(Math.max(big, small));
   t.is(storage.unpersistedBytes, 0);
-  await until('the ballast is whole again', () => storage.space === 'ok');
+  await until('the reserve file is refilled', () => storage.space === 'ok');
   await storage.close();
   const again = await open(fileSystem.reboot());
   t.deepEqual(
@@ -89,9 +89,9 @@ test('Space: when the ballast is used up too, writes wait, lose nothing, and go 
   await again.close();
 });
 
-// A small batch is written over zeros, so it is the writing of the zeros that meets the full disk.
+// A small batch overwrites preallocated zeros, so it is the preallocation that fails on the full disk.
 for (const [what, sizeBytes] of Object.entries({ small: 10, large: RUNWAY_BYTES })) {
-  test(`Space: a ${what} batch that meets a full disk at any byte is later written whole, with no stray bytes after it`, async (t) => {
+  test(`Space: a ${what} batch that hits a full disk at any byte is later written whole, with no stray bytes after it`, async (t) => {
     const written = entry(2, 'y'.repeat(sizeBytes));
     for (let room = 0; room < RUNWAY_BYTES; room += 8_192) {
       const fileSystem = new FaultyFileSystem();
@@ -108,7 +108,7 @@ for (const [what, sizeBytes] of Object.entries({ small: 10, large: RUNWAY_BYTES 
   });
 }
 
-test('openStorage: starts on a disk without a free byte, and writes small entries from the ballast', async (t) => {
+test('openStorage: starts on a disk without a free byte, and writes small entries using the reserve', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const first = await open(fileSystem);
   const watch = new DurableWatch(first);
@@ -124,12 +124,12 @@ test('openStorage: starts on a disk without a free byte, and writes small entrie
   same(t, storage.recovered.entries, [entry(1, 'z'.repeat(5_000))]);
   const again = new DurableWatch(storage);
   await again.reach(storage.write({ entries: [entry(2, 'release'.repeat(1_000))] }));
-  await until('the server hears of it', () => storage.space === 'low');
+  await until('space is reported as low', () => storage.space === 'low');
   await storage.close();
   await first.close();
 });
 
-test('openStorage: a fresh directory on a small file system gets as much ballast as fits', async (t) => {
+test('openStorage: a fresh directory on a small file system gets a reserve file that fits', async (t) => {
   const fileSystem = new FaultyFileSystem();
   fileSystem.capacityBytes = 100_000;
   const storage = await open(fileSystem);
@@ -152,10 +152,10 @@ test('saveSnapshot: gives up when the disk has no room, and loses nothing', asyn
   const large = { ...book.snapshot(2), machine: new Uint8Array(2 * RESERVE) };
   t.false(await storage.saveSnapshot(large));
   t.is(storage.counters.snapshots, 1);
-  t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE, 'the ballast is for what must be written');
+  t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE, 'the reserve is kept for essential writes');
   t.false(
     [...fileSystem.contents().keys()].some((path) => path.endsWith('.new')),
-    'no half snapshot holds room',
+    'no partial snapshot occupies space',
   );
   const cut = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot(), clock: abandonedClock });
   t.is(cut.recovered.snapshot?.index, 1);
@@ -258,7 +258,7 @@ for (const what of ['state', 'records']) {
   });
 }
 
-test('saveSnapshot: a directory that cannot be synced for want of space is fatal, since the new name is there', async (t) => {
+test('saveSnapshot: a directory that cannot be synced for lack of space is fatal, because the file is already renamed', async (t) => {
   for (const folder of ['wal', 'snapshots']) {
     const fileSystem = new FaultyFileSystem();
     const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: 0 });

@@ -164,7 +164,7 @@ test('stage: a new log takes over the name of an older log, and files/ keeps no 
   );
 });
 
-test('stage: a name leads to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
+test('stage: a link points to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
   const book = new LogBook();

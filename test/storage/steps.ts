@@ -1,4 +1,4 @@
-// A scripted life of a few logs, which a storage can resume after a crash at any point.
+// A scripted workload on a few logs, which a storage can resume after a crash at any point.
 
 import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { LogEntry } from '#core/raft/types.ts';
@@ -6,7 +6,7 @@ import type { FileEffect } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { DurableWatch, entry, LogBook } from '../support/storage-kit.ts';
 
-/** A tiny state machine: each entry is a step by name, and the book is what the steps so far have made. */
+/** A tiny state machine: each entry names a step, and the model holds the result of the steps so far. */
 export type Step =
   | { readonly type: 'create'; readonly id: number; readonly name: string }
   | { readonly type: 'append'; readonly id: number; readonly text: string }
@@ -24,7 +24,7 @@ export function toEffect(book: LogBook, step: Step): FileEffect {
   return book.delete(step.id);
 }
 
-/** The book after the first `count` steps. */
+/** The model after the first `count` steps. */
 export function bookAfter(steps: readonly Step[], count: number): LogBook {
   const book = new LogBook();
   for (const step of steps.slice(0, count)) toEffect(book, step);
@@ -53,7 +53,7 @@ export async function run(
     await storage.filesWritten();
     if (!snapshotsAfter.includes(at + 1)) continue;
     const saved = storage.saveSnapshot({ ...book.snapshot(at + 1), machine: utf8(String(at + 1)) });
-    // The next steps go on while the snapshot is under way.
+    // The next steps continue while the snapshot is in flight.
     const next = steps[at + 1];
     if (next !== undefined) {
       await watch.reach(storage.write({ entries: [toEntry(at + 2, next)] }));

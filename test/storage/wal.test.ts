@@ -18,7 +18,7 @@ function open(fileSystem: FaultyFileSystem, segmentBytes = 1_000_000): Promise<S
   return openTest(DIRECTORY, { clock: abandonedClock, fileSystem, segmentBytes });
 }
 
-/** Writes each list of entries as one batch, and stops dead without closing. */
+/** Writes each list of entries as one batch, then simulates a crash by not closing. */
 async function writeBatches(
   batches: readonly (readonly LogEntry[])[],
   options: { readonly segmentBytes?: number; readonly close?: boolean } = {},
@@ -29,7 +29,7 @@ async function writeBatches(
   for (const batch of batches) await watch.reach(storage.write({ entries: batch }));
   if (options.close === true) await storage.close();
   const disk = fileSystem.reboot();
-  // Without the zeros written ahead, so that a test knows each byte.
+  // Strip the preallocated zeros, so that a test knows each byte.
   disk.put(FIRST, recordsOf(disk.get(FIRST)));
   return disk;
 }
@@ -76,7 +76,7 @@ async function assertDamage(
 const BATCHES = [entries(1, 3), entries(3, 4), [entry(4, 'x'.repeat(60)), entry(5)], [entry(6), entry(7)]];
 const ACKNOWLEDGED = BATCHES.slice(0, -1).flat();
 
-test('recoverLog: the log cut at every byte of its last batch gives exactly the acknowledged entries', async (t) => {
+test('recoverLog: a WAL truncated at every byte of its last batch gives exactly the acknowledged entries', async (t) => {
   const disk = await writeBatches(BATCHES);
   const whole = disk.get(FIRST);
   const offsets = recordOffsets(whole);
@@ -114,7 +114,7 @@ async function goesOn(t: ExecutionContext, disk: FaultyFileSystem, storage: Stor
   t.deepEqual(again.recovered.entries, [...ACKNOWLEDGED, entry(6, 'after', 2)]);
 }
 
-test('recoverLog: a bit flipped anywhere below the last batch is damage, named by segment and offset', async (t) => {
+test('recoverLog: a bit flipped anywhere below the last batch is corruption, reported with segment and offset', async (t) => {
   const disk = await writeBatches(BATCHES);
   const whole = disk.get(FIRST);
   const offsets = recordOffsets(whole);
@@ -150,10 +150,10 @@ test('openStorage: rewrites the last batch after a crash, because its first writ
   t.is(bytes, lastBytes);
   t.deepEqual(storage.recovered.entries, BATCHES.flat());
   await storage.close();
-  t.is((await written(crashed.reboot())).bytes, 0, 'after a clean stop all of it is proved');
+  t.is((await written(crashed.reboot())).bytes, 0, 'after a clean shutdown nothing is rewritten');
 });
 
-test('recoverLog: a final batch with a flipped bit looks like a torn one, and is cut off', async (t) => {
+test('recoverLog: a final batch with a flipped bit looks like a torn one, and is truncated', async (t) => {
   const disk = await writeBatches(BATCHES);
   const whole = disk.get(FIRST);
   const last = recordOffsets(whole).at(-2) as number;
@@ -164,7 +164,7 @@ test('recoverLog: a final batch with a flipped bit looks like a torn one, and is
   }
 });
 
-test('recoverLog: after a clean stop, a flipped bit in the final batch is damage', async (t) => {
+test('recoverLog: after a clean shutdown, a flipped bit in the final batch is corruption', async (t) => {
   const disk = await writeBatches(BATCHES, { close: true });
   const whole = disk.get(FIRST);
   const offsets = recordOffsets(whole);
@@ -178,7 +178,7 @@ test('recoverLog: after a clean stop, a flipped bit in the final batch is damage
   t.false(storage.recovered.sealed);
 });
 
-test('recoverLog: a write after a clean stop lifts the seal, so a torn last batch is cut off again', async (t) => {
+test('recoverLog: a write after a clean shutdown unseals the WAL, so a torn last batch is truncated again', async (t) => {
   const disk = await writeBatches(BATCHES.slice(0, -1), { close: true });
   const storage = await open(disk);
   t.true(storage.recovered.sealed);
@@ -200,7 +200,7 @@ test('Wal: a stop without a write in between writes no second seal', async (t) =
   t.is(disk.get(FIRST).toString('hex'), before);
 });
 
-test('recoverLog: in an older segment, a flipped bit or a cut is damage even in the last batch', async (t) => {
+test('recoverLog: in an older segment, a flipped bit or a truncation is corruption even in the last batch', async (t) => {
   const disk = await writeBatches(BATCHES, { segmentBytes: 300 });
   const whole = disk.get(FIRST);
   t.deepEqual((await open(disk.reboot())).recovered.entries, BATCHES.flat());
@@ -224,7 +224,7 @@ test('recoverLog: in an older segment, a flipped bit or a cut is damage even in 
   await assertDamage(t, longer, { file: FIRST, offset: whole.length, about: 'longer than it was' });
 });
 
-test('recoverLog: a segment that is missing or under another name is damage', async (t) => {
+test('recoverLog: a segment that is missing or misnamed is corruption', async (t) => {
   const disk = await writeBatches(
     [...BATCHES, ...Array.from({ length: 8 }, (_, at) => [entry(8 + at, 'y'.repeat(90))])],
     {
@@ -241,7 +241,7 @@ test('recoverLog: a segment that is missing or under another name is damage', as
   await assertDamage(t, swapped, { file: SECOND, offset: 0, about: "another's bytes" });
 });
 
-test('recoverLog: a missing segment after the snapshot is damage, even if older segments exist', async (t) => {
+test('recoverLog: a missing segment after the snapshot is corruption, even if older segments exist', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
@@ -297,7 +297,7 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
   t.is(raw.recovered.cutBytes, data.length);
 });
 
-test('Wal: small batches are written over zeros, so that the file grows once for many; nothing is left behind a seal or a full segment', async (t) => {
+test('Wal: small batches overwrite preallocated zeros, which never remain after a seal or in a full segment', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem, 3 * RUNWAY_BYTES);
   const watch = new DurableWatch(storage);
@@ -310,10 +310,10 @@ test('Wal: small batches are written over zeros, so that the file grows once for
   t.is(sizes.size, 1, [...sizes].join(' '));
   const grown = fileSystem.get(FIRST).length;
   await watch.reach(storage.write({ entries: [entry(++index, 'y'.repeat(RUNWAY_BYTES))] }));
-  t.true(fileSystem.get(FIRST).length < grown + RUNWAY_BYTES, 'a large one takes no zeros along');
+  t.true(fileSystem.get(FIRST).length < grown + RUNWAY_BYTES, 'a large batch preallocates nothing');
   const beforeCrash = await open(fileSystem.reboot(), 3 * RUNWAY_BYTES);
   t.is(beforeCrash.recovered.entries.length, index);
-  t.is(beforeCrash.recovered.cutBytes, 0, 'zeros are no torn batch');
+  t.is(beforeCrash.recovered.cutBytes, 0, 'zeros are not a torn batch');
   while (!fileSystem.contents().has(SECOND)) {
     await watch.reach(storage.write({ entries: [entry(++index, 'z'.repeat(2_000))] }));
   }

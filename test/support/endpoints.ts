@@ -24,7 +24,7 @@ export interface Party {
   readonly address: Address;
   readonly endpoint: Endpoint;
   readonly received: Received[];
-  /** What was received, as text. */
+  /** The received messages, as strings. */
   texts(): (string | null)[];
 }
 

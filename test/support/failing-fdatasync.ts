@@ -1,13 +1,12 @@
-// Loaded into a real server before its own code (NODE_OPTIONS=--import=…): from when the file named by
-// TEST_FAIL_FDATASYNC exists, every fdatasync fails as on a dying card, and so does every write, which may be one with
-// O_DSYNC.
+// Preloaded into a real server (NODE_OPTIONS=--import=…). Once the file named by TEST_FAIL_FDATASYNC exists, every
+// fdatasync fails as on a dying SD card, and so does every write, since it may use O_DSYNC.
 
 import fs from 'node:fs';
 
 const marker = process.env.TEST_FAIL_FDATASYNC as string;
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
-/** Wraps a function so that it fails once the card has died. The function's last argument is its callback. */
+/** Wraps a function so that it fails once the disk has failed. The function's last argument is its callback. */
 function dying<Arguments extends unknown[]>(name: string, real: (...given: Arguments) => void) {
   return (...given: Arguments): void => {
     if (!fs.existsSync(marker)) return real(...given);

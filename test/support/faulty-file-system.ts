@@ -10,7 +10,7 @@ interface Node {
   readonly number: number;
   type: 'file' | 'directory' | 'other';
   bytes: Buffer;
-  /** What is on the disk for certain. */
+  /** The durable contents. */
   durable: Buffer;
   target: string;
 }
@@ -101,7 +101,7 @@ export class FaultyFileSystem implements FileSystem {
     return after;
   }
 
-  /** The same disk as a new process sees it after the previous one has ended. */
+  /** The same disk as a new process sees it after the previous one has exited. */
   reboot(): FaultyFileSystem {
     return this.powerCut({ names: 'all', data: 'all' });
   }

@@ -20,7 +20,7 @@ import { mutated, request } from './arbitrary.ts';
 import { encodeAckFrame, encodeFragmentFrame, encodeMessageFrame } from './frames.ts';
 import { eventually, type TestServer } from './processes.ts';
 
-/** What a sender knows after its hello, if it has the key or the server needs none. */
+/** A sender's state after the handshake, if it has the key or the server needs none. */
 interface Knowledge {
   readonly keyClass: KeyClass;
   readonly classKey: Uint8Array | null;
@@ -29,7 +29,7 @@ interface Knowledge {
   readonly clusterId: Uint8Array;
 }
 
-/** A client's endpoint whose datagrams are all kept. */
+/** A client endpoint that records all its datagrams. */
 class Tap implements DatagramSocket {
   readonly sent: Uint8Array[] = [];
   readonly received: Uint8Array[] = [];
@@ -143,7 +143,7 @@ class Sender {
   }
 }
 
-/** Forged boots in use at a time; each is followed by a new one after a while. */
+/** The number of forged boots in use at a time. Each is replaced after a while. */
 const SENDERS = 16;
 const DATAGRAMS_PER_SENDER = 2_000;
 
@@ -203,7 +203,7 @@ export class Hostile {
     }
   }
 
-  /** A datagram that begins like a valid one and goes on with random bytes. */
+  /** A datagram that begins like a valid one and continues with random bytes. */
   #nearlyHeaded(): Uint8Array {
     const prng = this.#prng;
     const bytes = prng.bytes(prng.between(4, 100));
@@ -232,7 +232,7 @@ export class Hostile {
     return encodeRequest({ ...made, session: 2 ** 40 + this.#prng.u32() });
   }
 
-  /** The first fragments of large messages whose rest never comes. */
+  /** The first fragments of large messages that are never completed. */
   #neverComplete(): Uint8Array {
     const prng = this.#prng;
     const count = prng.between(2, 900);
@@ -269,7 +269,7 @@ export class Hose {
   private constructor(socket: UdpSocket, to: string) {
     this.#socket = socket;
     this.#to = to;
-    // What the server answers to a forger is of no interest.
+    // Ignore the server's responses.
     socket.onDatagram(() => {});
   }
 
@@ -277,7 +277,7 @@ export class Hose {
     return new Hose(await openUdpSocket({ host: '127.0.0.1', port: 0 }), to);
   }
 
-  /** `received` tells how many datagrams the server has taken so far. */
+  /** `received` returns how many datagrams the server has received so far. */
   async pour(hostile: Hostile, count: number, received: () => Promise<number>): Promise<void> {
     const start = await received();
     for (let sent = 0; sent < count; ) {
@@ -286,7 +286,7 @@ export class Hose {
       for (let one = 0; one < batch; one++) this.#socket.send(hostile.next().slice(), this.#to);
       sent += batch;
       this.sent += batch;
-      // The kernel drops what a full buffer does not take, and that would be no test of the server.
+      // The kernel drops datagrams when the buffer is full, and those would not test the server.
       const wanted = start + sent;
       await eventually(async () => (await received()) >= wanted, `the server takes ${wanted} datagrams`);
     }

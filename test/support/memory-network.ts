@@ -1,12 +1,12 @@
-// Datagram sockets that are joined by a bad network in memory: it loses, doubles, delays (and so reorders) and corrupts
-// by a seed. What is delivered is a copy, as from a real socket.
+// Datagram sockets on an unreliable in-memory network with seeded loss, duplication, delay (and hence reordering) and
+// corruption. Like a real socket, it delivers copies.
 
 import type { Clock } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Address, DatagramSocket } from '#core/transport/interface.ts';
 
 export interface Conditions {
-  /** Probabilities, each way. */
+  /** Probabilities, per direction. */
   loss: number;
   duplicate: number;
   corrupt: number;
@@ -37,7 +37,7 @@ export class MemoryNetwork {
   readonly #clock: Clock;
   readonly #prng: Prng;
   readonly #sockets = new Map<Address, MemorySocket>();
-  /** When the line to an address is free again. */
+  /** When the link to an address is free again. */
   readonly #freeAt = new Map<Address, number>();
 
   constructor(options: { clock: Clock; seed: number } & Partial<Conditions>) {

@@ -25,7 +25,7 @@ interface MemoryLog {
   readonly name: string;
   start: number;
   readonly records: Uint8Array[];
-  /** Before each record, and behind the last: all bytes so far, and the chain value. */
+  /** The cumulative size and the chain value before each record, and after the last. */
   readonly places: { readonly bytes: number; readonly chain: number }[];
   begun: boolean;
   staged: number;
@@ -45,7 +45,7 @@ function addRecord(log: MemoryLog, data: Uint8Array): void {
   log.places.push({ bytes: bytes + data.length, chain: crc32c(data, chain) });
 }
 
-/** What survives the storage: a test keeps it and opens it again. */
+/** The durable state, which a test can keep and reopen. */
 export class MemoryDisk {
   readonly storageId = hex(new Prng(1).bytes(16));
   fresh = true;
@@ -76,7 +76,7 @@ export class MemoryStorage implements Storage {
   readonly #disk: MemoryDisk;
   readonly #logs: Map<number, MemoryLog>;
   readonly #held = new Map<number, MemoryLog>();
-  /** Where logs began that were trimmed since, by id. */
+  /** The earlier start offsets of logs that were trimmed since, by id. */
   readonly #heldStarts = new Map<number, number>();
   #holders = 0;
   #queue: { change: Parameters<Storage['write']>[0]; durable: Durable; bytes: number }[] = [];
@@ -225,7 +225,7 @@ export class MemoryStorage implements Storage {
     range: { readonly from: number; readonly to: number; readonly bytesMax: number },
   ): Promise<Uint8Array[]> {
     const log = this.#logs.get(id) ?? this.#held.get(id);
-    if (log === undefined) throw new RangeError(`Cannot read log ${id}: there is none of that id`);
+    if (log === undefined) throw new RangeError(`Cannot read log ${id}: no log has this id`);
     if (range.from < (this.#heldStarts.get(id) ?? log.start)) {
       throw new RangeError(`Cannot read log ${id} from ${range.from}: its first record is ${log.start}`);
     }
@@ -255,7 +255,7 @@ export class MemoryStorage implements Storage {
 
   async recordsBefore(id: number, ordinal: number): Promise<{ bytes: number; chain: number }> {
     const place = (this.#logs.get(id) ?? this.#held.get(id))?.places[ordinal];
-    if (place === undefined) throw new RangeError(`Cannot look before record ${ordinal} of log ${id}`);
+    if (place === undefined) throw new RangeError(`Cannot seek to record ${ordinal} of log ${id}`);
     return place;
   }
 
@@ -285,7 +285,7 @@ export class MemoryStorage implements Storage {
   async saveSnapshot(snapshot: NewSnapshot): Promise<boolean> {
     const logs = copyLogs(this.#logs);
     const base = this.#disk.snapshot?.index ?? 0;
-    assert(snapshot.index >= base, `a snapshot at ${snapshot.index} behind the present one`);
+    assert(snapshot.index >= base, `snapshot ${snapshot.index} is older than the current one`);
     this.#flush();
     const at = snapshot.index - base - 1;
     const term = at < 0 ? this.#disk.snapshot?.term : this.#disk.entries[at]?.term;

@@ -1,6 +1,6 @@
-// What a server of an earlier program left on its disk, kept in test/fixtures: a directory as after kill -9, a backup
-// of the same moment, and the state after every entry of the log. `node test/support/old-data.ts FILE` makes one with
-// the program of this checkout; each cluster version needs one, made before the next is written.
+// Fixtures of earlier releases' data, in test/fixtures: a data directory as after kill -9, a backup of the same moment,
+// and the state after every log entry. `node test/support/old-data.ts FILE` generates one from this checkout. Each
+// cluster version needs one, generated before work on the next version starts.
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -33,7 +33,7 @@ const SCRIPTED_ENTRIES = 15;
 export interface OldData {
   /** Base64 by path: those of the server under `data/`, and `backup`. */
   readonly files: Readonly<Record<string, string>>;
-  /** The checksum of the encoded state after each entry of the log, from the first behind the snapshot on. */
+  /** The checksum of the encoded state after each log entry that follows the snapshot. */
   readonly states: readonly number[];
 }
 

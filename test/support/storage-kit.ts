@@ -1,4 +1,4 @@
-// What storage tests share: a clock and logger that are real enough, temporary directories, and entries to write.
+// Shared helpers for storage tests: a clock, a logger, temporary directories, and entries to write.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ export const testClock: Clock = {
   soon: (callback) => void setImmediate(callback),
 };
 
-/** For storages that are left behind as if their process had died: their timers keep nothing alive. */
+/** For storages that are abandoned to simulate a crash: their timers do not keep the process alive. */
 export const abandonedClock: Clock = {
   ...testClock,
   after(delayMs, callback) {
@@ -49,14 +49,14 @@ interface Teardown {
   teardown(work: () => Promise<void> | void): void;
 }
 
-/** A directory that is gone after the test. */
+/** A temporary directory, removed after the test. */
 export async function temporaryDirectory(t: Teardown): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'bramble-storage-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** The reserve is small, since tests make many storages and each really writes its ballast. */
+/** The reserve is small, because tests create many storages and each really writes its reserve file. */
 export const TEST_RESERVE_BYTES = 4_096;
 
 export function openTest(directory: string, options: Partial<StorageOptions> = {}): Promise<Storage> {
@@ -105,7 +105,7 @@ export class DurableWatch {
   }
 }
 
-/** Stands in for the state machine's bookkeeping: makes effects, and the manifest that fits them. */
+/** A model of the state machine's logs, which produces file effects and the matching manifest. */
 export class LogBook {
   readonly logs = new Map<number, { info: LogInfo; records: Uint8Array[] }>();
 

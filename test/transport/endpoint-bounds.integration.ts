@@ -22,7 +22,7 @@ import { encodeHeader } from '#core/wire/frame.ts';
 import { pair, party, record, SERVER_ADDRESS } from '../support/endpoints.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
-test('Endpoint.send: while a remote does not answer, messages queue up to a limit, and further ones are dropped with a reason', (t) => {
+test('Endpoint.send: while a remote is unresponsive, messages queue up to a limit, and further ones are dropped with a reason', (t) => {
   const { clock, client } = pair({ seed: 13 });
   const nowhere = '10.9.9.9:1';
   t.true(client.endpoint.send(nowhere, utf8('x')));
@@ -35,7 +35,7 @@ test('Endpoint.send: while a remote does not answer, messages queue up to a limi
   t.is(client.endpoint.counters.dropped['send-queue-full'], 1);
   for (const other of ['10.9.9.9:2', '10.9.9.9:3', '10.9.9.9:4', '10.9.9.9:5'])
     while (client.endpoint.send(other, new Uint8Array(1_000_000))) accepted++;
-  t.is(accepted, Math.floor(SEND_QUEUE_BYTES_TOTAL / 1_000_000), 'and all together');
+  t.is(accepted, Math.floor(SEND_QUEUE_BYTES_TOTAL / 1_000_000), 'the total is limited too');
   clock.advance(HELLO_GIVE_UP_MS + 2_000);
   while (client.endpoint.send(nowhere, new Uint8Array(1_000_000))) accepted--;
   for (const other of ['10.9.9.9:2', '10.9.9.9:3', '10.9.9.9:4', '10.9.9.9:5'])
@@ -82,7 +82,7 @@ test("Remote.isBusy: is true from when the remote's queue is half full until the
   t.true(from.isBusy);
   const more = Math.floor(SEND_QUEUE_BYTES_PER_REMOTE / 1_000_000) - Math.floor(half / 1_000_000) - 1;
   for (let sent = 0; sent < more; sent++) t.true(server.endpoint.reply(from, new Uint8Array(1_000_000)));
-  t.false(server.endpoint.reply(from, new Uint8Array(1_000_000)), 'others have room for theirs');
+  t.false(server.endpoint.reply(from, new Uint8Array(1_000_000)), 'the queue of this remote is full');
   clock.advance(60_000);
   t.false(from.isBusy);
 });
@@ -159,7 +159,7 @@ test('Endpoint: with too many clients, a server forgets the least recently used 
   t.deepEqual(clients[0]!.texts(), ['again']);
 });
 
-test('Endpoint: a server drops the channel of a long-silent client, accepts the client again later, and refuses replays', (t) => {
+test('Endpoint: a server drops the channel of a long-idle client, accepts the client again later, and refuses replays', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 22, server: { bootsMax: { awake: 1 } } });
   const [first, second, third] = [1, 2, 3].map((number) =>
     party({ network, clock, entropy, address: `10.0.1.${number}:1`, role: 'client' }),
@@ -172,7 +172,7 @@ test('Endpoint: a server drops the channel of a long-silent client, accepts the 
   const { from } = server.received[0]!;
   third!.endpoint.send(server.address, utf8('others come'));
   clock.advance(50);
-  t.true(server.endpoint.reply(from, utf8('awake')), 'it was heard not long ago');
+  t.true(server.endpoint.reply(from, utf8('awake')), 'the client was active recently');
   clock.advance(CLIENT_AWAKE_MS);
   second!.endpoint.send(server.address, utf8('c'));
   clock.advance(50);
@@ -181,7 +181,7 @@ test('Endpoint: a server drops the channel of a long-silent client, accepts the 
     network.send(datagram, sender, SERVER_ADDRESS);
   clock.advance(50);
   t.deepEqual(server.texts(), ['a', 'b', 'others come', 'c']);
-  t.false(server.endpoint.reply(from, utf8('asleep')), 'nor does a replay wake anybody');
+  t.false(server.endpoint.reply(from, utf8('asleep')), 'a replay does not reopen the channel');
   first!.endpoint.send(server.address, utf8('d'));
   clock.advance(50);
   t.true(server.endpoint.reply(from, utf8('awake again')));
@@ -190,7 +190,7 @@ test('Endpoint: a server drops the channel of a long-silent client, accepts the 
   t.deepEqual(first!.texts(), ['awake', 'awake again']);
 });
 
-test('Channels: the limit on the number of clients also bounds how many sleeping ones are remembered', (t) => {
+test('Channels: the limit on the number of clients also bounds how many dormant ones are remembered', (t) => {
   const clock = new ManualClock();
   const channels = new Channels(clock, { others: 2, awake: 0 });
   const boots = ['1', '2', '3', '4', '5'];
@@ -258,7 +258,7 @@ test('Endpoint: a server that forgot a client never repeats a counter towards it
   t.is(repeated, 0);
   t.is(seen.size, 100);
   const taken = clients.reduce((sum, { received }) => sum + received.length, 0);
-  t.is(taken, 100, 'and the clients take every one of them');
+  t.is(taken, 100, 'the clients accept every datagram');
 });
 
 test('Endpoint: a server does not reuse the counter of a datagram that was still unsent when it forgot the client', (t) => {

@@ -27,7 +27,7 @@ import { scale } from '../support/scale.ts';
 for (const insecure of [false, true]) {
   const kind = insecure ? 'insecure' : 'sealed';
 
-  test(`Endpoint.send: ${kind}: says hello, delivers, and the reply comes back to the sender`, (t) => {
+  test(`Endpoint.send: ${kind}: performs the handshake, delivers, and the reply comes back to the sender`, (t) => {
     const { clock, network, client, server } = pair({ seed: 1, insecure });
     server.endpoint.onMessage((from, message) => {
       t.is(from.keyClass, insecure ? 'insecure' : 'client');
@@ -78,7 +78,7 @@ for (const insecure of [false, true]) {
     t.is(refused(), sent);
     t.is(server.received.length, 1);
     const names = Object.keys(server.endpoint.counters.refused);
-    t.true(names.length < 20, 'no sender makes up a reason');
+    t.true(names.length < 20, 'senders cannot add reason labels');
     client.endpoint.send(server.address, utf8('still there'));
     clock.advance(50);
     t.deepEqual(server.texts(), ['ping', 'still there']);
@@ -105,7 +105,7 @@ for (const insecure of [false, true]) {
   });
 }
 
-test('Endpoint: sealed and insecure endpoints do not speak to each other', (t) => {
+test('Endpoint: sealed and insecure endpoints cannot communicate', (t) => {
   const sealed = pair({ seed: 4, client: { keys: null } });
   sealed.client.endpoint.send(SERVER_ADDRESS, utf8('x'));
   sealed.clock.advance(2_000);
@@ -126,7 +126,7 @@ test('Endpoint: an endpoint with another cluster key cannot open any datagram', 
   t.is(server.received.length, 0);
 });
 
-test('Endpoint: a client answers no hello and takes no datagram of a boot that it does not know', (t) => {
+test('Endpoint: a client ignores hellos, and datagrams from unknown boots', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 6 });
   const other = party({ network, clock, entropy, address: '10.0.0.8:1', role: 'client' });
   other.endpoint.send(client.address, utf8('x'));
@@ -162,7 +162,7 @@ test('Endpoint: servers recognise each other as peers, and refuse a server of an
   t.true((stranger.endpoint.counters.refused['wrong-cluster'] ?? 0) > 0);
 });
 
-test('Endpoint: during a rotation old and new keys understand each other, both ways', (t) => {
+test('Endpoint: during a key rotation, old and new keys interoperate in both directions', (t) => {
   const next = newClusterKey(new Prng(50));
   const both = serverKeyRing(nodeCrypto, next, CLUSTER_KEY);
   const { clock, network, entropy, client, server } = pair({ seed: 8, server: { keys: both } });
@@ -225,7 +225,7 @@ test('Endpoint: after suspect, one hello reaches a restarted server, which gets 
   t.is(clock.timers, 0);
 });
 
-test('Endpoint: when another cluster takes over an address, the client is told and its old messages are not sent there', (t) => {
+test('Endpoint: when another cluster takes over an address, the client is notified and its old messages are not sent there', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 12, delayMs: [1, 1] });
   const found: unknown[] = [];
   client.endpoint.onFound((...told) => void found.push(told));
@@ -367,7 +367,7 @@ test('Endpoint: refuses an old hello reply as stale', (t) => {
   t.is(client.endpoint.counters.refused['handshake-stale'], 1);
 });
 
-test('Endpoint.close: stops its timers, refuses to send, and hears nothing more', async (t) => {
+test('Endpoint.close: stops its timers, refuses to send, and receives nothing more', async (t) => {
   const { clock, network, client, server } = pair({ seed: 23, delayMs: [1, 1] });
   client.endpoint.send(server.address, new Uint8Array(100_000));
   client.endpoint.send('10.9.9.9:1', utf8('x'));

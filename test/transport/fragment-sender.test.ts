@@ -1,4 +1,4 @@
-// The sending window by itself: growth, halving, timers, turns.
+// Tests the congestion window in isolation: growth, halving, timers and round-robin scheduling.
 
 import test from 'ava';
 import {
@@ -71,7 +71,7 @@ test('FragmentSender: the window stays within its bounds', (t) => {
   t.true(one.idle);
   one.add(outgoing(100), 10_000);
   for (let round = 0; round < 10; round++) {
-    // The sender gives a transfer up after a while, and another one follows.
+    // The sender abandons a transfer after a while, and another one follows.
     if (one.idle) one.add(outgoing(100), 30_000);
     drain(one, one.deadline!);
     one.expire(one.deadline!);
@@ -90,10 +90,10 @@ test('FragmentSender: a fragment that three later ones overtake counts as lost, 
   drain(one, 1);
   // Fragments 1, 2 and 3 arrived; 0 did not.
   one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b011) }, 11);
-  t.is(one.onTheWay, start - 2, 'two are not enough');
+  t.is(one.onTheWay, start - 2, 'two later acknowledgements do not indicate loss');
   one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b111) }, 11);
-  t.is(one.window, Math.floor((start + 2) / 2), 'of what the first two had let it grow to');
-  t.is(one.next(11), null, 'more are on the way than the smaller window allows');
+  t.is(one.window, Math.floor((start + 2) / 2), 'half of the window after the first two acknowledgements');
+  t.is(one.next(11), null, 'more are in flight than the smaller window allows');
   // Most of the rest arrived; 4 did not, and was sent before the halving.
   one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b11110111, 0b01111111) }, 12);
   t.true(one.window >= start / 2, 'not halved again for the same round');
@@ -123,7 +123,7 @@ test('FragmentSender: an acknowledgement for another message marks no fragment a
   t.true(one.window >= before);
 });
 
-test('FragmentSender: the resend time follows the measured round trip, backs off in silence and is bounded', (t) => {
+test('FragmentSender: the RTO follows the measured round trip, backs off without acknowledgements, and is bounded', (t) => {
   const one = sender();
   t.is(one.resendMs, RESEND_START_MS);
   one.add(outgoing(500), 0);
@@ -152,7 +152,7 @@ test('FragmentSender: a fragment that was sent twice is not measured (Karn)', (t
   t.is(one.roundTripMs, null);
 });
 
-test('FragmentSender: a transfer is given up after TRANSFER_SILENT_MS, although others go on', (t) => {
+test('FragmentSender: a transfer times out after TRANSFER_SILENT_MS, although others make progress', (t) => {
   const one = sender();
   one.add(outgoing(3), 0);
   one.add(outgoing(1_000), 0);
@@ -195,11 +195,11 @@ test('FragmentSender.expire: always finds work at its deadline, even if the time
     one.add(outgoing(3), startMs);
     let calls = 0;
     for (; one.deadline !== null && calls < 100; calls++) one.expire(one.deadline);
-    t.true(calls < 100, `added after ${startMs} ms, it is never given up`);
+    t.true(calls < 100, `added after ${startMs} ms, it never times out`);
   }
 });
 
-test('FragmentSender: transfers take turns', (t) => {
+test('FragmentSender: transfers are served round-robin', (t) => {
   const one = sender();
   one.add(outgoing(500), 0);
   one.add(outgoing(4), 0);
@@ -208,7 +208,7 @@ test('FragmentSender: transfers take turns', (t) => {
   t.deepEqual(ids.slice(0, 4), [1, 2, 1, 2]);
 });
 
-test('FragmentSender: on a slow line, every started transfer gets its turn before it times out, however many wait', (t) => {
+test('FragmentSender: on a slow link, every started transfer gets its turn before it times out, however many wait', (t) => {
   const one = sender();
   for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
   const bases = new Map<number, number>();
@@ -225,7 +225,7 @@ test('FragmentSender: on a slow line, every started transfer gets its turn befor
   t.is(givenUp, 0);
 });
 
-test('FragmentSender: when a remote is dead, the waiting transfers are given up together with the active ones', (t) => {
+test('FragmentSender: when a remote is dead, the waiting transfers time out together with the active ones', (t) => {
   const one = sender();
   for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
   drain(one, 0);
@@ -236,7 +236,7 @@ test('FragmentSender: when a remote is dead, the waiting transfers are given up 
   for (let count = 0; count < 60; count++) slow.add(outgoing(40), 0);
   drain(slow, 0);
   slow.acknowledge(below(1, 1), 1);
-  t.is(slow.expire(TRANSFER_SILENT_MS).length, 7, 'one that is merely slow has more to come');
+  t.is(slow.expire(TRANSFER_SILENT_MS).length, 7, 'a slow remote keeps its waiting transfers');
 });
 
 test('FragmentSender: the transfers in flight stay within the limits of a receiver', (t) => {

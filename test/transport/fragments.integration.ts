@@ -65,7 +65,7 @@ test('Endpoint.send: many messages at once, large and small, all arrive whole un
   }
 });
 
-test('Endpoint.send: a transfer without any acknowledgement is given up after TRANSFER_SILENT_MS and counted', (t) => {
+test('Endpoint.send: a transfer without any acknowledgement times out after TRANSFER_SILENT_MS and counted', (t) => {
   const { clock, network, client, server } = pair({ seed: 8, delayMs: [1, 1] });
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);
@@ -103,7 +103,7 @@ test('Endpoint.send: while nothing is acknowledged, resends are few', (t) => {
   };
   client.endpoint.send(server.address, new Uint8Array(1_000_000));
   clock.advance(60_000);
-  t.true(sent < 100, `${sent} datagrams into the void`);
+  t.true(sent < 100, `${sent} datagrams sent without acknowledgement`);
 });
 
 test('Endpoint: each half-received message is dropped after REASSEMBLY_IDLE_MS and counted', (t) => {
@@ -123,7 +123,7 @@ test('Endpoint: each half-received message is dropped after REASSEMBLY_IDLE_MS a
   t.is(clock.timers, 0);
 });
 
-test('Endpoint: late copies of a finished message are acknowledged and not delivered again', (t) => {
+test('Endpoint: late duplicates of a finished message are acknowledged and not delivered again', (t) => {
   const { clock, network, client, server } = pair({ seed: 11, delayMs: [1, 1] });
   client.endpoint.send(server.address, Uint8Array.of(1));
   clock.advance(100);

@@ -17,7 +17,7 @@ import { scale } from '../support/scale.ts';
 
 const EVIL_ADDRESS = '10.6.6.6:6';
 
-/** Gives a function that seals any plaintext for the server, as a client that has the client key. */
+/** Returns a function that seals any plaintext for the server, as a client that has the client key. */
 function sealer(serverBoot: string, boot: Uint8Array): (plaintext: Uint8Array) => Uint8Array {
   const receiver = unhex(serverBoot)!;
   const classKey = clientKeyRing(nodeCrypto, CLUSTER_KEY).classKeys.get('client')![0]!;
@@ -38,7 +38,7 @@ function sealer(serverBoot: string, boot: Uint8Array): (plaintext: Uint8Array) =
   };
 }
 
-test('Endpoint: authentic datagrams of random, lying and mutated frames are refused and do no harm', (t) => {
+test('Endpoint: authentic datagrams of random, false and mutated frames are refused and do no harm', (t) => {
   const { clock, network, entropy, client, server } = pair({ seed: 1 });
   const sealed = sealer(server.endpoint.boot, entropy.bytes(16));
   const prng = new Prng(2);
@@ -149,7 +149,7 @@ test('Endpoint: does not answer a hello that is shorter than the answer would be
   t.is(server.endpoint.counters.datagramsSent, 0);
 });
 
-test('Endpoint: a sender that returns a server’s own hello does not pass for the other server', (t) => {
+test('Endpoint: a sender that reflects a server’s own hello cannot impersonate the other server', (t) => {
   const { clock, network, entropy, server } = pair({ seed: 4 });
   const peer = party({ network, clock, entropy, address: '10.0.0.2:7700', role: 'server' });
   // While the peer is briefly busy, a sender without a key reflects the server's hello.

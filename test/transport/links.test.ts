@@ -1,4 +1,4 @@
-// Datagrams that never came, counted by the gaps in their numbers.
+// Tests the counting of lost datagrams from the gaps in their counters.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';

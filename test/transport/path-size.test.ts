@@ -44,7 +44,7 @@ test('Endpoint.send: messages of every size cross a path that loses what is larg
   t.is(way()?.lostBytes, Math.min(...PATH_BYTES_PROBED));
   const { lost } = path;
   for (let round = 0; round < 10; round++) send(5_000);
-  t.is(path.lost, lost, 'it is not tried again and again');
+  t.is(path.lost, lost, 'the failed size is not retried');
   clock.advance(PROBE_PAUSE_MS);
   path.carriesBytes = LARGEST;
   send(5_000);
@@ -68,7 +68,7 @@ test('Endpoint.send: a path that carries more is used to the full, and its timer
   t.is(clock.timers, 0);
 });
 
-test('Endpoint.send: a path that shrinks gets small datagrams again, and what was under way arrives', (t) => {
+test('Endpoint.send: a path that shrinks gets small datagrams again, and in-flight messages arrive', (t) => {
   const { clock, path, way, send, client } = narrow({ seed: 3, carriesBytes: LARGEST });
   send(5_000);
   clock.advance(100);

@@ -1,4 +1,4 @@
-// Putting messages together within bounds.
+// Tests message reassembly and its limits.
 
 import test from 'ava';
 import {
@@ -23,7 +23,7 @@ const half = (id: number, index = 0): Fragment => ({
 });
 const ample = () => new Budget(Number.MAX_SAFE_INTEGER);
 
-test('Reassembly: a message is whole with its last fragment, once, and its budget is given back', (t) => {
+test('Reassembly: a message completes once, with its last fragment, and its budget is released', (t) => {
   const budget = ample();
   const one = new Reassembly(budget);
   t.is(one.receive(half(1), 0).type, 'kept');
@@ -50,7 +50,7 @@ test('Reassembly: a sender that restarts its messages under new ids is not block
   const budget = ample();
   const one = new Reassembly(budget);
   for (let id = 1; id <= REASSEMBLY_MESSAGES_PER_SENDER; id++) one.receive(half(id), id);
-  t.is(one.receive(half(1_001), 300).type, 'full', 'each may still be on its way');
+  t.is(one.receive(half(1_001), 300).type, 'full', 'each may still be in flight');
   t.is(one.receive(half(1_001), 450).type, 'kept', 'the one that has been idle for longest is replaced');
   t.is(one.receive(half(1_001, 1), 450).type, 'whole');
   t.is(one.count, REASSEMBLY_MESSAGES_PER_SENDER - 1);
@@ -75,7 +75,7 @@ test('Reassembly: a message counts towards REASSEMBLY_BYTES_PER_SENDER with its 
   t.is(one.receive(largest(100), 0).type, 'full');
 });
 
-test("Reassembly: senders share a budget, and clear gives a sender's part back", (t) => {
+test("Reassembly: senders share a budget, and clear releases a sender's share", (t) => {
   const budget = new Budget(2_000);
   const [first, second] = [new Reassembly(budget), new Reassembly(budget)];
   t.is(first.receive(half(1), 0).type, 'kept');

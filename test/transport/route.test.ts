@@ -13,7 +13,7 @@ const VICTIM = '10.0.0.66:53';
 /** A path check, which may follow a large datagram, is no larger than the smallest request. */
 const CHECK_BYTES = 42;
 
-/** An insecure server that answers each message with 52 kB, and datagrams made by hand for it. */
+/** An insecure server that responds to each message with 52 kB, and handcrafted datagrams for it. */
 function talkative(seed: number) {
   const all = pair({ seed, insecure: true, delayMs: [1, 1] });
   const { server, clock, network } = all;
@@ -53,7 +53,7 @@ test('Endpoint.reply: insecure: a forged path report earns one large datagram an
   t.true(sizes().length <= 10);
 });
 
-test('Endpoint.reply: insecure: a client gets all of its answer; one that pretends to have moved does not', (t) => {
+test('Endpoint.reply: insecure: a client gets its whole response; one that pretends to have moved does not', (t) => {
   const { clock, client, say, sent } = talkative(2);
   const boot = unhex(client.endpoint.boot) as Uint8Array;
   client.endpoint.send(SERVER_ADDRESS, Uint8Array.of(1));
@@ -64,11 +64,11 @@ test('Endpoint.reply: insecure: a client gets all of its answer; one that preten
 });
 
 for (const insecure of [true, false]) {
-  test(`Endpoint.send: ${insecure ? 'insecure' : 'keyed'}: a large message reaches a server that speaks from two addresses in turn`, (t) => {
+  test(`Endpoint.send: ${insecure ? 'insecure' : 'keyed'}: a large message reaches a server that alternates between two source addresses`, (t) => {
     const { clock, network, entropy, server } = pair({ seed: 3, insecure, delayMs: [1, 1] });
     const socket = network.socket('10.0.0.2:7700');
     let isOwnMessage = false;
-    // As behind NAT: acknowledgements come from the address that was asked, the server's own messages from another.
+    // As behind NAT: acknowledgements come from the address that was contacted, the server's own messages from another.
     const send = socket.send.bind(socket);
     socket.send = (datagram, to) =>
       isOwnMessage ? network.send(datagram, '10.0.0.3:40000', to) : send(datagram, to);

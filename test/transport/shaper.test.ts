@@ -16,7 +16,7 @@ interface Passed {
   readonly number: number;
 }
 
-/** A shaper between two ends that note when each numbered datagram passes. */
+/** A shaper between two ends that record when each numbered datagram passes. */
 function bench(...faults: Partial<ServerFault>[]) {
   const clock = new ManualClock(0);
   const sent: Passed[] = [];
@@ -77,7 +77,7 @@ test('Shaper: without faults everything passes at once', (t) => {
   t.is(clock.timers, 0);
 });
 
-test('Shaper: a one-way cut blocks only that direction, and no client traffic', (t) => {
+test('Shaper: a one-way partition blocks only that direction, and no client traffic', (t) => {
   const {
     out,
     in: arrive,
@@ -145,7 +145,7 @@ test('Shaper: reorder lets some datagrams overtake others, and loses none', (t) 
   );
 });
 
-test('Shaper: a rate applies to each direction and each peer separately', (t) => {
+test('Shaper: a rate limit applies to each direction and each peer separately', (t) => {
   const { out, in: arrive, sent, received, clock } = bench({ kind: 'rate', kilobitsPerSecond: 80 });
   out(2);
   arrive(2);
@@ -159,7 +159,7 @@ test('Shaper: a rate applies to each direction and each peer separately', (t) =>
   );
 });
 
-test('Shaper: a rate spreads datagrams over the time that their bits take, and drops what waits too long', (t) => {
+test('Shaper: a rate limit spreads datagrams over the time that their bits take, and drops what waits too long', (t) => {
   const { out, sent, clock } = bench({ kind: 'rate', kilobitsPerSecond: 80 });
   out(100, N2, 1_000); // 100 ms each
   clock.advance(350);

@@ -21,7 +21,7 @@ import { same } from '../support/same.ts';
 
 const ANY = { host: '127.0.0.1', port: 0 };
 
-test('openUdpSocket: carries datagrams both ways and says its address and buffers', async (t) => {
+test('openUdpSocket: carries datagrams both ways and reports its address and buffers', async (t) => {
   const [one, other] = [await openUdpSocket(ANY), await openUdpSocket(ANY)];
   t.teardown(() => Promise.all([one.close(), other.close()]));
   t.regex(one.address, /^127\.0\.0\.1:\d+$/);
@@ -75,7 +75,7 @@ test('openUdpSocket: an address in use is rejected', async (t) => {
   await t.throwsAsync(openUdpSocket({ host, port }), { code: 'EADDRINUSE' });
 });
 
-test('Endpoint over UDP: a mebibyte there and back, sealed', async (t) => {
+test('Endpoint over UDP: an encrypted round trip of 1 MiB', async (t) => {
   const common = {
     clock: nodeClock,
     entropy: nodeEntropy,

@@ -1,4 +1,4 @@
-/** Reads everything that a server's directory holds and checks that it is sound. Changes nothing. */
+/** Reads and verifies the contents of a server's data directory. Read-only. */
 
 import type { Logger } from '../../base/ports.ts';
 import { asError, type FileSystem } from '../fs/file-system.ts';
@@ -31,7 +31,7 @@ export async function readContents(
     /** Keeps neither the snapshot's state nor the older part of a long log in memory. */
     readonly streams?: boolean;
     readonly verifyBytesMax?: number;
-    /** If there are more logs than this, their files are compared later. Without it, all are compared. */
+    /** With more logs than this, verification of their files is deferred. By default all are verified. */
     readonly logsMax?: number;
   },
 ): Promise<Contents> {

@@ -1,25 +1,24 @@
 /**
- * Makes sure that only one server or agent uses a directory. Two files keep a second process away:
+ * Ensures that only one server or agent uses a directory. Two files exclude a second process:
  *
- *   locked   an empty file. The kernel keeps it locked for the process that has the directory open (flock.ts).
+ *   locked   an empty file, which the kernel keeps locked for the process that has the directory open (flock.ts).
  *            This works across users and containers.
- *   lock     a symbolic link that names that process: its number, its start time and the machine's boot. The last two
- *            tell it from a later process with the same number. Older programs know only this link, and it tells an
- *            operator which process to stop.
+ *   lock     a symbolic link that identifies that process by pid, start time and boot id. The last two detect pid
+ *            reuse. Older releases know only this link, and it shows an operator which process to stop.
  *
- * Outside Linux there is a third, and `lock` has only the word "alive" beside the number. Older programs take any other
- * word for a dead owner's.
+ * Outside Linux, `lock` holds only the pid and the word "alive", because older releases treat any other word as a dead
+ * owner. A third file holds the start time:
  *
- *   lock-0   a symbolic link with the same number and the date at which the process began.
+ *   lock-0   a symbolic link with the same pid and the date at which the process started.
  *
- * A process that is killed, or a machine that loses power, leaves both files. The kernel's lock is then free, and the
- * link names a process that is gone, so the next start takes over at once. If the kernel cannot lock the file, the link
- * is the only protection. The link does not reveal a process in another container.
+ * A killed process or a power loss leaves the files behind. The kernel lock is then free and the link names a dead
+ * process, so the next start takes over immediately. If the kernel cannot lock the file, the link is the only
+ * protection, and it does not detect a process in another container.
  *
- * Invariant: a process that finds the directory taken changes nothing in it.
+ * Invariant: a process that finds the directory locked changes nothing in it.
  *
- * The link is a symbolic link because it appears whole or not at all and takes no block on the disk. An empty file
- * takes no block either. So a server can start on a disk without a free byte.
+ * A symbolic link is created atomically and uses no disk block, and neither does an empty file. A server can therefore
+ * start on a completely full disk.
  */
 
 import type { Logger } from '../../base/ports.ts';
@@ -28,20 +27,20 @@ import { errorCode, type FileSystem, isMissing, START_HIDDEN, START_UNKNOWN } fr
 const LOCK_NAME = 'lock';
 const KERNEL_LOCK_NAME = 'locked';
 const DATE_NAME = 'lock-0';
-/** Each try takes the lock, finds a living owner, or removes the link of one dead owner. */
+/** Each attempt takes the lock, finds a live owner, or removes one stale link. */
 const TRIES_MAX = 8;
 
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError';
-  /** Null if the kernel's lock is taken: the kernel does not say by which process. */
+  /** Null if the kernel lock is held: the kernel does not report the holder. */
   readonly processId: number | null;
   constructor(directory: string, processId: number | null, advice = '') {
     const holder =
       processId === null
-        ? 'another process has it open: of another user, in another container or on another machine'
+        ? 'another process has it open (as another user, in another container or on another machine)'
         : `process ${processId} has it open`;
     super(
-      `Cannot open ${directory}: ${holder}. Stop that one first, or give this one a directory of its own with --data.${advice}`,
+      `Cannot open ${directory}: ${holder}. Stop that process first, or choose another directory with --data.${advice}`,
     );
     this.processId = processId;
   }
@@ -69,7 +68,7 @@ async function writeOwner(fileSystem: FileSystem, owner: Owner): Promise<void> {
   const { processId, start } = owner;
   await fileSystem.symbolicLink(`${processId} ${isDated(owner) ? START_UNKNOWN : start}`, LOCK_NAME);
   if (!isDated(owner)) return;
-  // Without the date, a later start may only have to ask the operator.
+  // Best effort: without the date, a later start at worst needs the operator's help.
   await fileSystem.remove(DATE_NAME).catch(() => {});
   await fileSystem.symbolicLink(`${processId} ${start}`, DATE_NAME).catch(() => {});
 }
@@ -87,7 +86,7 @@ async function readLink(fileSystem: FileSystem, name: string): Promise<Owner | n
   return match === null ? null : { processId: Number(match[1]), start: match[2] ?? '' };
 }
 
-/** 'hidden': a process with that number lives, but it is not known whether it is the owner. */
+/** 'hidden': a process with that pid is running, but it is unknown whether it is the owner. */
 async function stateOf(fileSystem: FileSystem, owner: Owner): Promise<'living' | 'hidden' | 'gone'> {
   const start = await fileSystem.processStart(owner.processId);
   if (start !== null && [start, owner.start].includes(START_UNKNOWN)) return 'hidden';
@@ -107,7 +106,7 @@ interface Place {
   readonly logger: Logger;
 }
 
-/** Takes the directory for this process. Throws a DirectoryInUseError if another process has it. */
+/** Locks the directory for this process. Throws a DirectoryInUseError if another process holds the lock. */
 export async function lockDirectory(place: Place): Promise<DirectoryLock> {
   const { fileSystem, directory, logger } = place;
   // The link is checked before anything is created: an older server that holds only the link may have the directory
@@ -127,7 +126,7 @@ export async function lockDirectory(place: Place): Promise<DirectoryLock> {
   }
   if (kernel.type === 'impossible') {
     logger.log('warn', `the kernel cannot lock ${directory}: ${kernel.problem}`, {
-      do: 'see to it that no server of another container or machine uses this directory',
+      do: 'make sure that no server in another container or on another machine uses this directory',
     });
   }
   return {
@@ -148,7 +147,7 @@ async function refuseLiving({ fileSystem, directory }: Place, owner: Owner | nul
   throw new DirectoryInUseError(directory, processId, state === 'hidden' ? advice : '');
 }
 
-/** Creates the link. Replaces a link that names a process which is gone. */
+/** Creates the link, replacing a stale one. */
 async function putLink(place: Place, self: Owner): Promise<void> {
   const { fileSystem, directory, logger } = place;
   const aside = `${LOCK_NAME}-${self.processId}`;
@@ -159,8 +158,7 @@ async function putLink(place: Place, self: Owner): Promise<void> {
       if (errorCode(error) !== 'EEXIST') throw error;
     }
     await refuseLiving(place, await readOwner(fileSystem, LOCK_NAME));
-    // Another process may have replaced the dead owner's link since it was read. So the link is moved aside and read
-    // again.
+    // Another process may have replaced the stale link since it was read, so rename the link and read it again.
     try {
       await fileSystem.rename(LOCK_NAME, aside);
     } catch (error) {
@@ -174,9 +172,9 @@ async function putLink(place: Place, self: Owner): Promise<void> {
       throw new DirectoryInUseError(directory, moved.processId);
     }
     await fileSystem.remove(aside);
-    logger.log('info', 'took over the directory of a process that is gone', {
+    logger.log('took over a stale directory lock', 'took over the directory of a process that is gone', {
       processId: moved?.processId ?? 0,
     });
   }
-  throw new Error(`Cannot open ${directory}: its lock changed hands ${TRIES_MAX} times. Try again.`);
+  throw new Error(`Cannot open ${directory}: the owner of its lock changed ${TRIES_MAX} times. Try again.`);
 }

@@ -3,9 +3,9 @@
  *
  *   "bramble storage 1 <32 hexadecimal digits> <their CRC-32C, 8 hexadecimal digits>\n"
  *
- * A new directory gets this file last, written under a temporary name, synced and renamed. So a directory without it is
- * either new, or its first start never finished. Such a directory holds at most an empty first segment and temporary
- * files, and is made anew. If it holds more, it has lost its identity, and that is damage.
+ * This file is created last in a new directory: written under a temporary name, synced and renamed. A directory without
+ * it is therefore either new, or its first start never finished. Such a directory holds at most an empty first segment
+ * and temporary files, and is initialized again. If it holds more, the identity file was lost, which is corruption.
  */
 
 import { hex, utf8, utf8Text } from '../../base/bytes.ts';
@@ -34,7 +34,7 @@ function decodeIdentity(bytes: Uint8Array): string {
   return storageId;
 }
 
-/** Throws if a directory without identity holds more than an unfinished first start leaves. */
+/** Throws if a directory without an identity file holds more than an interrupted first start can leave. */
 async function assertUnfinished(fileSystem: FileSystem): Promise<void> {
   const problem = 'it is missing, but the directory holds a log';
   for (const name of await fileSystem.list(WAL_DIRECTORY)) {

@@ -1,9 +1,8 @@
 /**
- * Decides whether a server may put its files into a directory. It may if the directory is empty or already a server's
- * own.
+ * Checks that a directory is safe to use as a data directory: it is either empty or already a server's.
  *
- * A server's own directory has an identity, or parts of a log, of records or of a snapshot. Missing or damaged parts
- * are found later, when they are read. A first start that did not finish leaves only LEFTOVERS and empty folders.
+ * A server's directory has an identity file, or WAL, record or snapshot files. Missing or corrupt files are detected
+ * later, when they are read. An interrupted first start leaves only LEFTOVERS and empty subdirectories.
  */
 
 import { utf8, utf8Text } from '../../base/bytes.ts';
@@ -14,8 +13,8 @@ import { WAL_DIRECTORY } from '../wal/format.ts';
 import { IDENTITY_NAME, IDENTITY_START } from './identity.ts';
 
 /**
- * In these folders the server's files have names that a person would hardly choose. Names in FILES_DIRECTORY prove
- * nothing: they are the names of logs.
+ * File names that a user is unlikely to choose, by subdirectory. Names in FILES_DIRECTORY prove nothing, because they
+ * are log names.
  */
 const PARTS = [
   [WAL_DIRECTORY, /^[0-9]{16}\.wal(\.new)?$/],
@@ -24,8 +23,8 @@ const PARTS = [
 ] as const;
 const FOLDERS: readonly string[] = [FILES_DIRECTORY, ...PARTS.map(([name]) => name)];
 /**
- * Files of a server that was stopped, that set its damage aside or that never began, and the folder that mkfs creates
- * at the top of a disk.
+ * Files left by a server that stopped, quarantined corrupt data or never finished starting, and the directory that mkfs
+ * creates at the root of a file system.
  */
 const LEFTOVERS =
   /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
@@ -36,11 +35,11 @@ export class OtherThingsError extends Error {
   constructor(directory: string, names: readonly string[]) {
     const named = names.slice(0, NAMED_MAX).join(', ');
     const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-    super(`${directory} holds other things (${named}${more})`);
+    super(`${directory} contains unrelated files (${named}${more})`);
   }
 }
 
-/** Throws an OtherThingsError if the directory holds files but is not a server's. Changes nothing. */
+/** Throws a ForeignFilesError if the directory is not empty and is not a server's. Read-only. */
 export async function refuseOtherThings(fileSystem: FileSystem, directory: string): Promise<void> {
   if ((await fileSystem.status('.')) === null || (await isOwn(fileSystem))) return;
   const others: string[] = [];

@@ -1,20 +1,20 @@
 /**
- * Tells a process from a later one that has the same number. Linux has the start time in /proc. Other systems are asked
- * through `ps`, which shows the time of day at which a process began.
+ * Reads a process's start time, in order to detect pid reuse. Linux has it in /proc. On other systems `ps` reports the
+ * wall-clock time at which the process started.
  */
 
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import { errorCode, START_HIDDEN, START_UNKNOWN } from '../fs/file-system.ts';
 
-/** Returns the process's start, or null if no such process lives. */
+/** Returns the process's start time, or null if no such process is running. */
 export function processStart(processId: number): Promise<string | null> {
   return process.platform === 'linux' ? startOnLinux(processId) : startByPs(processId);
 }
 
 /**
- * Returns field 22 of /proc/PID/stat (proc_pid_stat(5)) and the machine's boot. The fields are counted after the
- * process's name, which may contain spaces and brackets.
+ * Returns field 22 of /proc/PID/stat (proc_pid_stat(5)) and the boot id. Fields are counted from the end of the process
+ * name, which may contain spaces and parentheses.
  */
 async function startOnLinux(processId: number): Promise<string | null> {
   const text = await fs.promises.readFile('/proc/sys/kernel/random/boot_id', 'latin1').catch(() => '');
@@ -23,7 +23,7 @@ async function startOnLinux(processId: number): Promise<string | null> {
   try {
     stat = await fs.promises.readFile(`/proc/${processId}/stat`, 'latin1');
   } catch {
-    // /proc may hide other users' processes (ProtectProc=, hidepid=). Such a process still lives.
+    // /proc may hide running processes of other users (ProtectProc=, hidepid=).
     return boot !== '' && isAlive(processId) ? `${START_HIDDEN}@${boot}` : null;
   }
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -32,7 +32,7 @@ async function startOnLinux(processId: number): Promise<string | null> {
   return `${fields[19] ?? ''}@${boot}`;
 }
 
-/** `ps` writes the time in the user's language and time zone, unless it is told otherwise. */
+/** Fixes the locale and time zone, because `ps` would format the time in the user's. */
 function startByPs(processId: number): Promise<string | null> {
   if (!isAlive(processId)) return Promise.resolve(null);
   const env = { ...process.env, LC_ALL: 'C', TZ: 'UTC' };

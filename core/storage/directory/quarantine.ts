@@ -1,11 +1,11 @@
 /**
- * Moves the contents of a damaged directory aside, so that the server can begin anew as if with another disk:
+ * Quarantines the contents of a corrupt data directory, so that the server can start empty, as if on a new disk:
  *
- *   damaged-1/   identity, files/, store/, snapshots/, wal/, as far as they exist
+ *   damaged-1/   identity, files/, store/, snapshots/, wal/, where they exist
  *
- * The identity is moved first and the log last. A crash in between leaves a log without its identity. That is damage
- * again, and the rest is moved into the folder with the next number. So a directory that is half moved never looks
- * sound or new.
+ * The identity file is moved first and the WAL last. A crash in between leaves a WAL without an identity. That also
+ * counts as corruption, so the rest is moved into the next numbered directory. A partly moved directory therefore never
+ * looks intact or new.
  */
 
 import type { FileSystem } from '../fs/file-system.ts';
@@ -16,7 +16,7 @@ import { IDENTITY_NAME } from './identity.ts';
 
 const MOVED = [IDENTITY_NAME, FILES_DIRECTORY, STORE_DIRECTORY, SNAPSHOT_DIRECTORY, WAL_DIRECTORY];
 const FOLDER_PATTERN = /^damaged-[1-9][0-9]*$/;
-/** The server removes these folders once it can vote again. A disk that fills this many before then is dying. */
+/** The server removes these directories once it can vote again. A disk that accumulates this many is failing. */
 const FOLDERS_MAX = 5;
 
 export function isSetAside(name: string): boolean {
@@ -24,8 +24,8 @@ export function isSetAside(name: string): boolean {
 }
 
 /**
- * Moves everything but the lock and the reserve into a new folder. Returns its name, or null if there are too many
- * already.
+ * Moves everything except the lock and the reserve file into a new quarantine directory. Returns its name, or null if
+ * there are already too many.
  */
 export async function setAside(fileSystem: FileSystem): Promise<string | null> {
   const taken = (await fileSystem.list('.')).filter(isSetAside);

@@ -1,7 +1,7 @@
 /**
- * Runs `work` for every item, in order, at most `atOnce` at a time. This helps because a call of the file system mostly
- * waits for its turn in the thread pool. After a failure no further item is begun. When the running ones have ended,
- * the first failure is thrown.
+ * Runs `work` for every item, in order, with at most `concurrency` calls in flight. This helps because a file system
+ * call spends most of its time queued in the thread pool. After a failure no further item is started, and the first
+ * error is thrown once the running calls have finished.
  */
 export async function sideBySide<T>(
   items: Iterable<T>,

@@ -1,12 +1,11 @@
 /**
- * Simulates disk faults inside the process: a FileSystem in front of the real one that slows down syncs or reports a
- * full disk. It serves experiments, since no kernel slows or fills the disk for one program alone.
+ * In-process disk fault injection: a FileSystem wrapper that delays syncs or reports a full disk. Chaos experiments use
+ * it, because the kernel cannot slow down or fill a disk for a single process.
  *
  * Invariants:
  * - Without a fault, every call passes through unchanged.
- * - Data written before a fault stays.
- * - While the disk plays full, bytes that are freed (by a truncated or a removed file) can be written again, as on a
- *   real disk.
+ * - Data written before a fault is preserved.
+ * - During a full-disk fault, space freed by truncating or removing a file can be reused, as on a real disk.
  */
 
 import type { DiskFaultKind } from '../../base/faults.ts';
@@ -24,7 +23,7 @@ export class FaultyDisk {
   readonly #real: FileSystem;
   readonly #clock: Clock;
   #condition: DiskCondition = { delayMs: 0, full: false };
-  /** How many bytes can still be written while the disk plays full. */
+  /** How many bytes can still be written during a full-disk fault. */
   #roomBytes = 0;
   readonly #hits: Record<DiskFaultKind, number> = { 'slow-disk': 0, 'full-disk': 0 };
 
@@ -111,7 +110,7 @@ export class FaultyDisk {
     };
   }
 
-  /** Takes room for `bytes`, or throws ENOSPC as the kernel would. */
+  /** Allocates `bytes`, or throws ENOSPC as the kernel would. */
   #take(bytes: number): void {
     if (!this.#condition.full || bytes === 0) return;
     if (bytes > this.#roomBytes) {

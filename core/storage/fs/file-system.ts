@@ -21,8 +21,8 @@ export interface OpenFile {
   read(target: Uint8Array, position: number): Promise<number>;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /**
-   * Writes these bytes and makes them durable. Says nothing about the file's other writes. `zerosUntil`: the caller
-   * knows that the file has zeros from `position` to there.
+   * Writes these bytes and makes them durable, with no guarantee for the file's other writes. With `zerosUntil`, the
+   * caller guarantees that the file holds zeros from `position` to that offset.
    */
   writeDurably(bytes: Uint8Array, position: number, zerosUntil?: number): Promise<void>;
   /** fdatasync(2): makes the data durable, and the metadata that is needed to read it. */
@@ -49,9 +49,9 @@ export type KernelLock =
   /** The file system or this machine does not support such locks. */
   | { readonly type: 'impossible'; readonly problem: string };
 
-/** Stands for a process's start time if this user may only know that the process lives. */
+/** Replaces the start time of a running process whose details are hidden from this user. */
 export const START_HIDDEN = '?';
-/** Stands for the start time if this system does not tell it. Outside Linux the date follows it. */
+/** Replaces the start time if the system does not report it. Outside Linux it is followed by the start date. */
 export const START_UNKNOWN = 'alive';
 
 export interface FileSystem {
@@ -70,15 +70,12 @@ export interface FileSystem {
   remove(path: string): Promise<void>;
   /** The bytes that this process may still write, and the size of the file system. */
   space(path: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }>;
-  /**
-   * Creates the file if it is missing and has the kernel lock it until `release` or the end of this process. Never
-   * waits.
-   */
+  /** Creates the file if it is missing, and holds a kernel lock on it until `release` or process exit. Never blocks. */
   lock(path: string): Promise<KernelLock>;
   readonly processId: number;
   /**
-   * Tells a process from a later one with the same number. On Linux that is its start time, then "@" and the machine's
-   * boot; elsewhere START_UNKNOWN and the date at which it began. Null if no such process lives.
+   * Identifies a process despite pid reuse. On Linux: its start time, "@" and the boot id. Elsewhere: START_UNKNOWN and
+   * its start date. Null if no such process is running.
    */
   processStart(processId: number): Promise<string | null>;
 }
@@ -88,7 +85,7 @@ export function errorCode(error: unknown): string | null {
   return typeof code === 'string' ? code : null;
 }
 
-/** The disk, or this user's quota, is full. No other failure can pass by itself. */
+/** The disk or this user's quota is full. This is the only error that is treated as transient. */
 export function isNoSpace(error: unknown): boolean {
   const code = errorCode(error);
   return code === 'ENOSPC' || code === 'EDQUOT';
@@ -102,7 +99,7 @@ export function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** The file system as seen from one directory: names are relative to it, and `written` counts the bytes written. */
+/** Returns a file system whose paths are relative to `directory`. `onWrite` receives the size of each write. */
 export function rootedFileSystem(
   fileSystem: FileSystem,
   directory: string,
@@ -157,10 +154,10 @@ export async function readWhole(fileSystem: FileSystem, path: string): Promise<U
 }
 
 /**
- * Makes a file appear whole or not at all: writes a temporary file, syncs it, renames it and syncs the directory.
+ * Replaces a file atomically: writes a temporary file, syncs it, renames it and syncs the directory.
  *
- * After a crash, `path` holds either what it held before or the whole new file. A temporary file may be left; the next
- * start removes or replaces it. After a "no space" error nothing has changed.
+ * After a crash, `path` holds either its previous contents or the complete new file. A temporary file may remain; the
+ * next start removes or replaces it. After a "no space" error nothing has changed.
  */
 export async function writeAtomically(
   fileSystem: FileSystem,
@@ -179,15 +176,15 @@ export async function writeAtomically(
     }
     await fileSystem.rename(temporary, path);
   } catch (error) {
-    // The unfinished file would take up room that other writes are waiting for.
+    // The partial file would occupy space that other writes are waiting for.
     await fileSystem.remove(temporary).catch(() => {});
     throw error;
   }
   try {
     await fileSystem.syncDirectory(place.directory);
   } catch (error) {
-    // This must not look like "no space": the caller would go on as if nothing had changed, but the file already has
-    // its name.
+    // Wrap the error so that it does not look like "no space": the caller would assume that nothing has changed, but
+    // the file is already renamed.
     throw new Error(`Cannot make the name ${path} durable: ${asError(error).message}`, { cause: error });
   }
 }

@@ -1,15 +1,13 @@
 /**
- * Locks a file through the kernel (flock(2)). The lock belongs to the open file. It works across the users and
- * containers of one machine, and on some network volumes across machines. It ends with the process, however the process
- * ends.
+ * Locks a file with flock(2). The lock belongs to the open file. It works across the users and containers of one
+ * machine, and on some network volumes across machines. It is released when the process exits, for whatever reason.
  *
- * Node has no call for this. On Linux the command `flock` of util-linux inherits the descriptor and locks it; the lock
- * stays with this process's open file when the command has ended. macOS locks a file while it opens it (O_EXLOCK,
- * open(2)).
+ * Node has no API for this. On Linux, the `flock` command of util-linux inherits the descriptor and locks it; the lock
+ * stays with this process's open file after the command exits. macOS locks a file while opening it (O_EXLOCK, open(2)).
  *
- * Invariant: the file that the holder has locked is the one that stands under the name now. The holder removes the file
- * before it releases the lock. A process that opened the file earlier and locks it later therefore sees that the name
- * leads elsewhere, and tries again.
+ * Invariant: the path refers to the file that the holder has locked. The holder unlinks the file before releasing the
+ * lock. A process that opened the file earlier and locks it later therefore sees that the path no longer refers to it,
+ * and retries.
  */
 
 import { spawn } from 'node:child_process';
@@ -18,10 +16,10 @@ import { closeDescriptor, later, openDescriptor } from './descriptors.ts';
 import { asError, errorCode, isMissing, type KernelLock } from './file-system.ts';
 
 const { O_CREAT, O_RDONLY, O_RDWR, O_NONBLOCK } = fs.constants;
-/** From sys/fcntl.h of macOS; Node has no name for it. */
+/** From sys/fcntl.h of macOS; Node does not export it. */
 const O_EXLOCK = 0x20;
 const LOCKS_AT_OPEN = process.platform === 'darwin';
-/** The number that the descriptor has inside the command. */
+/** The descriptor's number in the child process. */
 const INHERITED = 3;
 /** When another process starts or ends, it may replace the file after this process has opened it. */
 const TRIES_MAX = 8;

@@ -1,9 +1,9 @@
 /**
- * Keeps at most OPEN_FILES_MAX files open. To open another, it closes the least recently used file that is not in use.
+ * An LRU cache of at most OPEN_FILES_MAX open files.
  *
  * Invariants:
  * - A file in use is never closed.
- * - If more files than the limit are in use at once, they all stay open. The surplus is closed as they are given back.
+ * - If more files than the limit are in use at once, they all stay open. The excess is closed as they are released.
  */
 
 import { OPEN_FILES_MAX } from '../../base/limits.ts';

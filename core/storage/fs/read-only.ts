@@ -1,6 +1,6 @@
 /**
- * A file system for inspection only. It opens every file for reading, even if the caller asks for 'write', so that it
- * works on a disk that takes no writes. Any change throws an AssertionError.
+ * A file system for inspection. It opens every file read-only, even in mode 'write', so that it works on a read-only
+ * disk. Any modification throws an AssertionError.
  */
 
 import { AssertionError } from '../../base/assert.ts';
@@ -8,7 +8,7 @@ import type { FileSystem } from './file-system.ts';
 
 export function readOnlyFileSystem(fileSystem: FileSystem): FileSystem {
   const refuse = (): never => {
-    throw new AssertionError('a change of what is only looked at');
+    throw new AssertionError('attempt to modify a read-only file system');
   };
   return {
     open: (path, mode) => (mode === 'read' || mode === 'write' ? fileSystem.open(path, 'read') : refuse()),

@@ -32,7 +32,7 @@ class RealFile implements OpenFile {
   readonly #descriptor: number;
   /** The same file, opened so that a write returns only when it is durable (O_DSYNC, open(2)). */
   #durable: number | null = null;
-  /** Undefined: not opened yet. Null: the disk or its file system has no such writes. */
+  /** Undefined: not opened yet. Null: the disk or its file system does not support direct I/O. */
   #sectors: SectorWriter | null | undefined;
 
   constructor(path: string, descriptor: number) {
@@ -57,9 +57,7 @@ class RealFile implements OpenFile {
     return writeAll(this.#descriptor, bytes, position);
   }
 
-  /**
-   * Needs one round trip to the thread pool instead of two. Only on Linux does O_DSYNC promise as much as fdatasync.
-   */
+  /** Needs one round trip to the thread pool instead of two. O_DSYNC is as strong as fdatasync only on Linux. */
   async writeDurably(bytes: Uint8Array, position: number, zerosUntil = position): Promise<void> {
     if (zerosUntil > position && (await this.#writeSectors(bytes, { position, zerosUntil }))) return;
     if (process.platform !== 'linux') {
@@ -106,16 +104,16 @@ async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * The same mode as the service's own directory. Everything that clients store lies below it unencrypted, and the
- * machine may have other users.
+ * The same mode as the service's own directory. Client data is stored unencrypted, and the machine may have other
+ * users.
  */
 const DIRECTORY_MODE = 0o750;
 
 /**
- * Creates a directory and its parents, durably. An existing directory keeps its permissions. Node's own recursive mkdir
- * is not used, because it never ends where no name can be created, as under /proc.
+ * Creates a directory and its parents, durably. An existing directory keeps its permissions. Node's recursive mkdir is
+ * avoided because it loops forever where nothing can be created, such as under /proc.
  *
- * @throws the system's error if a directory cannot be created, or if the path is something else
+ * @throws the system's error if a directory cannot be created, or if the path exists and is not a directory
  */
 export async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(resolve(path));

@@ -1,9 +1,9 @@
 /**
- * The names that logs have in files/. A log's file is called as the log is.
+ * Maps log names to file names in files/. Normally the two are equal.
  *
- * Where the file system ignores capitals, as on most Macs and in Windows folders, `Log` and `log` would be one file.
- * There a name with capitals gets a suffix that tells them: a plus sign, and a hexadecimal number whose bits stand for
- * the capital letters, the first letter's bit being the lowest. No log's name has a plus sign.
+ * On a case-insensitive file system, as on most Macs and in Windows folders, `Log` and `log` would be one file. There,
+ * a name with upper-case letters gets a suffix: a plus sign and a hexadecimal bit mask of their positions, with the
+ * first letter in the lowest bit. Log names cannot contain a plus sign.
  */
 
 import { NAME_PATTERN } from '../../base/limits.ts';
@@ -28,7 +28,7 @@ function nameWithCapitals(log: string): string {
   return capitals === 0n ? log : `${log}+${capitals.toString(16)}`;
 }
 
-/** Finds out whether this file system ignores capitals. The folder files/ must exist. Changes nothing. */
+/** Detects whether the file system is case-insensitive. The directory files/ must exist. Read-only. */
 export async function fileNames(fileSystem: FileSystem): Promise<FileNames> {
   const [folder, other] = [
     await fileSystem.status(FILES_DIRECTORY),

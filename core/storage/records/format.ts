@@ -16,7 +16,7 @@
  * replaced, as by a snapshot from the leader, so that the old files stay valid until the next manifest is durable.
  *
  * Records are appended to the last segment. A trim moves the log's start, and segments below the start are deleted. A
- * log has one segment until it has retention or is trimmed, and always below cluster version 5, because older programs
+ * log has one segment until it has retention or is trimmed, and always below cluster version 5, because older releases
  * know only the first segment. layout.ts has the sizes, splitter.ts the treatment of oversized segments.
  *
  * The files are written after the write-ahead log (WAL) and are synced in full only for a snapshot. The snapshot's
@@ -25,10 +25,10 @@
  * log, the last one that begins at or before `count`. They stay until the next manifest is durable.
  *
  * States that a crash can leave:
- * - The manifest's segments hold its records, with matching checksums. Anything else is damage.
- * - Beyond the manifest's count, the last segment may hold anything. That part is cut off, or compared with the records
+ * - The manifest's segments hold its records, with matching checksums. Anything else is corruption.
+ * - Beyond the manifest's count, the last segment may hold anything. That part is truncated, or compared with the records
  *   that the WAL replays. A segment that begins at the count may even lack its header, and is then recreated.
- * - A segment may extend into the next one, if a split was interrupted. The next one counts; the overlap is cut off.
+ * - A segment may extend into the next one, if a split was interrupted. The next one wins; the overlap is truncated.
  * - All other files in store/ are leftovers, whole or torn: segments below the start or beyond the count, other
  *   generations, deleted logs, temporary files. They are removed before the next manifest is written.
  * - Names in files/ may be missing or outdated, and are repaired.
@@ -68,7 +68,7 @@ export function diskBytes(from: Position, to: Position): number {
 export interface SegmentName {
   readonly id: number;
   readonly generation: number;
-  /** The ordinal of the first record. 0 for a log's first segment, even if its header says that it begins later. */
+  /** The ordinal of the first record. 0 for a log's first segment, even if its header gives a later start. */
   readonly first: number;
 }
 
@@ -110,7 +110,7 @@ export function indexPath(segment: SegmentName): string {
   return `${STORE_DIRECTORY}/${stem(segment)}.index`;
 }
 
-/** Returns the segment that a file in the store is the index of, or null. */
+/** Parses the name of an index file in the store. Returns null for any other name. */
 export function parseIndexName(name: string): SegmentName | null {
   const match = /^([1-9][0-9]*)-([1-9][0-9]*)(?:-([1-9][0-9]*))?\.index$/.exec(name);
   return match && { id: Number(match[1]), generation: Number(match[2]), first: Number(match[3] ?? 0) };
@@ -138,7 +138,7 @@ export async function readHeader(handles: HandleCache, segment: SegmentName): Pr
     if (crc32c(bytes, 0, 0, HEADER_CHECKED_BYTES) !== reader.u32()) {
       reader.fail('the header does not match its checksum');
     }
-    if (version !== VERSION) reader.fail(`format version ${version} is not known to this program`);
+    if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
     const own = stem({ id, generation, first: segment.first === 0 ? 0 : base.ordinal });
     if (own !== stem(segment)) reader.fail(`it is the index of segment ${own}`);
     reader.raw(reader.remaining);
@@ -172,7 +172,7 @@ export async function createSegment(handles: HandleCache, segment: Segment): Pro
   segment.exists = true;
 }
 
-/** Reads bytes that must be there: a missing or short file is damage. */
+/** Reads bytes that must exist: a missing or short file is corruption. */
 async function readExactly(
   handles: HandleCache,
   path: string,
@@ -240,7 +240,7 @@ export async function readSegment(
       to: Math.min(range.to, from + INDEX_CHUNK),
     });
     if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > room) break;
-    // Works in steps, so that no single read and no single run of checksums blocks the loop for long.
+    // Read in chunks, so that no single read or checksum pass blocks the event loop for long.
     const limit = start.bytes + Math.min(room, FILE_CHUNK_BYTES);
     const step = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
     const size = (step.at(-1) as Position).bytes - start.bytes;
@@ -285,7 +285,7 @@ export async function writeRecords(
   const { size } = writer;
   await writer.lend(async (data) => {
     if (segment.isInherited) {
-      // A replay of the WAL mostly finds its records in place, and need not wear the SD card with them again.
+      // A WAL replay usually finds its records already written. Skipping the write reduces SD card wear.
       const index = await compare(handles, indexPath(segment), entries, indexAt);
       const records = await compare(handles, dataPath(segment), data, dataAt);
       segment.isInherited = index.hasMore || records.hasMore;
@@ -330,7 +330,7 @@ export interface Files {
   readonly handles: HandleCache;
 }
 
-/** Cuts off whatever the segment's files hold beyond `end`. */
+/** Truncates the segment's files at `end`. */
 export async function cutSegment(
   { fileSystem, handles }: Files,
   segment: Segment,
@@ -344,8 +344,8 @@ export async function cutSegment(
 }
 
 /**
- * Creates `piece` from the records that `source` has between the piece's base and `end`. The piece appears whole and
- * durable or not at all, because its index gets its name last.
+ * Creates `piece` from the records that `source` has between the piece's base and `end`. The creation is atomic and
+ * durable, because the index is renamed into place last.
  */
 export async function copySegment(
   { fileSystem, handles }: Files,
@@ -394,7 +394,9 @@ export async function syncSegment(handles: HandleCache, segment: Segment): Promi
   for (const path of [dataPath(segment), indexPath(segment)]) await handles.use(path, (file) => file.sync());
 }
 
-/** Removes a file of the store if it is there. No read may be in flight. Directories belong to the operator. */
+/**
+ * Removes a file of the store if it exists. No read may be in flight. Directories are the operator's and are skipped.
+ */
 export async function removeFile({ fileSystem, handles }: Files, path: string): Promise<void> {
   handles.forget(path);
   const status = await fileSystem.status(path);

@@ -6,7 +6,7 @@
 import type { RetentionSource } from '../interface.ts';
 import { type Log, lastSegment } from './log.ts';
 
-/** Programs before this cluster version read only a log's first segment. */
+/** Releases before this cluster version read only a log's first segment. */
 const SEGMENTS_VERSION = 5;
 /** A trim leaves at most one segment of trimmed records behind, so retention needs 1/16 more than its limit. */
 const SEGMENTS_PER_LOG = 16;
@@ -31,7 +31,7 @@ export class Layout {
     return keep?.bytes !== undefined || keep?.ageMs !== undefined;
   }
 
-  /** The size that a log of `bytes` is expected to have: its retention limit, or its present size if that is more. */
+  /** The expected size of a log that now has `bytes`: its retention limit, or its current size if that is larger. */
   logBytes(log: Log, bytes: number): number {
     return Math.max(this.source?.keep(log.name).bytes ?? 0, bytes);
   }

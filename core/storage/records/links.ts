@@ -1,6 +1,6 @@
 /**
- * The names in files/: hard links to the logs' last data files, for users to read. file-names.ts chooses them. Other
- * files in that directory stay. If a log needs the name of such a file, the file is moved aside.
+ * Maintains files/: hard links to each log's last data file, for users to read. file-names.ts chooses the names.
+ * Foreign files in that directory are preserved, and renamed if a log needs their name.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -12,13 +12,13 @@ import { errorCode, type FileStatus, type FileSystem } from '../fs/file-system.t
 import { type FileNames, isFileName } from './file-names.ts';
 import { FILES_DIRECTORY } from './format.ts';
 
-/** Decides by its identity whether the file under `name` is one of the server's own files. */
+/** Whether the file under `name`, with this inode identity, is one of the server's data files. */
 export type IsOurs = (identity: string, name: string) => Promise<boolean>;
 
-/** The paths of the logs' data files by the names that they have in files/. */
+/** The paths of the logs' data files, by their names in files/. */
 export interface NamedFiles {
   readonly wanted: ReadonlyMap<string, string>;
-  /** The same by the names that they may have had on another file system. */
+  /** The same paths, by the names that they may have had on another file system. */
   readonly former: ReadonlyMap<string, string>;
 }
 
@@ -39,15 +39,12 @@ function namePath(name: string): string {
   return `${FILES_DIRECTORY}/${name}`;
 }
 
-/**
- * Makes files/`name` a link to the file at `path`, in one step. If the name is taken, changes nothing and returns
- * false.
- */
+/** Atomically links files/`name` to the file at `path`. If the name exists, changes nothing and returns false. */
 export async function addName(
   fileSystem: FileSystem,
   { name, path }: { readonly name: string; readonly path: string },
 ): Promise<boolean> {
-  assert(isFileName(name), () => `${JSON.stringify(name)} is no name of a log's file`);
+  assert(isFileName(name), () => `${JSON.stringify(name)} is not a valid log file name`);
   try {
     await fileSystem.link(path, namePath(name));
     return true;
@@ -58,8 +55,8 @@ export async function addName(
 }
 
 /**
- * Makes files/`name` a link to the file at `path`. If something else has that name, `isOurs` tells by its identity
- * whether it is one of the server's own files. Such a file is replaced in one step.
+ * Links files/`name` to the file at `path`. If the name exists and `isDataFile` identifies it as one of the server's
+ * own files, it is replaced atomically.
  */
 export async function setName(
   fileSystem: FileSystem,
@@ -71,10 +68,10 @@ export async function setName(
   },
 ): Promise<void> {
   const { name, path, isOurs, logger } = options;
-  assert(isFileName(name), () => `${JSON.stringify(name)} is no name of a log's file`);
+  assert(isFileName(name), () => `${JSON.stringify(name)} is not a valid log file name`);
   const target = namePath(name);
   const [wanted, present] = [await fileSystem.status(path), await fileSystem.status(target)];
-  if (wanted === null) throw new Error(`Cannot link ${target}: ${path} is gone`);
+  if (wanted === null) throw new Error(`Cannot link ${target}: ${path} does not exist`);
   if (present?.identity === wanted.identity) return;
   const mayGo =
     present === null ||
@@ -88,9 +85,8 @@ export async function setName(
 }
 
 /**
- * Whether the file holds nothing but the beginning of the log. This happens when a person copies a directory with `scp`
- * or `cp -r`: these turn a hard link into a second file. If such copies were moved aside, every log would lie there
- * twice.
+ * Whether the file is a prefix of the log. Copying a directory with `scp` or `cp -r` turns each hard link into such a
+ * file. If these copies were preserved, every log would be stored twice.
  */
 async function isCopy(
   fileSystem: FileSystem,
@@ -114,13 +110,13 @@ async function isCopy(
   }
 }
 
-/** Moves a file aside. No log's name begins with a dot, so the new name never collides with a log's. */
+/** Renames a foreign file. Log names cannot start with a dot, so the new name never collides with one. */
 async function displace(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
   for (let count = 1; ; count++) {
     const aside = namePath(`.displaced-${name}-${count}`);
     if ((await fileSystem.status(aside)) !== null) continue;
     await fileSystem.rename(namePath(name), aside);
-    logger.log('warn', 'moved a file aside that stood under the name of a log', { name, movedTo: aside });
+    logger.log('warn', 'renamed a foreign file that had the name of a log', { name, movedTo: aside });
     return;
   }
 }
@@ -136,14 +132,14 @@ export async function removeName(
     await fileSystem.remove(namePath(options.name));
     return;
   }
-  options.logger.log('warn', 'left a file under the name of a deleted log, since it is not the log', {
+  options.logger.log('warn', 'kept a foreign file that has the name of a deleted log', {
     name: options.name,
   });
 }
 
 /**
- * Repairs files/ after a crash, so that it has exactly the `wanted` links to the server's own files. `isOurs` knows the
- * data files in the store, including those that are about to be removed. A copy of a log under a `former` name is
+ * Repairs files/ after a crash, so that its links to the server's files are exactly the `wanted` ones. `isDataFile`
+ * recognizes all data files in the store, including those about to be removed. A copy of a log under a `former` name is
  * removed.
  */
 export async function reconcileNames(
@@ -160,7 +156,7 @@ export async function reconcileNames(
       original !== undefined && (await isCopy(fileSystem, { ...status, path: namePath(name) }, original));
     if (isOld || (await isOurs(status.identity, name))) await fileSystem.remove(namePath(name));
     else if (!name.startsWith('.')) {
-      logger.log('warn', 'left a file in files/ that is no log', { name });
+      logger.log('warn', 'kept a foreign file in files/', { name });
     }
   });
   await sideBySide(wanted, FILES_AT_ONCE, ([name, path]) =>

@@ -1,12 +1,12 @@
 /**
- * Tracks the files in store/ and their names in files/, and removes those that nothing needs. Only the worker
- * (worker.ts) calls it.
+ * Tracks the files in store/ and their links in files/, and removes unreferenced ones. Only the worker (worker.ts)
+ * calls it.
  *
  * Invariants:
- * - A segment is removed only when no log, no read, no durable manifest and no manifest in flight needs it.
- * - A data file loses its name in files/ durably before it is removed. Otherwise that name could not be told from an
- *   operator's own file.
- * - No leftover of an earlier process outlives the sync for a manifest: recovery might take it for a segment.
+ * - A segment is removed only when no log, read, durable manifest or in-flight manifest needs it.
+ * - A data file's link in files/ is removed durably before the file is. Otherwise the link would be indistinguishable
+ *   from an operator's own file.
+ * - No leftover of an earlier process survives the sync for a manifest: recovery might mistake it for a segment.
  */
 
 import { FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
@@ -34,7 +34,7 @@ import { addName, type IsOurs, namedFiles, reconcileNames, removeName, setName }
 import { type Log, lastSegment, neededFrom, type Reads, segmentAt } from './log.ts';
 import type { RecoveredRecords } from './recovery.ts';
 
-/** What the parts of the record store share. */
+/** The dependencies that the components of the record store share. */
 export interface RecordParts extends Files {
   readonly clock: Clock;
   readonly fileName: FileNames;
@@ -50,23 +50,25 @@ type Pins = Map<Segment, number>;
 
 export class LogFiles {
   readonly #parts: RecordParts;
-  /** The logs that were created, trimmed or deleted, or whose segments changed, since the worker last looked. */
+  /** The logs that were created, trimmed or deleted, or whose segments changed, since the worker's last round. */
   readonly changed = new Set<Log>();
   /** While a snapshot is being received, several logs may have one name. The newest gets the name in files/. */
   readonly #byName = new Map<string, Set<Log>>();
   /** The data file that this process has linked each name to. */
   readonly #linked = new Map<string, string>();
-  /** The segments that the names led to when files/ was last synced. */
+  /** The segments that the links pointed to when files/ was last synced. */
   #durablyNamed = new Set<Segment>();
   #areDirectoriesSynced = false;
   #durable: Pins = new Map();
   #inFlight: Pins = new Map();
-  /** Segments that no log uses any more, with their log's name: those to look at, and those that a manifest pins. */
+  /**
+   * Segments that no log uses any more, with their log's name: candidates for removal, and those pinned by a manifest.
+   */
   readonly #retired = new Map<Segment, string>();
   readonly #pinned = new Map<Segment, string>();
   /** Bytes of deleted and trimmed segments that the next snapshot frees. */
   replacedBytes = 0;
-  /** The files that the start has found, and those of them that no segment uses. */
+  /** The files found at startup, and the subset that no segment uses. */
   readonly #found: readonly string[];
   readonly #leftovers: Set<string>;
   #identities: Promise<ReadonlyMap<string, string>> | null = null;
@@ -89,7 +91,7 @@ export class LogFiles {
     this.#byName.set(log.name, (this.#byName.get(log.name) ?? new Set<Log>()).add(log));
   }
 
-  /** Forgets a deleted log. Returns the log that has its name now; if there is none, removes the name. */
+  /** Unregisters a deleted log. Returns the log that now has its name; if there is none, removes the link. */
   async delete(log: Log): Promise<Log | null> {
     const { fileSystem, fileName, logger } = this.#parts;
     this.#byName.get(log.name)?.delete(log);
@@ -138,7 +140,7 @@ export class LogFiles {
     await createSegment(this.#parts.handles, segment);
   }
 
-  /** Makes the log's name lead to its last segment, unless a newer log has the name. */
+  /** Links the log's name to its last segment, unless a newer log has the name. */
   async link(log: Log): Promise<void> {
     const { fileSystem, fileName, logger } = this.#parts;
     const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
@@ -157,7 +159,7 @@ export class LogFiles {
       path !== undefined && (await this.#parts.fileSystem.status(path))?.identity === identity;
     if (await has(this.#linked.get(name))) return true;
     this.#identities ??= this.#identify();
-    // The file may be gone by now, and another may have its identity.
+    // The file may have been removed since, and its inode reused.
     return has((await this.#identities).get(identity));
   };
 
@@ -170,7 +172,7 @@ export class LogFiles {
     return paths;
   }
 
-  /** Takes the segments from a log that it no longer needs. */
+  /** Detaches the segments that a log no longer needs. */
   retire(log: Log): void {
     const isGone = log.isDeleted && Math.min(log.heldFrom, log.syncFrom) === Number.POSITIVE_INFINITY;
     const count = isGone ? log.segments.length : segmentAt(log, neededFrom(log));
@@ -206,7 +208,7 @@ export class LogFiles {
     return true;
   }
 
-  /** `piece`, which is durable, holds the end of `source` now. */
+  /** Records that `piece`, which is durable, now holds the end of `source`. */
   split(source: Segment, piece: Segment): void {
     for (const pins of [this.#durable, this.#inFlight]) {
       const start = pins.get(source);

@@ -1,10 +1,10 @@
 /**
- * One log as storage keeps it: its segments, and the applied records that are not written yet. Reads combine both.
+ * The storage state of one log: its segments, and the applied records that are not written yet. Reads combine both.
  *
  * Invariants:
  * - `pending` holds exactly the records from `written` to `end`, in order.
- * - The segments hold every record from `neededFrom` to `written`. The list is replaced, never changed, so a read can
- *   keep the list that it began with.
+ * - The segments hold every record from `neededFrom` to `written`. The list is replaced, never mutated, so a read can
+ *   keep using the list that it started with.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -76,8 +76,8 @@ export function lastSegment(log: Log): Segment {
 export function appendRecord(log: Log, effect: Extract<FileEffect, { type: 'append' }>): void {
   const { offset, data, chain } = effect;
   assert(offset === log.end.ordinal, () => `append at ${offset} to log ${log.id} of ${log.end.ordinal}`);
-  // The chain value is not recomputed. The state machine took it from the same bytes in the same turn, and every read
-  // of the file checks it.
+  // The chain value is not recomputed: the state machine has just computed it from the same bytes, and every read of
+  // the file verifies it.
   const bytes = log.end.bytes + data.length;
   log.end = { ordinal: offset + 1, bytes, chain };
   log.pending.push({ ordinal: offset + 1, bytes, chain, data });
@@ -109,7 +109,7 @@ export async function tailStart(
 
 /** Reads records [from, to) from the segments and from memory, as Storage.readRecords promises. */
 export async function readLog(handles: HandleCache, log: Log, range: Range): Promise<Uint8Array[]> {
-  // Everything that may change while the disk is read is taken first.
+  // Capture everything that may change during the disk reads.
   const { segments } = log;
   const written = log.written.ordinal;
   const to = Math.min(range.to, log.end.ordinal);
@@ -132,7 +132,7 @@ export async function readLog(handles: HandleCache, log: Log, range: Range): Pro
   return records;
 }
 
-/** The reads in flight. Files are removed or truncated only after the reads that may know them have ended. */
+/** Tracks in-flight reads. Files are removed or truncated only after the reads that may use them have finished. */
 export class Reads {
   readonly #inFlight = new Set<Promise<unknown>>();
 

@@ -1,9 +1,9 @@
 /**
- * Finds the logs' segments at start and checks them against the manifest. format.ts lists the states that a crash
- * can leave.
+ * Finds the logs' segments at startup and checks them against the manifest. format.ts lists the states that a crash can
+ * leave.
  *
- * With many files a start only checks that they are there. The scrub (scrubber.ts) verifies them while the server
- * runs, and the replay of the write-ahead log takes over the leftovers that it would otherwise write again.
+ * With many files, startup only checks that they exist. The scrubber (scrubber.ts) verifies them in the background, and
+ * the WAL replay reuses leftover files instead of rewriting them.
  */
 
 import { FILE_CHUNK_BYTES, FILES_AT_ONCE, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
@@ -30,12 +30,12 @@ import {
 import { type Log, newLog, readLog, segmentAt, tailStart } from './log.ts';
 import { isDistrusted } from './verify-marker.ts';
 
-/** Records [from, to) that the start has not verified. */
+/** Records [from, to) that were not verified at startup. */
 export interface Unverified {
   readonly log: Log;
   readonly from: number;
   readonly to: number;
-  /** The log's end in the manifest, if the start has not checked the segments against it either. */
+  /** The log's end in the manifest, if the segments were not checked against it at startup either. */
   readonly end?: Position;
 }
 
@@ -74,7 +74,7 @@ export async function recoverRecords(
     const segments = neededSegments(info, [own, ...candidates.filter(({ first }) => first > 0)]).map(
       (name) => {
         const missing = [dataPath(name), indexPath(name)].filter((path) => !unused.delete(path));
-        // An empty segment may be torn, but the manifest says all that its header does.
+        // An empty segment may be torn, but its header can be rebuilt from the manifest.
         if (name.first > 0 && name.first === info.count)
           return { ...newSegment(name, end), isInherited: isTrusted };
         if (missing[0] !== undefined) throw new DamageError('it is missing', missing[0], 0);
@@ -100,7 +100,7 @@ function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]
   return sorted.slice(sorted.findLastIndex(({ first }) => first <= start));
 }
 
-/** Verifies logs whole as long as `bytesMax` lasts, and the tails of the others. Returns what is left. */
+/** Verifies whole logs until `bytesMax` is used up, and only the tails of the rest. Returns the unverified ranges. */
 async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: number): Promise<Unverified[]> {
   const unverified: Unverified[] = [];
   let room = bytesMax;
@@ -141,11 +141,11 @@ export async function checkSegments(handles: HandleCache, log: Log, end: Positio
   }
 }
 
-/** Cuts off what an earlier process has left beyond the ends of a log's segments. */
+/** Truncates whatever an earlier process wrote beyond the ends of a log's segments. */
 export async function cutInherited(files: Files, log: Log): Promise<void> {
   for (const [at, segment] of log.segments.entries()) {
     const next = log.segments[at + 1];
-    // If records are pending, their write compares them with what is there.
+    // If records are pending, the writer compares them with the existing contents.
     if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
     await cutSegment(files, segment, next === undefined ? log.written : await baseOf(files.handles, next));
   }

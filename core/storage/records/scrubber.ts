@@ -1,6 +1,6 @@
 /**
- * Verifies in the background, slowly, the records that the start has not verified, and logs any damage. Reads refuse
- * damaged records in any case.
+ * Verifies the records that were not verified at startup, in the background and at a limited rate, and logs any
+ * corruption. Reads reject corrupt records regardless.
  */
 
 import { FILE_CHUNK_BYTES, LOGS_SCRUBBED_AT_ONCE, SCRUB_PAUSE_MS } from '../../base/limits.ts';
@@ -11,7 +11,7 @@ import type { RecordParts } from './log-files.ts';
 import { checkSegments, type Unverified } from './recovery.ts';
 
 export interface ScrubListener {
-  /** Called for each log whose segments the start has not checked, once the scrub has. */
+  /** Called after the scrubber has checked the segments of a log that startup skipped. */
   onChecked(log: Log): void;
   onDamage(): Promise<void>;
 }

@@ -1,13 +1,13 @@
 /**
- * Frees the trimmed records at the beginning of a segment that also holds records that are needed. Usually this is
- * left to the trim that deletes the whole segment. But a log that had no retention, or was written before cluster
- * version 5, is one segment of any size.
+ * Reclaims the trimmed records at the start of a segment that also holds live records. Usually a later trim deletes the
+ * whole segment. But a log that had no retention, or was written before cluster version 5, is a single segment of any
+ * size.
  *
  * Such a segment is split from its end: its last records are copied into a new segment, then it is truncated, and so on
- * until it holds only trimmed records and can be deleted. That needs free space for one piece only, so it works on a
- * full disk, and it leaves segments of the usual size, so it is not repeated.
+ * until it holds only trimmed records and can be deleted. This needs free space for only one piece, so it works on a
+ * full disk. It leaves segments of the usual size, so it happens only once.
  *
- * Below cluster version 5 a log cannot be split, and a trim only moves its start. Only when the disk runs short is a
+ * Below cluster version 5 a log cannot be split, and a trim only advances its start. Only when disk space runs low is a
  * small remainder copied, in one piece that replaces the log's file.
  */
 
@@ -43,7 +43,7 @@ interface Waste {
 export class RecordSplitter {
   readonly #parts: RecordParts;
   readonly #files: LogFiles;
-  /** The logs that the next steps look at. */
+  /** The logs that the next steps examine. */
   readonly due = new Set<Log>();
   /** Waste that is not worth a split now, but may be once the disk fills up or the cluster version is raised. */
   readonly waiting = new Map<Log, Waste>();
@@ -57,7 +57,10 @@ export class RecordSplitter {
     for (const [log, waste] of this.waiting) if (this.#isWorthwhile(log, waste)) this.due.add(log);
   }
 
-  /** With enough free space, a split must free at least as much as the log keeps, and so as much as it copies. */
+  /**
+   * With enough free space, a split must free at least the log's retained size, and hence at least as much as it
+   * copies.
+   */
   #isWorthwhile(log: Log, waste: Waste): boolean {
     const { layout, space } = this.#parts;
     if (log.isDeleted) return false;
@@ -122,7 +125,7 @@ export class RecordSplitter {
       if (!isNoSpace(error) && !(error instanceof DamageError)) throw error;
       await removeFile(this.#parts, dataPath(piece));
       if (error instanceof DamageError) throw error;
-      // The next review retries, with one more step of the ballast.
+      // The next review retries, after one more step of the reserve file is released.
       await space.makeRoom(0);
       return false;
     }
@@ -144,7 +147,7 @@ export class RecordSplitter {
 
   async #pieceStart(log: Log, waste: Waste, end: Position): Promise<Position> {
     const { handles, space } = this.#parts;
-    // Each piece wastes a part of two blocks, so pieces must be large. The ballast lends space for that.
+    // Each piece wastes part of two blocks, so pieces must be large. Borrow the space from the reserve file.
     const wanted = Math.min(this.#pieceBytes(log, waste), diskBytes(waste.end, end));
     const missing = 0.75 * wanted - space.freeBytes;
     if (missing > 0) await space.makeRoom(missing);

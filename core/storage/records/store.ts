@@ -1,9 +1,9 @@
 /**
- * Keeps the logs' records in files, which are written after the write-ahead log. format.ts has the format and the
- * states that a crash can leave.
+ * Stores the logs' records in files, which are written after the write-ahead log (WAL). format.ts defines the format
+ * and the states that a crash can leave.
  *
- * This class holds the logs as the applied entries have them, and serves reads. The worker (worker.ts) follows
- * with the files.
+ * This class holds the logs' state as of the last applied entry, and serves reads. The worker (worker.ts) updates the
+ * files asynchronously.
  */
 
 import { assert, unreachable } from '../../base/assert.ts';
@@ -35,7 +35,7 @@ export type StagedEffect = Parameters<Storage['stage']>[0][number];
 export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads'> {
   /** The segment size of the write-ahead log. */
   readonly segmentBytes: number;
-  /** True if other servers have replicas: damage that the scrub finds then makes the next start fetch everything. */
+  /** True if other servers have replicas: if the scrubber finds corruption, the next start then fetches everything. */
   readonly setsDamageAside: boolean;
 }
 
@@ -60,10 +60,10 @@ export class RecordStore {
     this.#worker = new RecordWorker(this.#parts, recovered);
   }
 
-  /** Repairs what a crash has left, unless there are so many files that this must wait until the server runs. */
+  /** Repairs the files after a crash. With very many files, the repair is deferred until the server runs. */
   static async open(options: RecordStoreOptions, recovered: RecoveredRecords): Promise<RecordStore> {
     const store = new RecordStore(options, recovered);
-    // The last process may have ended before the name of a segment was durable that replaces the end of another.
+    // A segment may replace the end of another, and the last process may have exited before its name was durable.
     if (recovered.logs.some((log) => lastSegment(log).first > 0)) {
       await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
@@ -74,7 +74,7 @@ export class RecordStore {
     return store;
   }
 
-  /** Begins the work in the background. `onFatal` is called if the disk fails. */
+  /** Starts the background work. `onFatal` is called if the disk fails. */
   start(onFatal: (error: unknown) => void): void {
     const { clock, fileSystem } = this.#parts;
     const { logs, unverified, isBehind } = this.#recovered;
@@ -96,7 +96,7 @@ export class RecordStore {
     this.#parts.layout.source = source;
   }
 
-  /** True if the start has left the files to be repaired while the server runs. */
+  /** True if the repair of the files was deferred at startup. */
   get isBehind(): boolean {
     return this.#recovered.isBehind;
   }
@@ -122,8 +122,8 @@ export class RecordStore {
   }
 
   /**
-   * Keeps what is deleted or trimmed from now on readable, until the returned function is called or the disk runs
-   * short of space.
+   * Keeps records readable after they are deleted or trimmed, until the returned function is called or disk space runs
+   * low.
    */
   hold(): () => void {
     this.#holds += 1;
@@ -138,7 +138,7 @@ export class RecordStore {
   /** Returns the log of this id. Throws a RangeError unless it can be read from `ordinal` on. */
   #readable(id: number, ordinal: number): Log {
     const log = this.#logs.get(id) ?? this.#worker.held.get(id);
-    if (log === undefined) throw new RangeError(`Cannot read log ${id}: there is none of that id`);
+    if (log === undefined) throw new RangeError(`Cannot read log ${id}: no log has this id`);
     const first = Math.min(log.start, log.heldFrom);
     if (ordinal < first)
       throw new RangeError(`Cannot read log ${id} from ${ordinal}: its first record is ${first}`);
@@ -155,15 +155,15 @@ export class RecordStore {
     const { handles, reads } = this.#parts;
     const log = this.#readable(id, ordinal);
     if (ordinal > log.end.ordinal) {
-      throw new RangeError(`Cannot look before record ${ordinal} of log ${id}: it is not there`);
+      throw new RangeError(`Cannot seek to record ${ordinal} of log ${id}: it is beyond the end`);
     }
     const { bytes, chain } = await reads.track(positionAt(handles, log, ordinal));
     return { bytes, chain };
   }
 
   /**
-   * Takes records that come with another server's snapshot, before the state machine has applied their entries. When it
-   * applies them later, the records are already here and are skipped.
+   * Stores records that arrive with another server's snapshot, before the state machine has applied their entries. When
+   * it applies them later, these records are skipped.
    */
   stage(effects: readonly StagedEffect[]): void {
     for (const effect of effects) {
@@ -215,7 +215,7 @@ export class RecordStore {
         assert(log.staged !== null, () => `log ${log.id} is created twice`);
         return log;
       case 'append':
-        // A snapshot has already brought this record. It holds only committed records, so the record is the same.
+        // The record was already staged from a snapshot. Snapshots hold only committed records, so it is identical.
         if (effect.offset < (log.staged ?? 0)) return log;
         appendRecord(log, effect);
         writer.bufferedBytes += effect.data.length;
@@ -254,9 +254,9 @@ export class RecordStore {
   }
 
   /**
-   * Makes every record and name that was applied before this call durable. Returns the generation of each log's files
-   * for the manifest; these files stay until the next manifest. If there is no space, a patient caller waits, and any
-   * other gets null.
+   * Makes every record and link that was applied before this call durable. Returns the generation of each log's files
+   * for the manifest; these files stay until the next manifest. If the disk is full, waits if `waitsForSpace` is set,
+   * and otherwise returns null.
    */
   sync(
     manifest: readonly LogInfo[],
@@ -268,7 +268,7 @@ export class RecordStore {
       const { end } = log;
       assert(
         start === log.start && count === end.ordinal && bytes === end.bytes && chain === end.chain,
-        () => `log ${id} is not as the snapshot's manifest has it`,
+        () => `log ${id} does not match the snapshot's manifest`,
       );
       logs.set(log, count);
     }
@@ -290,10 +290,11 @@ export class RecordStore {
     return this.#worker.endManifest(true);
   }
 
-  /** The server stops: the work in flight gets a limited time. */
+  /** Starts the shutdown: work in flight gets a limited time. */
   closing(): void {
     const { files, writer } = this.#worker;
-    // The files of logs that this process has not changed are as the last one left them, and the next start continues.
+    // Skip logs that this process has not changed: their files are as the previous process left them, and the next
+    // start continues the repair.
     for (const log of this.isBehind ? [...files.changed, ...writer.dirty] : []) {
       if (log.isChanged) continue;
       files.changed.delete(log);
@@ -302,10 +303,7 @@ export class RecordStore {
     this.#worker.closing();
   }
 
-  /**
-   * Writes the remaining records, as far as the time for a stop allows. The next start replays the write-ahead log,
-   * which has the rest.
-   */
+  /** Writes the remaining records, within the shutdown deadline. The next start replays the rest from the WAL. */
   async close(): Promise<void> {
     await this.#scrub?.close();
     await this.#worker.close();

@@ -1,13 +1,14 @@
 /**
- * A start with many logs takes their files as they lie, unless the process before has left a mark among them:
+ * With many logs, startup trusts their files unless the previous process left a marker:
  *
  *   store/doubted   an empty file
  *
- * The start then checks all files, cuts them back to the manifest, writes the rest anew, and removes the mark.
+ * Startup then verifies all files, truncates them to the manifest, rewrites the rest, and removes the marker. It is
+ * written in two cases:
  *
- * - After a failed sync the kernel may go on showing bytes that never reached the disk, and the next sync succeeds
- *   without them. For this the mark need not be durable: after a power cut the kernel shows only what the disk has.
- * - After damage was found, the start that checks all files can have the other servers replace them.
+ * - After a failed sync. The kernel may keep serving cached bytes that never reached the disk, and the next sync
+ *   succeeds without them. The marker need not be durable for this: a power loss also clears the cache.
+ * - After corruption was found. The startup that verifies all files can then restore them from the other servers.
  */
 
 import type { Clock } from '../../base/ports.ts';
@@ -16,14 +17,14 @@ import { STORE_DIRECTORY } from './format.ts';
 
 const MARK = 'doubted';
 
-/** A disk that has just failed may never answer again, and the server must end all the same. */
+/** A disk that has just failed may hang forever, and the server must still exit. */
 const WAIT_MS = 1_000;
 
-/** Leaves the mark, if the disk still takes it. */
+/** Writes the marker, if the disk still accepts writes. */
 export async function distrustFiles(fileSystem: FileSystem, clock: Clock): Promise<void> {
   await new Promise<void>((resolve) => {
     const timer = clock.after(WAIT_MS, resolve);
-    // A disk that takes no new name was made read-only. The server can write again only after it is mounted anew.
+    // A disk that cannot create a file was made read-only. The server can write again only after a remount.
     void leaveMark(fileSystem)
       .catch(() => {})
       .then(() => {
@@ -38,7 +39,7 @@ async function leaveMark(fileSystem: FileSystem): Promise<void> {
   await file.close();
 }
 
-/** Whether the mark is among the names in the store. */
+/** Whether the store's file names include the marker. */
 export function isDistrusted(present: readonly string[]): boolean {
   return present.includes(MARK);
 }

@@ -1,7 +1,7 @@
 /**
- * The worker of the record store. It brings the files in line with the logs in memory, in rounds. A round frees space
- * first, then writes records, then syncs for a snapshot, then splits an oversized segment. Since it works from the
- * present state and not from a queue of operations, a replay of the write-ahead log skips what later entries undo.
+ * The record store's worker. It reconciles the files with the in-memory logs, in rounds. A round frees space, writes
+ * records, syncs for a snapshot, and splits an oversized segment, in that order. It works from the current state
+ * instead of a queue of operations, so a WAL replay skips changes that later entries undo.
  *
  * Invariants:
  * - Only the worker changes files, one step at a time.
@@ -22,9 +22,9 @@ import { distrustFiles } from './verify-marker.ts';
 import { RecordWriter } from './writer.ts';
 
 /**
- * After the files were written, new records wait this long (in milliseconds), or until GATHER_BYTES are waiting, and
- * are then written together. This is safe because the write-ahead log already has them. After a longer pause a record
- * is written at once, so that a client that appends one and looks into the file finds it.
+ * After a write, new records are batched for this long, or until LINGER_BYTES are pending. This is safe because the WAL
+ * already has them. After an idle period a record is written immediately, so that a client that appends one and then
+ * reads the file finds it.
  */
 const GATHER_MS = 50;
 const GATHER_BYTES = FILE_CHUNK_BYTES;
@@ -74,7 +74,7 @@ export class RecordWorker {
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
 
-  /** Begins now if a log has changed or there is much to write, else when some records have gathered. */
+  /** Starts now if a log has changed or much data is pending, and otherwise after the batching delay. */
   startSoon(): void {
     const { clock } = this.#parts;
     if (this.files.changed.size > 0 || this.writer.bufferedBytes >= GATHER_BYTES) return this.start();
@@ -115,7 +115,7 @@ export class RecordWorker {
     return new Promise((done) => this.#manifestEnds.push({ isDurable, done }));
   }
 
-  /** Gives up the records that are kept for backups and followers. */
+  /** Releases the records that are held for backups and followers. */
   releaseHeld(logs: Iterable<Log> = this.held.values()): void {
     for (const log of logs) {
       log.heldFrom = Number.POSITIVE_INFINITY;
@@ -133,7 +133,7 @@ export class RecordWorker {
       await distrustFiles(this.#parts.fileSystem, this.#parts.clock);
       this.onFatal(error);
     } finally {
-      // This happens in the same turn as the last look for work, so that none can be missed.
+      // This runs in the same event loop turn as the last check for work, so no work can be missed.
       this.#running = null;
       if (this.#isStopped) this.#endRequests();
       else this.#schedule();
@@ -161,7 +161,7 @@ export class RecordWorker {
     if (!this.#isClosing && !this.#isStopped) await this.#splitter.step();
   }
 
-  /** Removes what is no longer needed. Returns true if a write that found the disk full is worth another attempt. */
+  /** Removes what is no longer needed. Returns true if a write that failed on a full disk is worth retrying. */
   async #free(): Promise<boolean> {
     const { files, writer } = this;
     const ends = this.#manifestEnds.slice();
@@ -181,14 +181,14 @@ export class RecordWorker {
     this.#unsettled.clear();
     await sideBySide(logs, FILES_AT_ONCE, async (log) => {
       await cutInherited(this.#parts, log).catch((error) => {
-        // The scrub has reported it.
+        // The scrubber has already reported the corruption.
         if (!(error instanceof DamageError)) throw error;
       });
       this.files.changed.add(log);
     });
   }
 
-  /** Takes note of new, trimmed and deleted logs. Returns true if there were any. */
+  /** Processes created, trimmed and deleted logs. Returns true if there were any. */
   async #admit(): Promise<boolean> {
     const { files, writer } = this;
     const hasChanges = files.changed.size > 0;
@@ -209,7 +209,7 @@ export class RecordWorker {
     return hasChanges;
   }
 
-  /** Returns false if the disk has no space for a name. */
+  /** Returns false if the disk has no space for a link. */
   async #sweep(): Promise<boolean> {
     try {
       await this.files.sweep();
@@ -238,7 +238,7 @@ export class RecordWorker {
   async #waitForRoom(): Promise<void> {
     const { space } = this.#parts;
     try {
-      // The blocked write may be dropped meanwhile, so the need is looked up again after each pause.
+      // The blocked write may be dropped meanwhile, so reread its size after each wait.
       do await space.waitForRoom(0);
       while (space.freeBytes < (this.writer.blockedBytes ?? 0));
       this.writer.blockedBytes = null;
@@ -266,8 +266,8 @@ export class RecordWorker {
   }
 
   /**
-   * The server stops. A snapshot that is not synced yet is abandoned, since with many logs its syncs take longer than a
-   * stop may. Other work gets a limited time.
+   * Starts the shutdown. A snapshot that is not synced yet is abandoned, because with many logs its syncs would exceed
+   * the shutdown deadline. Other work gets a limited time.
    */
   closing(): void {
     const { clock, logger } = this.#parts;
@@ -275,12 +275,12 @@ export class RecordWorker {
     this.#reviewing?.cancel();
     this.start();
     this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
-      logger.log('info', 'the files of the logs are left behind the log; the next start puts that right');
+      logger.log('info', 'the record files lag behind the WAL; the next start updates them');
       this.#stop();
     });
   }
 
-  /** Ends the worker after its present step. */
+  /** Stops the worker after its current step. */
   #stop(): void {
     this.#isStopped = true;
     this.#gathering?.cancel();

@@ -30,7 +30,7 @@ export class RecordWriter {
   readonly #buffers: Writer[] = [];
   /** Bytes that were applied and are not yet written into the files. */
   bufferedBytes = 0;
-  /** The size of the write that found the disk full. Nothing is written until this is null again. */
+  /** The size of the write that failed on a full disk. Nothing is written until this is null again. */
   blockedBytes: number | null = null;
 
   constructor(parts: RecordParts, files: LogFiles) {
@@ -38,12 +38,12 @@ export class RecordWriter {
     this.#files = files;
   }
 
-  /** The log's pending records will not be written. */
+  /** Discards the log's pending records. */
   drop(log: Log): void {
     if (this.dirty.delete(log)) this.bufferedBytes -= log.end.bytes - log.written.bytes;
   }
 
-  /** Writes one batch of every dirty log. Returns true if some batch left records behind. */
+  /** Writes one batch of every dirty log. Returns true if any log has more records to write. */
   async writeRound(isStopped: () => boolean): Promise<boolean> {
     let hasMore = false;
     const write = async (log: Log): Promise<void> => {
@@ -90,8 +90,8 @@ export class RecordWriter {
   }
 
   /**
-   * Begins a new segment if the last one is full, and skips pending records that are trimmed already. Returns how many
-   * bytes the last segment still takes.
+   * Rolls over to a new segment if the last one is full, and skips pending records that are already trimmed. Returns
+   * the remaining capacity of the last segment in bytes.
    */
   async #roll(log: Log): Promise<number> {
     const { handles, layout, space } = this.#parts;
@@ -110,7 +110,7 @@ export class RecordWriter {
     return size;
   }
 
-  /** Runs `work`, with space from the ballast if necessary. Returns false if the disk stays full. */
+  /** Runs `work`, releasing space from the reserve file if necessary. Returns false if the disk stays full. */
   async #attempt(bytes: number, work: () => Promise<void>): Promise<boolean> {
     const { counters, space } = this.#parts;
     do {

@@ -38,7 +38,10 @@ export class WalIndex {
 
   /** Adds an entry. It replaces the entries at its index and above. */
   put({ index, term }: Position, bytes: number): void {
-    assert(index > this.#start.index, () => `entry ${index} stands in the snapshot at ${this.#start.index}`);
+    assert(
+      index > this.#start.index,
+      () => `entry ${index} is covered by the snapshot at ${this.#start.index}`,
+    );
     assert(index <= this.#lastIndex + 1, () => `entry ${index} leaves a gap in the log`);
     while (this.#lastIndex >= index) {
       const last = this.#runs.at(-1) as Run;

@@ -1,5 +1,5 @@
 /**
- * The format of the write-ahead log. All numbers are little-endian.
+ * The format of the write-ahead log (WAL). All numbers are little-endian.
  *
  *   wal/<number, 16 digits>.wal    one segment; the numbers grow by one
  *     header      magic "brmblwal" | body size u32 | CRC-32C of the body u32 | body
@@ -14,31 +14,31 @@
  * A record is one batch: one write and one fdatasync. The next one begins only after the fdatasync has returned.
  *
  * The checksum is the CRC-32C over the segment's salt and number, the record's offset, the payload size and the
- * payload. The marker consists of random bytes that the segment was created with. So bytes of another segment, bytes
- * from another place and bytes that a client sent never pass for a record. A search for the marker finds a record that
- * lies behind damage.
+ * payload. The marker consists of random bytes chosen when the segment was created. Bytes from another segment, from
+ * another offset or from a client are therefore never mistaken for a record. A search for the marker finds a record
+ * that follows a corrupt region.
  *
  * A segment is written under a temporary name, synced and renamed, and the directory is synced. Only then are records
- * written to it. So a segment under its final name always has a whole header.
+ * written to it. So a segment under its final name always has a complete header.
  *
  * Every state that a crash can leave:
  * - A temporary segment. It is removed.
- * - An empty segment, with only its header. The log goes on there.
- * - A last segment whose end is not a valid record. This is the batch that was being written. Whatever it holds (part
- *   of the batch in any pattern of pages, zeros, garbage) is cut off, unless a valid record follows. Batches are
- *   written one after another, so a valid record behind it shows that the invalid one had been durable, and that is
- *   damage. If the *final* batch was durable and was then flipped or lost, it looks like a torn one and is cut off too.
- *   After a clean stop the two can be told apart, because the seal follows the batch.
- * - Zeros behind the last record, written ahead for the next ones. They are cut off.
- * - Part of a batch that met a full disk and was not yet cut off. It is treated like a torn batch.
- * - Segments that a snapshot covers and that were about to be removed. The next snapshot removes them. The oldest go
- *   first, so the numbers stay without gaps.
- * - A snapshot beyond the end of the log, or with another term there. The server received it from a leader and crashed
- *   before the log's new start was written. The snapshot covers the whole log, so the log is skipped.
+ * - An empty segment, with only its header. The WAL continues there.
+ * - A last segment that does not end in a valid record. This is the batch that was being written. Whatever it holds
+ *   (part of the batch in any pattern of pages, zeros, garbage) is truncated, unless a valid record follows. Batches
+ *   are written sequentially, so a later valid record proves that the invalid one had been durable, which is
+ *   corruption. If the *final* batch was durable and was then corrupted or lost, it looks like a torn write and is
+ *   truncated too. After a clean shutdown the two cases can be distinguished, because the seal follows the batch.
+ * - Zeros after the last record, preallocated for the next ones. They are truncated.
+ * - Part of a batch that failed on a full disk and was not yet truncated. It is treated like a torn batch.
+ * - Segments that a snapshot covers and that were about to be removed. The next snapshot removes them. The oldest are
+ *   removed first, so the numbers have no gaps.
+ * - A snapshot beyond the end of the WAL, or with another term there. The server received it from a leader and crashed
+ *   before the WAL's new start was written. The snapshot covers the whole WAL, so the WAL is skipped.
  *
- * Anything else is damage: an invalid header; an invalid record in a segment that another follows; a missing segment
- * that the snapshot does not cover; a segment of another storage id; a segment that is shorter or longer than the next
- * one's header says; a gap between entries.
+ * Anything else is corruption: an invalid header; an invalid record in a segment that another follows; a missing
+ * segment that the snapshot does not cover; a segment of another storage id; a segment that is shorter or longer than
+ * the next one's header records; a gap between entries.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -57,7 +57,7 @@ const HEADER_PREFIX_BYTES = MAGIC.length + 8;
 const HEADER_BODY_BYTES_MAX = 1_024;
 /** Generous: a vote is a node and a storage id. */
 const VOTE_BYTES_MAX = 256;
-/** The type, the durable place, and two empty parts. */
+/** The type, the durable position, and two empty parts. */
 const PAYLOAD_BYTES_MIN = 1 + 16 + 2;
 const ENTRIES_PER_RECORD_MAX = 0x1000_0000;
 
@@ -78,7 +78,7 @@ export interface SegmentHeader {
   readonly number: number;
   readonly salt: Uint8Array;
   readonly marker: Uint8Array;
-  /** The log's last entry when the segment was begun. Entries beyond it in earlier segments are void. */
+  /** The WAL's last entry when the segment was created. Entries beyond it in earlier segments are superseded. */
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** The size of the previous segment, all of it durable; 0 for the first segment. */
@@ -86,7 +86,7 @@ export interface SegmentHeader {
   readonly hardState: HardState;
 }
 
-/** A place in the log. Everything before it is durable. */
+/** A position in the WAL. Everything before it is durable. */
 export interface Place {
   readonly segment: number;
   readonly offset: number;
@@ -133,9 +133,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   return new Writer().raw(MAGIC).u32(bytes.length).u32(crc32c(bytes)).raw(bytes).finish();
 }
 
-/**
- * Decodes the header at the beginning of a segment's bytes. Returns it with its size, or says what is wrong with it.
- */
+/** Decodes the header at the start of a segment. Returns the header and its size, or the reason why it is invalid. */
 export function decodeSegmentHeader(
   bytes: Uint8Array,
 ):
@@ -153,7 +151,7 @@ export function decodeSegmentHeader(
   if (crc32c(body) !== checksum) return { ok: false, problem: 'the header does not match its checksum' };
   const decoded = decode(body, (reader): SegmentHeader => {
     const version = reader.u16();
-    if (version !== VERSION) reader.fail(`format version ${version} is not known to this program`);
+    if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
     return {
       storageId: hex(reader.raw(16)),
       number: reader.u64(),
@@ -202,7 +200,7 @@ export function writeRecord(writer: Writer, header: SegmentHeader, record: WalRe
   });
 }
 
-/** Puts size and checksum into a record that will stand at `offset` of the segment with this header. */
+/** Fills in the size and checksum of a record that will be written at `offset` of the segment with this header. */
 export function stampRecord(header: SegmentHeader, offset: number, record: Uint8Array): void {
   const payload = record.subarray(RECORD_PREFIX_BYTES);
   const view = new DataView(record.buffer, record.byteOffset, RECORD_PREFIX_BYTES);
@@ -257,7 +255,7 @@ function readRecord(reader: Reader): WalRecord {
  */
 export function findRecord(header: SegmentHeader, segment: Uint8Array, offset: number): number | null {
   const { marker } = header;
-  // A byte that is not 0, since the space behind the last record is full of zeros.
+  // Search for a nonzero byte of the marker, because the space after the last record is full of zeros.
   const ahead = Math.max(
     0,
     marker.findIndex((byte) => byte !== 0),

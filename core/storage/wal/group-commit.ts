@@ -1,30 +1,30 @@
 /**
- * Decides when the next batch of the log begins on a slow disk.
+ * Decides when the next WAL batch starts on a slow disk (group commit).
  *
- * A sync that ends lets the server answer some clients. They ask again a moment later. If the next batch began without
- * them, it would keep them waiting for two syncs: its own and theirs. So a batch that follows another waits a little for
- * as many entries as the last one had.
+ * When a sync completes, the server responds to some clients, which send their next requests shortly afterwards. If the
+ * next batch started without them, they would wait for two syncs: that batch's and their own. A batch that follows
+ * another therefore waits briefly for as many entries as the previous one had.
  *
- * A batch with nothing before it begins at once, and so does every batch on a fast disk.
+ * A batch on an idle WAL starts immediately, and so does every batch on a fast disk.
  */
 
 import type { Clock } from '../../base/ports.ts';
 
-/** The part of a sync's time for which the next batch may wait. */
+/** The fraction of a sync's duration for which the next batch may wait. */
 const SHARE = 1 / 5;
-/** Timers are no finer than a millisecond, and an answer and the next request take about that long. */
+/** Timers have millisecond resolution, and a response and the next request take about that long. */
 const WAIT_MS_MIN = 1;
 const WAIT_MS_MAX = 10;
-/** Waiting was worth it if this part of the expected entries has come. */
+/** The wait counts as useful if this fraction of the expected entries has arrived. */
 const ENOUGH = 0.8;
 const PAUSE_MAX = 64;
 
 export class Gathering {
   readonly #clock: Clock;
-  /** How many entries are likely to come in all, and until when it makes sense to wait for them. */
+  /** The expected number of entries, and the deadline for waiting for them. */
   #expected = 0;
   #until = 0;
-  /** How many batches still begin at once, since waiting brought too little. */
+  /** How many more batches start immediately, because waiting did not pay off. */
   #pausing = 0;
   #pause = 1;
   #wake: (() => void) | null = null;
@@ -33,7 +33,7 @@ export class Gathering {
     this.#clock = clock;
   }
 
-  /** A batch of `written` entries is durable after `syncMs`, and `waiting` others have come meanwhile. */
+  /** Records that a batch of `written` entries became durable after `syncMs`, while `waiting` more were queued. */
   synced({ written, waiting, syncMs }: { written: number; waiting: number; syncMs: number }): void {
     const waitMs = Math.min(syncMs * SHARE, WAIT_MS_MAX);
     this.#until = 0;
@@ -55,7 +55,7 @@ export class Gathering {
     return true;
   }
 
-  /** On a busy machine the clients ask too late. Then the next batches do not wait, and each failure doubles their number. */
+  /** On a busy machine the requests arrive too late. The next batches then skip the wait, with exponential backoff. */
   #judge(waiting: number): void {
     if (waiting >= this.#expected * ENOUGH) this.#pause = 1;
     else {
@@ -64,7 +64,7 @@ export class Gathering {
     }
   }
 
-  /** Resolves when the batch should begin, or when `look` was called. */
+  /** Resolves when the batch should start, or when `notify` is called. */
   async wait(): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = this.#clock.after(Math.max(0, this.#until - this.#clock.now()), resolve);
@@ -76,7 +76,7 @@ export class Gathering {
     this.#wake = null;
   }
 
-  /** Something has come that ends the waiting, or may. */
+  /** Wakes `wait`, because a new queue item may complete the batch. */
   look(): void {
     this.#wake?.();
   }

@@ -1,8 +1,8 @@
 /**
- * Reads the write-ahead log at start and returns what it holds. Changes nothing: the answer says what must be cut off
- * or removed, and the caller does that after everything else was found sound.
+ * Reads the write-ahead log (WAL) at startup. Read-only: the result lists what must be truncated or removed, and the
+ * caller does that after everything else has been verified.
  *
- * The rules for torn tails and damage are at the top of format.ts.
+ * The rules for torn tails and corruption are at the top of format.ts.
  */
 
 import { discard } from '../../base/bytes.ts';
@@ -21,14 +21,14 @@ import {
   type WalRecord,
 } from './format.ts';
 
-/** A segment that stays. */
+/** A segment that is retained. */
 export interface SegmentState {
   readonly number: number;
   /** The size of its valid part. */
   size: number;
   /**
-   * The highest index of an entry that is still in force and stands in this segment or before it. Once a snapshot
-   * reaches this index, the segment can be removed.
+   * The highest index of a live (not superseded) entry in this segment or an earlier one. Once a snapshot reaches this
+   * index, the segment can be removed.
    */
   lastIndex: number;
 }
@@ -41,7 +41,7 @@ export interface Skipped {
   readonly configuration: LogEntry | null;
 }
 
-/** The memory that the entries of a long log may take while it is read, and what one takes beside its data. */
+/** The memory budget for entries while a long WAL is read, and the overhead per entry. */
 const KEPT_BYTES_MAX = 8 * 1_048_576;
 const ENTRY_MEMORY_BYTES = 300;
 
@@ -50,19 +50,19 @@ export interface RecoveredLog {
   /** The entries after the snapshot, and after those that were skipped. */
   readonly entries: readonly LogEntry[];
   readonly skipped: Skipped | null;
-  /** The segments that stay, the oldest first. */
+  /** The retained segments, oldest first. */
   readonly segments: SegmentState[];
   readonly header: SegmentHeader;
   readonly sealed: boolean;
   /** Where the last record begins. If the last segment has no record, this is the segment's end. */
   readonly lastRecordAt: number;
-  /** Bytes of a torn batch at the end of the log. Zeros that were written ahead do not count. */
+  /** The size of a torn batch at the end of the WAL, excluding preallocated zeros. */
   readonly cutBytes: number;
   /** True if any bytes follow the log's last record, even zeros. */
   readonly hasTail: boolean;
   /**
-   * True if the log does not have the snapshot's last entry: it ends earlier, or has another term there. The log then
-   * begins anew after the snapshot, in a new segment.
+   * True if the WAL does not have the snapshot's last entry: it ends earlier, or has another term there. The WAL then
+   * restarts after the snapshot, in a new segment.
    */
   readonly restart: boolean;
   /** Files to remove. */
@@ -76,7 +76,7 @@ export interface SnapshotPosition {
   readonly segment: number;
 }
 
-/** The entries that are in force after the records read so far. */
+/** The live entries after replaying the records read so far. */
 class LogView {
   entries: LogEntry[] = [];
   baseIndex: number;
@@ -145,7 +145,7 @@ class LogView {
     this.skipped = {
       last: { index, term },
       bytes: entries.reduce((sum, entry) => sum + entryBytes(entry), this.skipped?.bytes ?? 0),
-      // The copy lets go of the segment's bytes.
+      // Copy the data, so that the segment's buffer can be freed.
       configuration: configuration
         ? { ...configuration, data: configuration.data.slice() }
         : (this.skipped?.configuration ?? null),
@@ -159,7 +159,7 @@ interface ParsedSegment {
   readonly last: { readonly type: WalRecord['type']; readonly offset: number } | null;
   /** Where the valid part ends. */
   readonly end: number;
-  /** Where the last byte behind the valid part that is not zero ends. */
+  /** The end of the last nonzero byte after the valid part. */
   readonly tornEnd: number;
   readonly size: number;
 }
@@ -185,10 +185,9 @@ function recordAt(
   } catch (error) {
     throw new DamageError((error as Error).message, path, at);
   }
-  // Batches are written one after another. So a valid record behind an invalid one shows that the invalid one was once
-  // durable.
+  // Batches are written sequentially, so a later valid record proves that the invalid one was once durable.
   if (behind === null) return null;
-  throw new DamageError(`an invalid record, with a valid one behind it at offset ${behind}`, path, at);
+  throw new DamageError(`an invalid record, followed by a valid one at offset ${behind}`, path, at);
 }
 
 function tornEndOf(bytes: Uint8Array, end: number): number {
@@ -237,16 +236,16 @@ function checkSegment(
     );
   }
   if (header.number !== expected.number) {
-    throw new DamageError(`it is segment ${header.number} under another's name`, path, 0);
+    throw new DamageError(`its name does not match its segment number ${header.number}`, path, 0);
   }
   if (previous !== null) {
     const before = segmentPath(expected.number - 1);
     if (previous.end !== previous.size) {
-      throw new DamageError('an invalid record, with another segment behind it', before, previous.end);
+      throw new DamageError('an invalid record in a segment that is not the last', before, previous.end);
     }
     if (previous.size !== header.previousSize) {
       throw new DamageError(
-        `it is ${previous.size} bytes long and was ${header.previousSize} when segment ${header.number} was begun`,
+        `it is ${previous.size} bytes long and was ${header.previousSize} when segment ${header.number} was created`,
         before,
         Math.min(previous.size, header.previousSize),
       );
@@ -254,7 +253,7 @@ function checkSegment(
   }
 }
 
-/** Brings `view` to the end that the log had when the segment was begun, according to the segment's header. */
+/** Aligns `view` with the end of the WAL that the segment's header records. */
 function enterSegment(
   view: LogView,
   header: SegmentHeader,
@@ -279,7 +278,7 @@ function putEntries(
   for (const entry of entries) {
     if (!view.put(entry, place.snapshot)) {
       throw new DamageError(
-        `entry ${entry.index} does not follow on entry ${view.lastIndex}`,
+        `entry ${entry.index} does not follow entry ${view.lastIndex}`,
         place.path,
         place.offset,
       );
@@ -291,7 +290,7 @@ interface RecoveryOptions {
   readonly storageId: string;
   readonly snapshot: SnapshotPosition | null;
   readonly onSkipped?: (entries: readonly LogEntry[]) => Promise<void>;
-  /** The last entry that an earlier reading has skipped. The entries up to it are then passed on without delay. */
+  /** The last entry that an earlier pass skipped. Entries up to it are passed to `onSkipped` without buffering. */
   readonly skipsTo?: number;
 }
 

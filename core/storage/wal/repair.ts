@@ -1,4 +1,4 @@
-/** Prepares a log that was read at start for new records. Recovery itself changes nothing (recovery.ts). */
+/** Prepares a recovered WAL for new records. Recovery itself is read-only (recovery.ts). */
 
 import { assert } from '../../base/assert.ts';
 import type { FileSystem } from '../fs/file-system.ts';
@@ -6,7 +6,7 @@ import { segmentName, WAL_DIRECTORY } from './format.ts';
 import type { RecoveredLog } from './recovery.ts';
 
 /**
- * Cuts off the torn tail and writes the last record again. Without that, the server might acknowledge entries from a
+ * Truncates the torn tail and rewrites the last record. Without that, the server might acknowledge entries from a
  * page that never reached the disk: if Linux fails to write a page, it keeps the page as clean, and a later fdatasync
  * writes nothing and succeeds (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
  * Earlier records need no second write, since each was durable before the next one was written.

@@ -1,11 +1,11 @@
 /**
- * Writes small records durably, sector by sector and past the kernel's cache (O_DIRECT, open(2)). Through the cache
- * Linux would write whole pages: 4,096 bytes for a record of 200.
+ * Writes small records durably in whole sectors, bypassing the page cache (O_DIRECT, open(2)). Through the cache, Linux
+ * would write whole pages: 4,096 bytes for a record of 200.
  *
  * Invariants:
- * - It writes only where the file already has zeros. So a write changes no metadata, and what fills up the last sector
- *   is there already.
- * - The bytes in front of a record in its first sector are written again as they are.
+ * - It writes only over preallocated zeros. A write therefore changes no metadata, and the padding of the last sector
+ *   matches the file's contents.
+ * - The bytes before a record in its first sector are rewritten unchanged.
  */
 
 import fs from 'node:fs';
@@ -26,14 +26,14 @@ interface Assembly {
 }
 
 /**
- * Memory that a closed writer has given back. Each takes 10 GB of address space until the garbage collector finds it,
- * and a process on a Raspberry Pi may have 512 GB.
+ * Buffers of closed writers, for reuse. Each reserves 10 GB of address space until it is garbage collected, and a
+ * process on a Raspberry Pi may have only 512 GB.
  */
 const spare: Uint8Array[] = [];
 
 /**
- * The kernel takes only memory that begins at a multiple of the sector's size. Of all that a program can get from Node,
- * only WebAssembly's memory always does. Null if this Node has none, or no room for its address space.
+ * O_DIRECT needs a sector-aligned buffer, and in Node only WebAssembly memory is always aligned. Returns null if
+ * WebAssembly is unavailable or the address space is exhausted.
  */
 function alignedMemory(): Uint8Array | null {
   const given = spare.pop();
@@ -51,7 +51,7 @@ function alignedMemory(): Uint8Array | null {
 export class SectorWriter {
   readonly #descriptor: number;
   readonly #memory: Uint8Array;
-  /** The end of the last record. Its sector's bytes are still at the front of the memory; null: they are not. */
+  /** The end of the last record, whose last sector is still at the start of the buffer. Null if it is not. */
   #end: number | null = null;
   #isRefused = false;
 
@@ -60,7 +60,7 @@ export class SectorWriter {
     this.#memory = memory;
   }
 
-  /** Resolves to null if this system or this file system has no such writes. */
+  /** Resolves to null if the platform or the file system does not support direct I/O. */
   static async open(path: string): Promise<SectorWriter | null> {
     const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants;
     const memory = process.platform === 'linux' ? alignedMemory() : null;
@@ -68,15 +68,15 @@ export class SectorWriter {
     try {
       return new SectorWriter(await openDescriptor(path, O_RDWR | O_DSYNC | O_DIRECT), memory);
     } catch {
-      // Whatever stands in the way, the file can still be written through the cache, or the error shows there, too.
+      // Fall back to buffered writes. If the error is not specific to direct I/O, it will recur there.
       spare.push(memory);
       return null;
     }
   }
 
   /**
-   * `zerosUntil`: the file has zeros from `position` to there. `read` reads from the file. Resolves to false if nothing
-   * was written, since the record does not suit or the disk does not support it.
+   * The file must hold zeros from `position` to `zerosUntil`. `read` reads from the file. Resolves to false if nothing
+   * was written, because the record does not fit or the disk does not support direct I/O.
    */
   async write(
     record: Uint8Array,
@@ -110,7 +110,7 @@ export class SectorWriter {
           fs.write(this.#descriptor, this.#memory, at, size - at, start + at, end),
         );
       } catch (error) {
-        // The disk has larger sectors, or the kernel has stopped within one.
+        // The disk has larger sectors, or a short write ended within a sector.
         if (errorCode(error) !== 'EINVAL') throw error;
         this.#isRefused = true;
         return false;

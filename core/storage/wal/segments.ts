@@ -1,14 +1,13 @@
 /**
- * The files of the write-ahead log: writes the present segment, begins the next one and removes old ones. What is
- * written and when is decided in wal.ts; the format is in format.ts.
+ * Manages the WAL's files: writes the current segment, creates the next one and removes old ones. wal.ts decides what
+ * is written and when; format.ts defines the format.
  *
- * A write that makes its file longer also waits for the file system's journal. It takes up to twice as long and wears
- * the memory card with as many bytes again. So zeros are written ahead for many small records at once, and the records
- * are then written over them.
+ * A write that extends a file also waits for the file system's journal, which takes up to twice as long and doubles the
+ * SD card wear. The file is therefore preallocated with zeros, which many small records then overwrite.
  *
  * Invariants:
- * - An append is done when its durable write has returned. Only then does `size` grow.
- * - A segment begins only when everything in the previous one is durable and nothing stands behind its last record.
+ * - An append is complete when its durable write has returned. Only then does `size` grow.
+ * - A segment is created only when the previous one is fully durable and ends with its last record.
  * - The oldest segments are removed first.
  */
 
@@ -38,13 +37,13 @@ const ZEROS = new Uint8Array(PAGE_BYTES);
 /** Upper bounds of the fdatasync histogram, in milliseconds. */
 export const SYNC_BUCKETS_MS = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000, Infinity];
 
-/** An entry's place in the log. */
+/** An entry's position in the Raft log. */
 export interface Position {
   readonly index: number;
   readonly term: number;
 }
 
-/** A record without the place up to which the log is durable. WalSegments adds that. */
+/** A record without its durable position, which WalSegments adds. */
 export type RecordBody =
   | {
       readonly type: 'batch';
@@ -136,7 +135,7 @@ export class WalSegments {
     return this.size === this.#headerBytes;
   }
 
-  /** True if the last record marks a clean stop. */
+  /** True if the last record marks a clean shutdown. */
   get isSealed(): boolean {
     return this.#sealed;
   }
@@ -151,8 +150,8 @@ export class WalSegments {
   }
 
   /**
-   * Appends a record and syncs it. If this throws, part of the record may be on the disk, and `cutBack` must cut it
-   * off.
+   * Appends a record and syncs it. If this throws, part of the record may be on the disk, and the caller must call
+   * `rollBack`.
    */
   async append(body: RecordBody): Promise<void> {
     this.#file ??= await this.#fileSystem.open(`${WAL_DIRECTORY}/${segmentName(this.number)}`, 'write');
@@ -173,8 +172,8 @@ export class WalSegments {
   }
 
   /**
-   * Writes zeros behind the log's end, unless the next record is too large to gain by them. Writes them one page at a
-   * time: if one write brings in many pages, Linux counts all of them as written again whenever a part of them changes.
+   * Preallocates zeros after the WAL's end, unless the next record is too large to benefit. Writes one page at a time:
+   * if a single write creates many pages, Linux counts all of them as rewritten whenever any part changes.
    */
   async #layRunway(file: OpenFile, recordBytes: number): Promise<void> {
     if (!this.#withRunway || recordBytes > RUNWAY_RECORD_BYTES_MAX) return;
@@ -218,7 +217,7 @@ export class WalSegments {
     return this.#clock.now() - since;
   }
 
-  /** Cuts off what was written before the disk turned out to be full. */
+  /** Truncates a partial write after the disk turned out to be full. */
   async cutBack(): Promise<void> {
     this.#withRunway = false;
     if (this.#file !== null) await this.#file.truncate(this.size);
@@ -226,8 +225,8 @@ export class WalSegments {
   }
 
   /**
-   * Removes the zeros behind the last record, durably. Nothing may stand behind a seal, or behind the last record of a
-   * segment that another follows.
+   * Durably removes the preallocated zeros. Nothing may follow a seal, or the last record of a segment that has a
+   * successor.
    */
   async trim(): Promise<void> {
     if (this.#file === null || this.#fileEnd === this.size) return;
@@ -236,7 +235,7 @@ export class WalSegments {
     this.#fileEnd = this.size;
   }
 
-  /** Begins the next segment, after the entry `last`. If it throws "no space", nothing has changed. */
+  /** Creates the next segment, after the entry `last`. If it throws "no space", nothing has changed. */
   async begin(last: Position, hardState: HardState): Promise<void> {
     const number = this.number + 1;
     const shape = { storageId: this.#header.storageId, number, previousSize: this.size, hardState };
@@ -262,20 +261,18 @@ export class WalSegments {
     await before?.close();
   }
 
-  /**
-   * Notes that the present segment now holds entries that replace the log from `lowest` on. The last of them is `last`.
-   */
+  /** Records that the current segment now holds entries that replace the log from index `lowest` and end at `last`. */
   note(lowest: number, last: number): void {
     this.coverTo(lowest - 1);
     this.#present.lastIndex = last;
   }
 
-  /** Notes that no segment holds entries above `index` that are still in force. */
+  /** Records that no segment holds live entries above `index`. */
   coverTo(index: number): void {
     for (const segment of this.#segments) segment.lastIndex = Math.min(segment.lastIndex, index);
   }
 
-  /** Removes the segments that hold nothing above `index`, except the present one. */
+  /** Removes the segments that hold nothing above `index`, except the current one. */
   async removeCovered(index: number): Promise<void> {
     let removed = 0;
     while (this.#segments.length > 1) {

@@ -1,13 +1,12 @@
 /**
- * Writes the write-ahead log: one queue, one batch at a time, and one durable write for each batch (group commit). The
- * format and the states after a crash are in format.ts.
+ * Writes the write-ahead log (WAL): one queue, one batch at a time, and one durable write per batch (group commit).
+ * format.ts defines the format and the states after a crash.
  *
  * Invariants:
- * - Batches go to the disk in the order of their writes. The next one begins only after the fdatasync of the previous
- *   one has returned.
+ * - Batches are written in queue order. The next one starts only after the fdatasync of the previous one has returned.
  * - Each write is reported once, after its fdatasync.
- * - A batch that meets a full disk is cut off, and written again from memory when there is room.
- * - Any other failure stops the log for good.
+ * - A batch that fails on a full disk is truncated, and rewritten from memory when space is available.
+ * - Any other failure stops the WAL permanently.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -60,7 +59,7 @@ export class Wal {
   #durableLast: Position;
   /** Includes queued entries. */
   #index: WalIndex;
-  /** True if the next write must begin a new segment, because the log begins anew after a snapshot. */
+  /** True if the next write must create a new segment, because the WAL restarts after a snapshot. */
   #restart: boolean;
   /**
    * Writes that wait for a snapshot to become durable: the first one with entries, and all after it. Null if no write
@@ -164,12 +163,12 @@ export class Wal {
 
   #enqueue(item: QueuedWrite | QueuedTask): void {
     if (this.#failed) {
-      if (item.type === 'task') item.cancel(new Error('the disk has failed before'));
+      if (item.type === 'the disk has already failed') item.cancel(new Error('the disk has failed before'));
       return;
     }
     this.#queue.push(item);
-    // The write starts at once, so that the disk works while the caller goes on. Waiting would gain nothing, because
-    // the caller hands over everything that it has in one write.
+    // Start immediately, so that the disk works while the caller continues. Waiting would gain nothing, because the
+    // caller passes all pending data in one write.
     this.#running ??= this.#run();
     this.#gathering.look();
   }
@@ -194,12 +193,12 @@ export class Wal {
     } catch (error) {
       this.#fail(error);
     } finally {
-      // This happens in the same turn as the last look at the queue, so that no write can be missed.
+      // This runs in the same event loop turn as the last check of the queue, so no write can be missed.
       this.#running = null;
     }
   }
 
-  /** Does the first task in the queue, or writes as many writes as fit a batch. */
+  /** Runs the first task in the queue, or commits as many writes as fit a batch. */
   async #next(): Promise<void> {
     const first = this.#queue[0] as QueuedWrite | QueuedTask;
     if (first.type === 'task') {
@@ -239,7 +238,7 @@ export class Wal {
       if (change.entries !== undefined) for (const entry of change.entries) entries.push(entry);
     }
     await this.#withRoom(bytes, async () => {
-      // This is checked again at each try: an earlier try may have begun the new segment and then met a full disk.
+      // Check on every attempt: an earlier one may have created the new segment and then failed on a full disk.
       const isFull = !this.#segments.isEmpty && this.#segments.size + bytes > this.#segmentBytes;
       if (this.#restart || isFull) await this.#nextSegment();
       await this.#segments.append({ type: 'batch', hardState, entries });
@@ -254,7 +253,7 @@ export class Wal {
     this.#space.refresh();
   }
 
-  /** Runs `work` until it does not meet a full disk. Frees ballast first, then waits for room. */
+  /** Retries `work` while the disk is full. Shrinks the reserve file first, then waits for free space. */
   async #withRoom(bytes: number, work: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
@@ -263,7 +262,7 @@ export class Wal {
       } catch (error) {
         if (!isNoSpace(error)) throw error;
         this.#counters.noSpace += 1;
-        // The part of the batch that was written is cut off first.
+        // Truncate the partly written batch first.
         await this.#segments.cutBack();
         if (!(await this.#space.makeRoom(bytes))) await this.#space.waitForRoom(bytes);
       }
@@ -276,8 +275,8 @@ export class Wal {
   }
 
   /**
-   * Begins a new segment unless the present one is empty, so that a snapshot can replace the old ones. Returns false if
-   * there is no room.
+   * Starts a new segment unless the current one is empty, so that a snapshot can replace the old ones. Returns false if
+   * the disk is full.
    */
   rotate(): Promise<boolean> {
     return this.#task(async () => {
@@ -299,11 +298,11 @@ export class Wal {
   }
 
   /**
-   * Begins the log anew after the snapshot at `position`, because the log does not reach it or has another term there.
-   * This takes effect once `durable` resolves, which says that the snapshot is durable.
+   * Restarts the WAL after the snapshot at `position`, because the WAL does not reach it or has another term there.
+   * This takes effect when `durable` resolves, that is, when the snapshot is durable.
    *
-   * New entries wait for that. A new term or vote waits only if an entry was queued before it: a large snapshot takes
-   * long on a memory card, a full disk may stay full for any time, and meanwhile the other servers may need this voter.
+   * New entries wait until then. A new term or vote waits only if an entry was queued before it: a large snapshot is
+   * slow on an SD card, a full disk may stay full indefinitely, and meanwhile the other servers may need this voter.
    */
   async restartAfter(position: Position, durable: Promise<void>): Promise<void> {
     this.#index = new WalIndex(position);
@@ -341,7 +340,7 @@ export class Wal {
     return this.#segments.removeCovered(index);
   }
 
-  /** Writes everything that is queued and, if `seal` is set, the mark of a clean stop. No write may follow. */
+  /** Writes everything that is queued and, if `seal` is set, the clean-shutdown marker. No write may follow. */
   async close(options: { readonly seal: boolean }): Promise<void> {
     while (this.#running !== null) await this.#running;
     try {
@@ -361,7 +360,7 @@ export class Wal {
       } catch (error) {
         if (!isNoSpace(error)) throw error;
         await this.#segments.cutBack();
-        // Without the mark, the next start only does not know that the stop was clean.
+        // The seal is optional: without it, the next start just cannot tell that the shutdown was clean.
         if (!(await this.#space.makeRoom(0))) return;
       }
     }
