@@ -16,13 +16,13 @@ import type { Logs } from './logs.ts';
 import { done, refused } from './results.ts';
 
 /** A key's state after the earlier writes of the transaction. */
-interface Seen {
+interface KeyState {
   readonly value: string | null;
   readonly revision: number;
 }
 
 /** A validated change, which can no longer fail. */
-type Step =
+type StagedChange =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'delete'; readonly key: string }
   | { readonly type: 'bind'; readonly key: string }
@@ -35,15 +35,15 @@ interface Refusal {
 }
 
 /** The integer format that `kv-add` accepts. */
-const NUMBER_PATTERN = /^-?\d{1,16}$/;
+const INTEGER_PATTERN = /^-?\d{1,16}$/;
 
-export class Batch {
+export class Transaction {
   readonly #kv: Kv;
   readonly #logs: Logs;
   readonly #expiries: KeyExpiries;
-  readonly #seen = new Map<string, Seen>();
+  readonly #keyStates = new Map<string, KeyState>();
   readonly #counts = new Map<string, number>();
-  readonly #steps: Step[] = [];
+  readonly #staged: StagedChange[] = [];
   readonly #results: number[] = [];
   readonly #token: number;
   #revision: number;
@@ -66,12 +66,12 @@ export class Batch {
    * `value` is the 1-based position of that write.
    */
   run(writes: readonly BatchWrite[], draft: EffectsDraft): Answer {
-    for (const [at, write] of writes.entries()) {
-      const refusal = this.#try(write);
-      if (refusal !== null) return refused(refusal.code, refusal.reason, at + 1);
+    for (const [index, write] of writes.entries()) {
+      const refusal = this.#stage(write);
+      if (refusal !== null) return refused(refusal.code, refusal.reason, index + 1);
     }
-    for (const step of this.#steps) {
-      const { code } = this.#take(step, draft);
+    for (const step of this.#staged) {
+      const { code } = this.#apply(step, draft);
       assert(code === CODES.done, () => `a validated ${step.type} failed`);
     }
     assert(
@@ -81,7 +81,7 @@ export class Batch {
     return { code: CODES.done, reason: 'none', value: this.#revision, ttlMs: 0, results: this.#results };
   }
 
-  #take(step: Step, draft: EffectsDraft): Answer {
+  #apply(step: StagedChange, draft: EffectsDraft): Answer {
     if (step.type === 'append') return this.#logs.append(step.log, step.data, draft);
     if (step.type === 'expire') {
       this.#expiries.set(step.expiry);
@@ -95,15 +95,15 @@ export class Batch {
     return step.type === 'put' ? this.#kv.put(step.key, step.value, draft) : this.#kv.delete(step.key, draft);
   }
 
-  #look(key: string): Seen {
+  #keyState(key: string): KeyState {
     const entry = this.#kv.get(key);
-    return this.#seen.get(key) ?? { value: entry?.value ?? null, revision: entry?.revision ?? 0 };
+    return this.#keyStates.get(key) ?? { value: entry?.value ?? null, revision: entry?.revision ?? 0 };
   }
 
-  #try(write: BatchWrite): Refusal | null {
+  #stage(write: BatchWrite): Refusal | null {
     if (write.type === 'append') return this.#append(write);
     const { key } = write;
-    const { value, revision } = this.#look(key);
+    const { value, revision } = this.#keyState(key);
     switch (write.type) {
       case 'kv-put':
         return this.#put(key, write.value);
@@ -125,7 +125,7 @@ export class Batch {
       case 'kv-bind':
       case 'kv-expire':
         if (value === null) return { code: CODES.notFound, reason: 'no-such-key' };
-        this.#steps.push(
+        this.#staged.push(
           write.type === 'kv-bind'
             ? { type: 'bind', key }
             : { type: 'expire', expiry: { key, revision, atMs: this.#logs.timeMs + write.ttlMs } },
@@ -138,28 +138,29 @@ export class Batch {
   }
 
   #append({ log, data }: Extract<BatchWrite, { type: 'append' }>): Refusal | null {
-    const info = this.#logs.one(log);
+    const info = this.#logs.get(log);
     if (info === null) return { code: CODES.notFound, reason: 'no-such-log' };
     const offset = this.#counts.get(log) ?? info.count;
     this.#counts.set(log, offset + 1);
-    this.#steps.push({ type: 'append', log, data });
+    this.#staged.push({ type: 'append', log, data });
     this.#results.push(offset);
     return null;
   }
 
   #put(key: string, value: string): Refusal | null {
-    const before = this.#look(key).value;
-    if (before === null && this.#size >= KEYS_MAX) return { code: CODES.badRequest, reason: 'too-many-keys' };
-    const bytes = this.#bytes + utf8Bytes(value) - utf8Bytes(before ?? '');
+    const previous = this.#keyState(key).value;
+    if (previous === null && this.#size >= KEYS_MAX)
+      return { code: CODES.badRequest, reason: 'too-many-keys' };
+    const bytes = this.#bytes + utf8Bytes(value) - utf8Bytes(previous ?? '');
     if (bytes > VALUES_BYTES_MAX) return { code: CODES.badRequest, reason: 'values-full' };
     this.#bytes = bytes;
-    if (before === null) this.#size += 1;
+    if (previous === null) this.#size += 1;
     return this.#change(key, value, { type: 'put', key, value });
   }
 
   #add(key: string, value: string, by: number): Refusal | null {
     const sum = Number(value) + by;
-    if (!NUMBER_PATTERN.test(value) || !Number.isSafeInteger(Number(value)))
+    if (!INTEGER_PATTERN.test(value) || !Number.isSafeInteger(Number(value)))
       return { code: CODES.comparisonFailed, reason: 'not-a-number' };
     if (!Number.isSafeInteger(sum)) return { code: CODES.badRequest, reason: 'number-too-large' };
     const refusal = this.#put(key, String(sum));
@@ -168,10 +169,10 @@ export class Batch {
   }
 
   /** Stages a change. Its result is the new revision. */
-  #change(key: string, value: string | null, step: Step): null {
+  #change(key: string, value: string | null, step: StagedChange): null {
     this.#revision += 1;
-    this.#seen.set(key, { value, revision: value === null ? 0 : this.#revision });
-    this.#steps.push(step);
+    this.#keyStates.set(key, { value, revision: value === null ? 0 : this.#revision });
+    this.#staged.push(step);
     this.#results.push(this.#revision);
     return null;
   }

@@ -12,21 +12,21 @@ import { ChurnMap } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { CLIENT_ID_KEPT_MS, CLIENT_IDS_MAX, SEQUENCE_WINDOW } from '../base/limits.ts';
 import type { Answer, ClientSequence } from './commands.ts';
-import { isKept } from './idempotency-table.ts';
+import { isCacheable } from './idempotency-table.ts';
 import type { ClientIdImage } from './image.ts';
 import { done, refused } from './results.ts';
 
 /** A node of the list from the least to the most recently used id. */
-interface Used {
+interface LruNode {
   image: ClientIdImage;
-  older: Used | null;
-  newer: Used | null;
+  older: LruNode | null;
+  newer: LruNode | null;
 }
 
 export class ClientIds {
-  readonly #ids = new ChurnMap<number, Used>();
-  #oldest: Used | null = null;
-  #newest: Used | null = null;
+  readonly #ids = new ChurnMap<number, LruNode>();
+  #oldest: LruNode | null = null;
+  #newest: LruNode | null = null;
 
   get size(): number {
     return this.#ids.size;
@@ -58,30 +58,30 @@ export class ClientIds {
     timeMs: number,
     execute: () => Answer,
   ): Answer {
-    const used = this.#ids.get(clientId);
-    if (used?.image.sender !== sender) return refused(CODES.badRequest, 'client-id-unknown');
-    let { responses } = used.image;
+    const node = this.#ids.get(clientId);
+    if (node?.image.sender !== sender) return refused(CODES.badRequest, 'client-id-unknown');
+    let { responses } = node.image;
     const highest = Math.max(sequence, responses.at(-1)?.sequence ?? 0);
     if (sequence <= highest - SEQUENCE_WINDOW) return refused(CODES.badRequest, 'sequence-too-old');
-    const known = responses.find((response) => response.sequence === sequence);
-    if (known !== undefined && known.digest !== digest)
+    const cached = responses.find((response) => response.sequence === sequence);
+    if (cached !== undefined && cached.digest !== digest)
       return refused(CODES.badRequest, 'key-of-another-request');
-    const answer = known?.answer ?? execute();
-    if (known === undefined && isKept(answer)) {
+    const answer = cached?.answer ?? execute();
+    if (cached === undefined && isCacheable(answer)) {
       responses = [...responses, { sequence, digest, answer }]
         .filter((response) => response.sequence > highest - SEQUENCE_WINDOW)
         .sort((a, b) => a.sequence - b.sequence);
     }
     // A snapshot in progress may still read the previous image.
-    used.image = { clientId, sender, usedAtMs: timeMs, responses };
-    this.#unlink(used);
-    this.#link(used);
+    node.image = { clientId, sender, usedAtMs: timeMs, responses };
+    this.#unlink(node);
+    this.#link(node);
     return answer;
   }
 
   image(): ClientIdImage[] {
     const images: ClientIdImage[] = [];
-    for (let used = this.#oldest; used !== null; used = used.newer) images.push(used.image);
+    for (let node = this.#oldest; node !== null; node = node.newer) images.push(node.image);
     return images;
   }
 
@@ -90,24 +90,24 @@ export class ClientIds {
   }
 
   #add(image: ClientIdImage): void {
-    const used = { image, older: null, newer: null };
-    this.#ids.set(image.clientId, used);
-    this.#link(used);
+    const node = { image, older: null, newer: null };
+    this.#ids.set(image.clientId, node);
+    this.#link(node);
   }
 
-  #link(used: Used): void {
-    used.older = this.#newest;
-    if (this.#newest === null) this.#oldest = used;
-    else this.#newest.newer = used;
-    this.#newest = used;
+  #link(node: LruNode): void {
+    node.older = this.#newest;
+    if (this.#newest === null) this.#oldest = node;
+    else this.#newest.newer = node;
+    this.#newest = node;
   }
 
-  #unlink(used: Used): void {
-    if (used.older === null) this.#oldest = used.newer;
-    else used.older.newer = used.newer;
-    if (used.newer === null) this.#newest = used.older;
-    else used.newer.older = used.older;
-    used.older = null;
-    used.newer = null;
+  #unlink(node: LruNode): void {
+    if (node.older === null) this.#oldest = node.newer;
+    else node.older.newer = node.newer;
+    if (node.newer === null) this.#newest = node.older;
+    else node.newer.older = node.older;
+    node.older = null;
+    node.newer = null;
   }
 }

@@ -360,7 +360,7 @@ export interface Effects {
   readonly ended: readonly (Holder & {
     readonly lock: string;
     readonly token: number;
-    readonly cause: GrantEnd;
+    readonly cause: GrantEndCause;
   })[];
   readonly queued: readonly Waiter[];
   /** Every waiter that left a queue, with or without a grant. */
@@ -378,4 +378,4 @@ export interface Effects {
   readonly refusedLate: boolean;
 }
 
-export type GrantEnd = 'released' | 'expired' | 'forced' | 'session-ended';
+export type GrantEndCause = 'released' | 'expired' | 'forced' | 'session-ended';

@@ -2,9 +2,9 @@
 
 import type { Effects } from './commands.ts';
 
-type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer Item)[] ? Item[] : T[K] };
+type Appendable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer Item)[] ? Item[] : T[K] };
 
-export type EffectsDraft = Growing<Effects>;
+export type EffectsDraft = Appendable<Effects>;
 
 export function noEffects(): EffectsDraft {
   return {

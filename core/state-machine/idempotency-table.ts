@@ -26,32 +26,32 @@ import { refused } from './results.ts';
  * Rejections caused by the fencing token. They are not cached, because they concern only the requester: a later holder
  * of the lock may retry the request. A delayed duplicate is rejected again, because its token never becomes current.
  */
-const FOR_ITS_TOKEN: readonly Reason[] = [
+const FENCING_REASONS: readonly Reason[] = [
   'token-required',
   'token-not-current',
   'token-is-shared',
   'not-guarded-by-this-lock',
 ];
 
-interface Keyed {
+interface KeyedRequest {
   readonly key: string;
   readonly digest: string;
   readonly operation: WriteOperation;
 }
 
 /** Whether this result is cached, so that a retry is not executed. */
-export function isKept({ reason }: Answer): boolean {
-  return !FOR_ITS_TOKEN.includes(reason);
+export function isCacheable({ reason }: Answer): boolean {
+  return !FENCING_REASONS.includes(reason);
 }
 
-export class FirstAnswers {
+export class IdempotencyTable {
   #timeMs = 0;
   #bytes = 0;
-  readonly #answers = new ChurnMap<string, FirstAnswerImage>();
+  readonly #byKey = new ChurnMap<string, FirstAnswerImage>();
   /**
    * The cached results in time order, starting at #oldest. A Map would scan its deleted entries to find the first one.
    */
-  #inOrder: (FirstAnswerImage | null)[] = [];
+  #byTime: (FirstAnswerImage | null)[] = [];
   #oldest = 0;
 
   get timeMs(): number {
@@ -59,7 +59,7 @@ export class FirstAnswers {
   }
 
   get size(): number {
-    return this.#answers.size;
+    return this.#byKey.size;
   }
 
   get bytes(): number {
@@ -68,68 +68,68 @@ export class FirstAnswers {
 
   /** When the next key expires; Infinity if there is none. */
   get dueAtMs(): number {
-    return (this.#inOrder[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + FIRST_ANSWER_KEPT_MS;
+    return (this.#byTime[this.#oldest]?.timeMs ?? Number.POSITIVE_INFINITY) + FIRST_ANSWER_KEPT_MS;
   }
 
   /** The digest of the request that has used this key, or null. */
   digestOf(key: string): string | null {
-    return this.#answers.get(key)?.digest ?? null;
+    return this.#byKey.get(key)?.digest ?? null;
   }
 
   /** Advances the time to that of a log entry, and evicts expired results. */
-  tell(timeMs: number): void {
+  advanceTime(timeMs: number): void {
     if (timeMs <= this.#timeMs) return;
     this.#timeMs = timeMs;
     for (;;) {
-      const kept = this.#inOrder[this.#oldest] ?? null;
-      if (kept === null || timeMs - kept.timeMs < FIRST_ANSWER_KEPT_MS) break;
-      this.#answers.delete(kept.key);
-      this.#bytes -= sizeOf(kept);
-      this.#inOrder[this.#oldest++] = null;
+      const cached = this.#byTime[this.#oldest] ?? null;
+      if (cached === null || timeMs - cached.timeMs < FIRST_ANSWER_KEPT_MS) break;
+      this.#byKey.delete(cached.key);
+      this.#bytes -= cachedResultBytes(cached);
+      this.#byTime[this.#oldest++] = null;
     }
-    if (this.#oldest <= this.#inOrder.length / 2) return;
-    this.#inOrder = this.#inOrder.slice(this.#oldest);
+    if (this.#oldest <= this.#byTime.length / 2) return;
+    this.#byTime = this.#byTime.slice(this.#oldest);
     this.#oldest = 0;
   }
 
   /** Returns the cached result for this key, or executes the request and caches its result. */
-  once({ key, digest, operation }: Keyed, execute: () => Answer): Answer {
-    const known = this.#answers.get(key);
-    if (known !== undefined)
-      return known.digest === digest ? known.answer : refused(CODES.badRequest, 'key-of-another-request');
+  once({ key, digest, operation }: KeyedRequest, execute: () => Answer): Answer {
+    const cached = this.#byKey.get(key);
+    if (cached !== undefined)
+      return cached.digest === digest ? cached.answer : refused(CODES.badRequest, 'key-of-another-request');
     if (this.#bytes + sizeFor(key, operation) > FIRST_ANSWERS_BYTES_MAX)
       return refused(CODES.unavailable, 'too-many-idempotency-keys');
     const answer = execute();
-    if (isKept(answer)) this.#keep({ key, digest, answer, timeMs: this.#timeMs });
+    if (isCacheable(answer)) this.#insert({ key, digest, answer, timeMs: this.#timeMs });
     return answer;
   }
 
   image(): FirstAnswerImage[] {
-    return this.#inOrder.slice(this.#oldest) as FirstAnswerImage[];
+    return this.#byTime.slice(this.#oldest) as FirstAnswerImage[];
   }
 
-  load(timeMs: number, answers: readonly FirstAnswerImage[]): void {
+  load(timeMs: number, results: readonly FirstAnswerImage[]): void {
     this.#timeMs = timeMs;
-    for (const answer of answers) this.#keep(answer);
+    for (const answer of results) this.#insert(answer);
   }
 
-  #keep(answer: FirstAnswerImage): void {
-    this.#answers.set(answer.key, answer);
-    this.#inOrder.push(answer);
-    this.#bytes += sizeOf(answer);
+  #insert(answer: FirstAnswerImage): void {
+    this.#byKey.set(answer.key, answer);
+    this.#byTime.push(answer);
+    this.#bytes += cachedResultBytes(answer);
   }
 }
 
 /** An upper bound for the memory that this operation's cached result is charged. */
 export function sizeFor(key: string, operation: WriteOperation): number {
-  return sizeOf({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
+  return cachedResultBytes({ key, answer: { results: operation.type === 'batch' ? operation.writes : [] } });
 }
 
 /** The memory that a cached result is charged. */
-export function sizeOf(kept: {
+export function cachedResultBytes(cached: {
   readonly key: string;
   readonly answer: { readonly results?: readonly unknown[] };
 }): number {
-  const { key, answer } = kept;
+  const { key, answer } = cached;
   return FIRST_ANSWER_BYTES + key.length + FIRST_RESULT_BYTES * (answer.results?.length ?? 0);
 }

@@ -8,7 +8,7 @@
 
 import { BYTES_PER_WEIGHT, type Listing } from '../base/steps.ts';
 import type { Answer, Grant, Keep, KvChange, LogInfo, SessionProfile, Waiter } from './commands.ts';
-import type { KeptRequest } from './requests.ts';
+import type { StoredRequest } from './requests.ts';
 
 export interface SessionImage {
   readonly session: number;
@@ -17,7 +17,7 @@ export interface SessionImage {
   /** The start of the session's request window, or 0 if the session has a request table. */
   readonly answeredBelow: number;
   /** Sorted by slot in a table, by sequence number in a window. */
-  readonly requests: readonly KeptRequest[];
+  readonly requests: readonly StoredRequest[];
 }
 
 export interface LockImage {
@@ -35,13 +35,13 @@ export interface KvEntryImage {
 }
 
 /** An ephemeral key, which is deleted when the grant with this token ends. */
-export interface BoundKeyImage {
+export interface EphemeralKeyImage {
   readonly key: string;
   readonly token: number;
 }
 
 /** A checkpoint of a log's growth: all records below `before` existed at `timeMs`. */
-export interface Mark {
+export interface AgeMark {
   readonly before: number;
   readonly timeMs: number;
 }
@@ -50,8 +50,8 @@ export interface Mark {
 export interface KeepImage {
   readonly log: string;
   readonly keep: Keep;
-  readonly newest: Mark;
-  readonly marks: readonly Mark[];
+  readonly newest: AgeMark;
+  readonly marks: readonly AgeMark[];
 }
 
 /** The cached result for an idempotency key, and the time of its log entry. */
@@ -97,7 +97,7 @@ export interface MachineImage {
   /** In the order of the logs' names. */
   readonly keeps: readonly KeepImage[];
   /** In the order of their keys. */
-  readonly boundKeys: readonly BoundKeyImage[];
+  readonly boundKeys: readonly EphemeralKeyImage[];
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   readonly timeMs: number;
   /** In insertion order. */

@@ -24,9 +24,9 @@ import {
 } from '../base/limits.ts';
 import { atOnce, each, type Steps } from '../base/steps.ts';
 import type { Grant, KvChange, LogInfo, Waiter } from './commands.ts';
-import { sizeOf } from './idempotency-table.ts';
+import { cachedResultBytes } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type SessionImage, WEIGHTS } from './image.ts';
-import { allowedByAll, fitsWith, type HolderKey, holderKey } from './lock-records.ts';
+import { fitsWith, type HolderKey, holderKey, lowestHolderLimit } from './lock-records.ts';
 
 /** Checks the image, and that the machine's own indexes agree with it. */
 export function checkMachine(machine: {
@@ -41,9 +41,9 @@ export function checkMachine(machine: {
   let waiters = 0;
   for (const lock of image.locks) {
     for (const grant of lock.grants) {
-      const known = machine.grant(grant.token);
-      assert(known?.lock === lock.lock, () => `token ${grant.token} is not found`);
-      assert(known.owner === grant.owner, () => `token ${grant.token} is indexed under another owner`);
+      const indexed = machine.grant(grant.token);
+      assert(indexed?.lock === lock.lock, () => `token ${grant.token} is not found`);
+      assert(indexed.owner === grant.owner, () => `token ${grant.token} is indexed under another owner`);
     }
     grants += lock.grants.length;
     waiters += lock.waiters.length;
@@ -52,10 +52,10 @@ export function checkMachine(machine: {
   assert(machine.counts.waiters === waiters, 'waiters are miscounted');
   assert(machine.counts.locks === image.locks.length, 'locks are miscounted');
   for (const { session } of image.sessions) {
-    const mine = machine.session(session);
-    assert(mine !== null, () => `session ${session} is not found`);
-    grants -= mine.grants.length;
-    waiters -= mine.waiters.length;
+    const sessionState = machine.session(session);
+    assert(sessionState !== null, () => `session ${session} is not found`);
+    grants -= sessionState.grants.length;
+    waiters -= sessionState.waiters.length;
   }
   assert(grants === 0, 'the sessions and the locks disagree about the grants');
   assert(waiters === 0, 'the sessions and the locks disagree about the waiters');
@@ -70,8 +70,8 @@ export function* checkImageInSteps(image: MachineImage): Steps {
   const tokens = yield* checkLocks(image, pending);
   yield* checkLogs(image);
   yield* checkKv(image);
-  yield* checkBoundKeys(image, tokens);
-  yield* checkFirstAnswers(image);
+  yield* checkEphemeralKeys(image, tokens);
+  yield* checkIdempotencyTable(image);
   checkClientIds(image);
   yield* checkKeyExpiries(image);
 }
@@ -83,13 +83,13 @@ function* checkSessions(image: MachineImage): Steps<Set<string>> {
   assert(image.sessions.length - leases <= SESSIONS_MAX, 'too many sessions');
   const pending = new Set<string>();
   const nonces = new Set<string>();
-  let before = 0;
+  let previous = 0;
   const check = (session: SessionImage): void => {
-    assert(session.session > before, () => `session ${session.session} is out of order`);
+    assert(session.session > previous, () => `session ${session.session} is out of order`);
     assert(session.session < image.nextSession, () => `session ${session.session} is above the counter`);
     assert(!nonces.has(session.nonce), () => `session ${session.session} has a duplicate nonce`);
     nonces.add(session.nonce);
-    before = session.session;
+    previous = session.session;
     if (session.answeredBelow === 0) checkTable(session);
     else checkWindow(session);
     for (const { sequence, answer } of session.requests) {
@@ -104,24 +104,24 @@ function* checkSessions(image: MachineImage): Steps<Set<string>> {
 }
 
 function checkTable(session: SessionImage): void {
-  let before = -1;
+  let previous = -1;
   for (const { slot = -1, sequence } of session.requests) {
-    assert(slot > before, () => `slot ${slot} of session ${session.session} is out of order`);
+    assert(slot > previous, () => `slot ${slot} of session ${session.session} is out of order`);
     assert(slot < SESSION_SLOTS_MAX, () => `slot ${slot} of session ${session.session} is out of range`);
     assert(sequence >= 1, () => `slot ${slot} of session ${session.session} is empty`);
-    before = slot;
+    previous = slot;
   }
 }
 
 function checkWindow(session: SessionImage): void {
-  let before = session.answeredBelow - 1;
+  let previous = session.answeredBelow - 1;
   for (const { sequence } of session.requests) {
-    assert(sequence > before, () => `request ${sequence} of session ${session.session} is out of order`);
+    assert(sequence > previous, () => `request ${sequence} of session ${session.session} is out of order`);
     assert(
       sequence < session.answeredBelow + SESSION_WINDOW,
       () => `request ${sequence} of session ${session.session} is above its window`,
     );
-    before = sequence;
+    previous = sequence;
   }
 }
 
@@ -129,12 +129,12 @@ function checkWindow(session: SessionImage): void {
 function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlySet<number>> {
   const sessions = new Set(image.sessions.map(({ session }) => session));
   const tokens = new Set<number>();
-  const places = new Set<number>();
+  const positions = new Set<number>();
   const perSession = new Map<number, number>();
-  let before = '';
+  let previous = '';
   const check = (lock: LockImage): void => {
-    assert(lock.lock > before, () => `lock ${lock.lock} is out of order`);
-    before = lock.lock;
+    assert(lock.lock > previous, () => `lock ${lock.lock} is out of order`);
+    previous = lock.lock;
     checkLock(lock);
     for (const grant of lock.grants) {
       assert(sessions.has(grant.session), () => `token ${grant.token} is held by an ended session`);
@@ -146,12 +146,12 @@ function* checkLocks(image: MachineImage, pending: Set<string>): Steps<ReadonlyS
     for (const waiter of lock.waiters) {
       const request = `${waiter.session}/${waiter.sequence}`;
       assert(pending.delete(request), () => `waiter ${request} for ${lock.lock} is not pending`);
-      assert(!places.has(waiter.place), () => `queue position ${waiter.place} is taken twice`);
+      assert(!positions.has(waiter.place), () => `queue position ${waiter.place} is taken twice`);
       assert(
         waiter.place <= image.index,
         () => `queue position ${waiter.place} is above the last applied index`,
       );
-      places.add(waiter.place);
+      positions.add(waiter.place);
       perSession.set(waiter.session, (perSession.get(waiter.session) ?? 0) + 1);
     }
   };
@@ -172,7 +172,7 @@ function checkLock(lock: LockImage): void {
     () => `lock ${lock.lock} has an exclusive holder and another`,
   );
   assert(
-    lock.grants.length <= allowedByAll(lock.grants),
+    lock.grants.length <= lowestHolderLimit(lock.grants),
     () => `lock ${lock.lock} has more holders than slots`,
   );
   const head = lock.waiters[0];
@@ -180,16 +180,16 @@ function checkLock(lock: LockImage): void {
     assert(!fitsWith(lock.grants, head), () => `lock ${lock.lock} has a waiter that could be granted`);
   }
   if (lock.grants.length + lock.waiters.length > 1) checkHoldersDiffer(lock);
-  let before = 0;
+  let previous = 0;
   for (const { token, depth } of lock.grants) {
-    assert(token > before, () => `token ${token} of ${lock.lock} is out of order`);
+    assert(token > previous, () => `token ${token} of ${lock.lock} is out of order`);
     assert(depth >= 1, () => `token ${token} of ${lock.lock} has depth ${depth}`);
-    before = token;
+    previous = token;
   }
-  before = 0;
+  previous = 0;
   for (const { place } of lock.waiters) {
-    assert(place > before, () => `queue of ${lock.lock} is out of order at ${place}`);
-    before = place;
+    assert(place > previous, () => `queue of ${lock.lock} is out of order at ${place}`);
+    previous = place;
   }
 }
 
@@ -207,27 +207,27 @@ function checkHoldersDiffer({ lock, grants, waiters }: LockImage): void {
 function* checkLogs(image: MachineImage): Steps {
   assert(image.logs.length <= LOGS_MAX, 'too many logs');
   const ids = new Set<number>();
-  let before = '';
+  let previous = '';
   yield* each(image.logs, (log) => {
-    assert(log.name > before, () => `log ${log.name} is out of order`);
+    assert(log.name > previous, () => `log ${log.name} is out of order`);
     assert(!ids.has(log.id), () => `log ${log.name} has a duplicate id`);
     assert(log.id < image.nextLog, () => `log ${log.name} has an id above the counter`);
-    before = log.name;
+    previous = log.name;
     ids.add(log.id);
     checkLog(log);
   });
-  checkKeeps(image);
+  checkRetention(image);
 }
 
-function checkKeeps({ keeps, logs, timeMs }: MachineImage): void {
+function checkRetention({ keeps, logs, timeMs }: MachineImage): void {
   const counts = new Map(logs.map(({ name, count }) => [name, count]));
-  let before = '';
+  let previous = '';
   for (const { log, newest, marks } of keeps) {
-    assert(log > before, () => `the retention of log ${log} is out of order`);
+    assert(log > previous, () => `the retention of log ${log} is out of order`);
     assert(newest.before <= (counts.get(log) ?? -1), () => `log ${log} has a retention mark beyond its end`);
     assert(newest.timeMs <= timeMs, () => `log ${log} has a record from the future`);
     assert(marks.length <= LOG_MARKS_MAX, () => `log ${log} has too many marks`);
-    before = log;
+    previous = log;
   }
 }
 
@@ -240,16 +240,19 @@ function checkLog(log: LogInfo): void {
 function* checkKv(image: MachineImage): Steps {
   assert(image.entries.length <= KEYS_MAX, 'too many keys');
   assert(image.changes.length <= KV_CHANGES_KEPT, 'too many changes');
-  let before = '';
+  let previous = '';
   yield* each(image.entries, ({ key, revision }) => {
-    assert(key > before, () => `key ${key} is out of order`);
+    assert(key > previous, () => `key ${key} is out of order`);
     assert(revision >= 1, () => `key ${key} has no revision`);
     assert(revision <= image.revision, () => `key ${key} has a revision above the counter`);
-    before = key;
+    previous = key;
   });
-  assert((yield* bytesOf(image.entries)) <= VALUES_BYTES_MAX, 'the values exceed their total size limit');
   assert(
-    (yield* bytesOf(image.changes)) <= KV_CHANGES_BYTES_MAX,
+    (yield* totalValueBytes(image.entries)) <= VALUES_BYTES_MAX,
+    'the values exceed their total size limit',
+  );
+  assert(
+    (yield* totalValueBytes(image.changes)) <= KV_CHANGES_BYTES_MAX,
     'the change history exceeds its size limit',
   );
   let revision = image.revision - image.changes.length;
@@ -260,7 +263,7 @@ function* checkKv(image: MachineImage): Steps {
   }
 }
 
-function* bytesOf(values: readonly Pick<KvChange, 'value'>[]): Steps<number> {
+function* totalValueBytes(values: readonly Pick<KvChange, 'value'>[]): Steps<number> {
   let bytes = 0;
   const add = ({ value }: Pick<KvChange, 'value'>): void => {
     bytes += utf8Bytes(value ?? '');
@@ -269,26 +272,26 @@ function* bytesOf(values: readonly Pick<KvChange, 'value'>[]): Steps<number> {
   return bytes;
 }
 
-function* checkBoundKeys({ boundKeys, entries }: MachineImage, tokens: ReadonlySet<number>): Steps {
+function* checkEphemeralKeys({ boundKeys, entries }: MachineImage, tokens: ReadonlySet<number>): Steps {
   if (boundKeys.length === 0) return;
   const keys = new Set<string>();
   yield* each(entries, ({ key }) => keys.add(key));
-  let before = '';
+  let previous = '';
   yield* each(boundKeys, ({ key, token }) => {
-    assert(key > before, () => `ephemeral key ${key} is out of order`);
+    assert(key > previous, () => `ephemeral key ${key} is out of order`);
     assert(keys.has(key), () => `ephemeral key ${key} does not exist`);
     assert(tokens.has(token), () => `ephemeral key ${key} belongs to token ${token}, whose grant has ended`);
-    before = key;
+    previous = key;
   });
 }
 
 function checkClientIds({ clientIds, nextSession, timeMs }: MachineImage): void {
   assert(clientIds.length <= CLIENT_IDS_MAX, 'too many client ids');
-  let before = 0;
+  let previous = 0;
   for (const { clientId, usedAtMs } of clientIds) {
     assert(clientId < nextSession, () => `client id ${clientId} is above the counter`);
-    assert(usedAtMs >= before && usedAtMs <= timeMs, () => `client id ${clientId} is out of order`);
-    before = usedAtMs;
+    assert(usedAtMs >= previous && usedAtMs <= timeMs, () => `client id ${clientId} is out of order`);
+    previous = usedAtMs;
   }
 }
 
@@ -301,17 +304,17 @@ function* checkKeyExpiries({ keyExpiries, entries }: MachineImage): Steps {
   );
 }
 
-function* checkFirstAnswers({ timeMs, firstAnswers }: MachineImage): Steps {
+function* checkIdempotencyTable({ timeMs, firstAnswers }: MachineImage): Steps {
   const keys = new Set<string>();
   let bytes = 0;
-  let before = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
+  let previous = Math.max(0, timeMs - FIRST_ANSWER_KEPT_MS + 1);
   yield* each(firstAnswers, (answer) => {
     assert(!keys.has(answer.key), () => `idempotency key ${answer.key} has two cached results`);
-    assert(answer.timeMs >= before, () => `the result for idempotency key ${answer.key} is out of order`);
+    assert(answer.timeMs >= previous, () => `the result for idempotency key ${answer.key} is out of order`);
     assert(answer.timeMs <= timeMs, () => `the result for idempotency key ${answer.key} is from the future`);
     keys.add(answer.key);
-    bytes += sizeOf(answer);
-    before = answer.timeMs;
+    bytes += cachedResultBytes(answer);
+    previous = answer.timeMs;
   });
   assert(bytes <= FIRST_ANSWERS_BYTES_MAX, 'the idempotency table exceeds its size limit');
 }

@@ -15,7 +15,7 @@ import { SortedNames } from './sorted-names.ts';
 /** The digits of Number.MAX_SAFE_INTEGER. With this width, times sort as strings as they do as numbers. */
 const TIME_DIGITS = 16;
 
-const rankOf = ({ atMs, key }: KeyExpiryImage): string => String(atMs).padStart(TIME_DIGITS, '0') + key;
+const sortKey = ({ atMs, key }: KeyExpiryImage): string => String(atMs).padStart(TIME_DIGITS, '0') + key;
 
 export class KeyExpiries {
   readonly #byKey = new ChurnMap<string, KeyExpiryImage>();
@@ -30,18 +30,18 @@ export class KeyExpiries {
   set(expiry: KeyExpiryImage): void {
     this.#clear(expiry.key);
     this.#byKey.set(expiry.key, expiry);
-    this.#byTime.add(rankOf(expiry));
+    this.#byTime.add(sortKey(expiry));
   }
 
   /** A later change of a key removes its TTL. */
-  changed(changes: readonly KvChange[]): void {
+  clearChanged(changes: readonly KvChange[]): void {
     if (this.#byKey.size === 0) return;
     for (const { key, revision } of changes)
       if ((this.#byKey.get(key)?.revision ?? revision) < revision) this.#clear(key);
   }
 
   /** The keys that one entry deletes at this time. */
-  due(timeMs: number): string[] {
+  expiredKeys(timeMs: number): string[] {
     const keys: string[] = [];
     for (const { key, atMs } of this.#inOrder()) {
       if (atMs > timeMs || keys.length === KEYS_EXPIRED_AT_ONCE) break;
@@ -56,14 +56,14 @@ export class KeyExpiries {
   }
 
   *#inOrder(): Generator<KeyExpiryImage> {
-    for (const rank of this.#byTime.from(''))
-      yield this.#byKey.get(rank.slice(TIME_DIGITS)) as KeyExpiryImage;
+    for (const timeAndKey of this.#byTime.from(''))
+      yield this.#byKey.get(timeAndKey.slice(TIME_DIGITS)) as KeyExpiryImage;
   }
 
   #clear(key: string): void {
     const expiry = this.#byKey.get(key);
     if (expiry === undefined) return;
     this.#byKey.delete(key);
-    this.#byTime.remove(rankOf(expiry));
+    this.#byTime.remove(sortKey(expiry));
   }
 }

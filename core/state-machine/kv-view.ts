@@ -49,7 +49,7 @@ export class KvView {
     if (entry.revision > this.revision || entry.key <= this.#after || !entry.key.startsWith(this.prefix))
       return;
     this.#retained.set(entry.key, entry);
-    this.#retainedBytes += sizeBound(entry.key, entry.value);
+    this.#retainedBytes += encodedBytesMax(entry.key, entry.value);
   }
 
   /**
@@ -61,11 +61,11 @@ export class KvView {
     for (const [key, { value }] of this.#retained) {
       if (key > after) continue;
       this.#retained.delete(key);
-      this.#retainedBytes -= sizeBound(key, value);
+      this.#retainedBytes -= encodedBytesMax(key, value);
     }
     const { keys, entries } = this.#source;
-    const entryOf = (key: string) => (this.#retained.get(key) ?? entries.get(key)) as KvEntryImage;
-    return pageOf(keys, entryOf, { prefix: this.prefix, after, limit });
+    const getEntry = (key: string) => (this.#retained.get(key) ?? entries.get(key)) as KvEntryImage;
+    return listPage(keys, getEntry, { prefix: this.prefix, after, limit });
   }
 
   close(): void {
@@ -77,17 +77,17 @@ export class KvView {
  * Returns entries whose keys begin with `prefix` and come after the key `after`, in the order of their code units.
  * Returns at most `limit`, and no more than fit a response, but at least one if there is one.
  */
-export function pageOf(
+export function listPage(
   keys: SortedNames,
-  entryOf: (key: string) => KvEntryImage,
+  getEntry: (key: string) => KvEntryImage,
   { prefix, after, limit }: { readonly prefix: string; readonly after: string; readonly limit: number },
 ): KvPage {
   const entries: KvEntryImage[] = [];
   let sizeBytes = 0;
   for (const key of after >= prefix ? keys.after(after) : keys.from(prefix)) {
     if (!key.startsWith(prefix)) break;
-    const entry = entryOf(key);
-    sizeBytes += sizeBound(entry.key, entry.value);
+    const entry = getEntry(key);
+    sizeBytes += encodedBytesMax(entry.key, entry.value);
     if (entries.length > 0 && (entries.length >= limit || sizeBytes > PAGE_BYTES_MAX)) {
       return { entries, more: true };
     }
@@ -100,7 +100,7 @@ export function pageOf(
 const COUNTED_CHARACTERS_MIN = 1_024;
 
 /** An upper bound for an entry's encoded size: at most three bytes of UTF-8 per code unit, plus its numeric fields. */
-export function sizeBound(key: string, value: string): number {
+export function encodedBytesMax(key: string, value: string): number {
   const isLong = value.length >= COUNTED_CHARACTERS_MIN;
   return 3 * key.length + (isLong ? utf8Bytes(value) : 3 * value.length) + 16;
 }

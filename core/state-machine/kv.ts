@@ -24,8 +24,8 @@ import {
 } from '../base/limits.ts';
 import type { Answer, KeyOperation, KvChange } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
-import type { BoundKeyImage, KvEntryImage } from './image.ts';
-import { type KvPage, KvView, pageOf, sizeBound } from './kv-view.ts';
+import type { EphemeralKeyImage, KvEntryImage } from './image.ts';
+import { encodedBytesMax, type KvPage, KvView, listPage } from './kv-view.ts';
 import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
 
@@ -40,8 +40,8 @@ export class Kv {
   #changesBytes = 0;
   #bytes = 0;
   /** Ephemeral keys by the fencing token of their grant, and the reverse index. */
-  readonly #boundTo = new ChurnMap<number, Set<string>>();
-  readonly #tokens = new ChurnMap<string, number>();
+  readonly #ephemeralKeysByToken = new ChurnMap<number, Set<string>>();
+  readonly #tokenByKey = new ChurnMap<string, number>();
   readonly #views = new Set<KvView>();
 
   get revision(): number {
@@ -64,12 +64,12 @@ export class Kv {
 
   /** The fencing tokens of the grants that own ephemeral keys. */
   boundTokens(): IterableIterator<number> {
-    return this.#boundTo.keys();
+    return this.#ephemeralKeysByToken.keys();
   }
 
   /** Whether this grant owns an ephemeral key. */
   hasBound(token: number): boolean {
-    return this.#boundTo.has(token);
+    return this.#ephemeralKeysByToken.has(token);
   }
 
   get(key: string): KvEntryImage | null {
@@ -78,7 +78,7 @@ export class Kv {
 
   /** One page of the current entries. */
   list(prefix: string, after: string, limit: number): KvPage {
-    return pageOf(this.#keys, (key) => this.#entries.get(key) as KvEntryImage, { prefix, after, limit });
+    return listPage(this.#keys, (key) => this.#entries.get(key) as KvEntryImage, { prefix, after, limit });
   }
 
   /** Opens a view of the current entries that later changes do not affect. The caller must close it. */
@@ -95,11 +95,11 @@ export class Kv {
     if (revision + 1 < this.#oldest) return 'trimmed';
     const changes: KvChange[] = [];
     let sizeBytes = 0;
-    for (let at = revision + 1; at <= this.#revision; at++) {
-      const change = this.#changes[at % KV_CHANGES_KEPT] as KvChange;
+    for (let cursor = revision + 1; cursor <= this.#revision; cursor++) {
+      const change = this.#changes[cursor % KV_CHANGES_KEPT] as KvChange;
       if (!change.key.startsWith(prefix)) continue;
-      sizeBytes += sizeBound(change.key, change.value ?? '');
-      if (changes.length > 0 && sizeBytes > PAGE_BYTES_MAX) return { changes, revision: at - 1 };
+      sizeBytes += encodedBytesMax(change.key, change.value ?? '');
+      if (changes.length > 0 && sizeBytes > PAGE_BYTES_MAX) return { changes, revision: cursor - 1 };
       changes.push(change);
     }
     return { changes, revision: this.#revision };
@@ -119,24 +119,24 @@ export class Kv {
   }
 
   put(key: string, value: string, draft: EffectsDraft): Answer {
-    const before = this.#entries.get(key);
-    if (before === undefined && this.#entries.size >= KEYS_MAX)
+    const previous = this.#entries.get(key);
+    if (previous === undefined && this.#entries.size >= KEYS_MAX)
       return refused(CODES.badRequest, 'too-many-keys');
-    const bytes = this.#bytes + utf8Bytes(value) - utf8Bytes(before?.value ?? '');
+    const bytes = this.#bytes + utf8Bytes(value) - utf8Bytes(previous?.value ?? '');
     if (bytes > VALUES_BYTES_MAX) return refused(CODES.badRequest, 'values-full');
     this.#bytes = bytes;
-    if (before === undefined) this.#keys.add(key);
-    else for (const view of this.#views) view.retain(before);
+    if (previous === undefined) this.#keys.add(key);
+    else for (const view of this.#views) view.retain(previous);
     this.#change(key, value, draft);
     this.#entries.set(key, { key, value, revision: this.#revision });
     return done(this.#revision);
   }
 
   delete(key: string, draft: EffectsDraft): Answer {
-    const before = this.#entries.get(key);
-    if (before === undefined) return refused(CODES.notFound, 'no-such-key');
-    this.#bytes -= utf8Bytes(before.value);
-    for (const view of this.#views) view.retain(before);
+    const previous = this.#entries.get(key);
+    if (previous === undefined) return refused(CODES.notFound, 'no-such-key');
+    this.#bytes -= utf8Bytes(previous.value);
+    for (const view of this.#views) view.retain(previous);
     this.#entries.delete(key);
     this.#keys.remove(key);
     this.#change(key, null, draft);
@@ -145,8 +145,8 @@ export class Kv {
 
   /** Puts `value` if the key now has the value `expect`. With null, puts it if the key does not exist. */
   compareAndSet(key: string, expect: string | null, value: string, draft: EffectsDraft): Answer {
-    const present = this.#entries.get(key)?.value ?? null;
-    if (present !== expect) {
+    const current = this.#entries.get(key)?.value ?? null;
+    if (current !== expect) {
       return refused(CODES.comparisonFailed, expect === null ? 'key-exists' : 'value-differs');
     }
     return this.put(key, value, draft);
@@ -156,34 +156,34 @@ export class Kv {
   bind(key: string, token: number): void {
     assert(this.#entries.has(key), () => `ephemeral key ${key} does not exist`);
     this.#unbind(key);
-    this.#tokens.set(key, token);
-    const keys = this.#boundTo.get(token);
-    if (keys === undefined) this.#boundTo.set(token, new Set([key]));
+    this.#tokenByKey.set(key, token);
+    const keys = this.#ephemeralKeysByToken.get(token);
+    if (keys === undefined) this.#ephemeralKeysByToken.set(token, new Set([key]));
     else keys.add(key);
   }
 
   #unbind(key: string): void {
-    const token = this.#tokens.get(key);
+    const token = this.#tokenByKey.get(key);
     if (token === undefined) return;
-    this.#tokens.delete(key);
-    const keys = this.#boundTo.get(token) as Set<string>;
+    this.#tokenByKey.delete(key);
+    const keys = this.#ephemeralKeysByToken.get(token) as Set<string>;
     keys.delete(key);
-    if (keys.size === 0) this.#boundTo.delete(token);
+    if (keys.size === 0) this.#ephemeralKeysByToken.delete(token);
   }
 
   /** Deletes the ephemeral keys of a grant that has ended, in key order. */
-  endWith(token: number, draft: EffectsDraft): void {
-    for (const key of [...(this.#boundTo.get(token) ?? [])].sort()) this.delete(key, draft);
+  deleteEphemeralKeys(token: number, draft: EffectsDraft): void {
+    for (const key of [...(this.#ephemeralKeysByToken.get(token) ?? [])].sort()) this.delete(key, draft);
   }
 
-  image(): { entries: KvEntryImage[]; changes: KvChange[]; boundKeys: BoundKeyImage[] } {
+  image(): { entries: KvEntryImage[]; changes: KvChange[]; boundKeys: EphemeralKeyImage[] } {
     // This blocks the event loop, so it copies the key list in one call, which is faster than iterating.
     const entries = this.#keys.list().map((key) => this.#entries.get(key) as KvEntryImage);
     const changes: KvChange[] = [];
-    for (let at = this.#oldest; at <= this.#revision; at++) {
-      changes.push(this.#changes[at % KV_CHANGES_KEPT] as KvChange);
+    for (let cursor = this.#oldest; cursor <= this.#revision; cursor++) {
+      changes.push(this.#changes[cursor % KV_CHANGES_KEPT] as KvChange);
     }
-    const boundKeys = Array.from(this.#tokens, ([key, token]) => ({ key, token }));
+    const boundKeys = Array.from(this.#tokenByKey, ([key, token]) => ({ key, token }));
     boundKeys.sort((a, b) => (a.key < b.key ? -1 : 1));
     return { entries, changes, boundKeys };
   }
@@ -197,7 +197,7 @@ export class Kv {
     readonly revision: number;
     readonly entries: readonly KvEntryImage[];
     readonly changes: readonly KvChange[];
-    readonly boundKeys: readonly BoundKeyImage[];
+    readonly boundKeys: readonly EphemeralKeyImage[];
   }): void {
     this.#revision = revision;
     this.#oldest = revision - changes.length + 1;
@@ -217,24 +217,24 @@ export class Kv {
     assert(this.#revision < COUNTER_MAX, 'revision counter exhausted');
     this.#unbind(key);
     const change = { key, value, revision: ++this.#revision };
-    if (change.revision - this.#oldest >= KV_CHANGES_KEPT) this.#forgetOldest();
+    if (change.revision - this.#oldest >= KV_CHANGES_KEPT) this.#dropOldestChange();
     this.#changes[change.revision % KV_CHANGES_KEPT] = change;
     this.#changesBytes += utf8Bytes(value ?? '');
-    while (this.#changesBytes > KV_CHANGES_BYTES_MAX) this.#forgetOldest();
+    while (this.#changesBytes > KV_CHANGES_BYTES_MAX) this.#dropOldestChange();
     draft.kvChanges.push(change);
   }
 
   /** Discards the history up to the last change that holds a value. Returns whether anything was discarded. */
   compact(): boolean {
     const hadValues = this.#changesBytes > 0;
-    while (this.#changesBytes > 0) this.#forgetOldest();
+    while (this.#changesBytes > 0) this.#dropOldestChange();
     return hadValues;
   }
 
-  #forgetOldest(): void {
-    const at = this.#oldest % KV_CHANGES_KEPT;
-    this.#changesBytes -= utf8Bytes(this.#changes[at]?.value ?? '');
-    this.#changes[at] = undefined;
+  #dropOldestChange(): void {
+    const cursor = this.#oldest % KV_CHANGES_KEPT;
+    this.#changesBytes -= utf8Bytes(this.#changes[cursor]?.value ?? '');
+    this.#changes[cursor] = undefined;
     this.#oldest += 1;
   }
 }

@@ -62,7 +62,7 @@ export interface LockRecord {
 }
 
 /** The empty queue that all locks without waiters share. Most locks are never contended. */
-export const NOBODY: LockRecord['waiters'] = new ChurnMap();
+export const EMPTY_QUEUE: LockRecord['waiters'] = new ChurnMap();
 
 /** Returns one number if both parts fit into it. Building a string would take as long as the rest of a grant. */
 export function holderKey({ session, owner }: Holder): HolderKey {
@@ -76,27 +76,27 @@ export function exclusiveToken(lock: LockRecord | undefined): number {
 }
 
 /** The maximum number of holders that this holder allows, itself included. */
-function allowedBy({ mode, slots = Number.POSITIVE_INFINITY }: Sharing): number {
+function holderLimit({ mode, slots = Number.POSITIVE_INFINITY }: Sharing): number {
   return mode === 'exclusive' ? 1 : slots;
 }
 
 /** The lowest holder limit among these holders. */
-export function allowedByAll(holders: Iterable<Sharing>): number {
-  let least = Number.POSITIVE_INFINITY;
-  for (const holder of holders) least = Math.min(least, allowedBy(holder));
-  return least;
+export function lowestHolderLimit(holders: Iterable<Sharing>): number {
+  let lowest = Number.POSITIVE_INFINITY;
+  for (const holder of holders) lowest = Math.min(lowest, holderLimit(holder));
+  return lowest;
 }
 
 /**
  * Whether a request is compatible with the current holders. The lowest holder limit among them and the request applies.
  */
-export function fits(lock: LockRecord, asked: Sharing): boolean {
-  return lock.grants.size < Math.min(lock.holdersMax, allowedBy(asked));
+export function isCompatible(lock: LockRecord, requested: Sharing): boolean {
+  return lock.grants.size < Math.min(lock.holdersMax, holderLimit(requested));
 }
 
 /** The same check against an explicit list of grants. */
-export function fitsWith(grants: readonly Sharing[], asked: Sharing): boolean {
-  return grants.length < Math.min(allowedByAll(grants), allowedBy(asked));
+export function fitsWith(grants: readonly Sharing[], requested: Sharing): boolean {
+  return grants.length < Math.min(lowestHolderLimit(grants), holderLimit(requested));
 }
 
 /** Extracts the lock mode and the semaphore size. */
@@ -108,28 +108,28 @@ export function* queue(lock: LockRecord): Generator<WaiterRecord> {
   for (let waiter = lock.head; waiter !== null; waiter = waiter.next) yield waiter;
 }
 
-export function waiterOf(record: Waiter): Waiter {
+export function toWaiter(record: Waiter): Waiter {
   const { session, owner, lock, sequence, ttlMs, resendMs } = record;
   return { session, owner, lock, sequence, ttlMs, resendMs, ...sharingOf(record) };
 }
 
 /** Unresponsive waiters by lock. They are dequeued when the lock is next handed over. */
-export type SilentByLock = ReadonlyMap<string, readonly Holder[]>;
+export type UnresponsiveByLock = ReadonlyMap<string, readonly Holder[]>;
 
-const NOBODY_SILENT: SilentByLock = new Map();
+const NO_UNRESPONSIVE_WAITERS: UnresponsiveByLock = new Map();
 
-export function bySilentLock(silent: readonly SilentWaiter[]): SilentByLock {
-  if (silent.length === 0) return NOBODY_SILENT;
+export function groupByLock(unresponsive: readonly SilentWaiter[]): UnresponsiveByLock {
+  if (unresponsive.length === 0) return NO_UNRESPONSIVE_WAITERS;
   const byLock = new Map<string, Holder[]>();
-  for (const waiter of silent) {
-    const known = byLock.get(waiter.lock);
-    if (known === undefined) byLock.set(waiter.lock, [waiter]);
-    else known.push(waiter);
+  for (const waiter of unresponsive) {
+    const waiters = byLock.get(waiter.lock);
+    if (waiters === undefined) byLock.set(waiter.lock, [waiter]);
+    else waiters.push(waiter);
   }
   return byLock;
 }
 
-export function waiterImageOf({
+export function toWaiterImage({
   session,
   owner,
   sequence,

@@ -19,24 +19,33 @@ import { ChurnMap, ChurnSet } from '../base/churn.ts';
 import { CODES } from '../base/codes.ts';
 import { COUNTER_MAX, GRANTS_PER_SESSION_MAX, WAITERS_PER_LOCK_MAX } from '../base/limits.ts';
 import { each, type Listing, type Steps } from '../base/steps.ts';
-import type { Answer, Grant, GrantEnd, Holder, LockMode, Operation, Sharing, Waiter } from './commands.ts';
+import type {
+  Answer,
+  Grant,
+  GrantEndCause,
+  Holder,
+  LockMode,
+  Operation,
+  Sharing,
+  Waiter,
+} from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import { type LockImage, WEIGHTS } from './image.ts';
 import {
-  allowedByAll,
+  EMPTY_QUEUE,
   exclusiveToken,
-  fits,
   Grants,
   holderKey,
+  isCompatible,
   type LockRecord,
+  lowestHolderLimit,
   type Mutable,
-  NOBODY,
   queue,
-  type SilentByLock,
   sharingOf,
+  toWaiter,
+  toWaiterImage,
+  type UnresponsiveByLock,
   type WaiterRecord,
-  waiterImageOf,
-  waiterOf,
 } from './lock-records.ts';
 import { done, refused } from './results.ts';
 import { SortedNames } from './sorted-names.ts';
@@ -85,16 +94,19 @@ export class Locks {
     const held = lock?.grants.get(key);
     if (held !== undefined) return reenter(held, mode, draft);
     if (lock?.waiters.has(key)) return refused(CODES.badRequest, 'already-waiting');
-    const free = lock === undefined || (lock.head === null && fits(lock, sharing));
-    if (!free && !operation.wait) {
+    const isGrantable = lock === undefined || (lock.head === null && isCompatible(lock, sharing));
+    if (!isGrantable && !operation.wait) {
       return refused(CODES.notHolder, 'lock-is-held', exclusiveToken(lock));
     }
-    const mine = this.#bySession.get(session);
-    if (mine !== undefined && mine.grants.size + mine.waiters.size >= GRANTS_PER_SESSION_MAX) {
+    const sessionRecord = this.#bySession.get(session);
+    if (
+      sessionRecord !== undefined &&
+      sessionRecord.grants.size + sessionRecord.waiters.size >= GRANTS_PER_SESSION_MAX
+    ) {
       return refused(CODES.badRequest, 'too-many-grants');
     }
-    if (free) {
-      const grant = this.#grant(lock ?? this.#make(name), { session, owner, ttlMs, ...sharing }, draft);
+    if (isGrantable) {
+      const grant = this.#grant(lock ?? this.#createLock(name), { session, owner, ttlMs, ...sharing }, draft);
       return done(grant.token, grant.ttlMs);
     }
     if (lock.waiters.size >= WAITERS_PER_LOCK_MAX) return refused(CODES.badRequest, 'too-many-waiters');
@@ -108,7 +120,7 @@ export class Locks {
   release(
     operation: Extract<Operation, { type: 'release' }>,
     session: number,
-    silent: SilentByLock,
+    unresponsive: UnresponsiveByLock,
     draft: EffectsDraft,
   ): Answer {
     const lock = this.#locks.get(operation.lock);
@@ -121,12 +133,12 @@ export class Locks {
     }
     if (grant.depth > 1) return done(--grant.depth);
     this.#end(grant, 'released', draft);
-    this.#passOn(lock, silent, draft);
+    this.#handOver(lock, unresponsive, draft);
     return done(0);
   }
 
   /** Whether this holder is queued for the lock with this sequence number. */
-  waits(lock: string, holder: Holder, sequence: number): boolean {
+  isWaiting(lock: string, holder: Holder, sequence: number): boolean {
     return this.#locks.get(lock)?.waiters.get(holderKey(holder))?.sequence === sequence;
   }
 
@@ -134,7 +146,7 @@ export class Locks {
    * Removes an owner from the queue and completes its acquire. If the owner was already granted the lock, the grant
    * remains, and the result carries its token.
    */
-  cancel(lock: string, holder: Holder, silent: SilentByLock, draft: EffectsDraft): Answer {
+  cancel(lock: string, holder: Holder, unresponsive: UnresponsiveByLock, draft: EffectsDraft): Answer {
     const record = this.#locks.get(lock);
     const key = holderKey(holder);
     const waiter = record?.waiters.get(key);
@@ -142,24 +154,24 @@ export class Locks {
       return refused(CODES.notFound, 'no-such-lock', record?.grants.get(key)?.token ?? 0);
     }
     this.#dequeue(record, waiter, draft);
-    answerWaiter(waiter, refused(CODES.notHolder, 'wait-cancelled', exclusiveToken(record)), draft);
-    this.#passOn(record, silent, draft);
+    completeWaiter(waiter, refused(CODES.notHolder, 'wait-cancelled', exclusiveToken(record)), draft);
+    this.#handOver(record, unresponsive, draft);
     return done();
   }
 
   /** Ends every grant of a lock, whoever holds it. */
-  forceRelease(lock: string, silent: SilentByLock, draft: EffectsDraft): Answer {
+  forceRelease(lock: string, unresponsive: UnresponsiveByLock, draft: EffectsDraft): Answer {
     const record = this.#locks.get(lock);
     if (record === undefined) return refused(CODES.notFound, 'no-such-lock');
     for (const grant of [...record.grants.values()]) this.#end(grant, 'forced', draft);
-    this.#passOn(record, silent, draft);
+    this.#handOver(record, unresponsive, draft);
     return done();
   }
 
   /** Ends the named grants that are still current. */
   expire(
     grants: readonly { readonly lock: string; readonly token: number }[],
-    silent: SilentByLock,
+    unresponsive: UnresponsiveByLock,
     draft: EffectsDraft,
   ): void {
     const touched = new Set<LockRecord>();
@@ -169,36 +181,36 @@ export class Locks {
       touched.add(this.#locks.get(lock) as LockRecord);
       this.#end(grant, 'expired', draft);
     }
-    for (const lock of touched) this.#passOn(lock, silent, draft);
+    for (const lock of touched) this.#handOver(lock, unresponsive, draft);
   }
 
   /**
    * Removes unresponsive waiters from their queues. The next waiter may then get the lock immediately: for example, a
    * reader behind an unresponsive writer joins the readers that hold the lock.
    */
-  passOver(silent: SilentByLock, draft: EffectsDraft): void {
-    for (const name of silent.keys()) {
+  skipUnresponsive(unresponsive: UnresponsiveByLock, draft: EffectsDraft): void {
+    for (const name of unresponsive.keys()) {
       const lock = this.#locks.get(name);
-      if (lock !== undefined) this.#passOn(lock, silent, draft);
+      if (lock !== undefined) this.#handOver(lock, unresponsive, draft);
     }
   }
 
   /** Ends all grants and waits of a session, and hands its locks to the next waiters. */
-  endSession(session: number, silent: SilentByLock, draft: EffectsDraft): void {
-    const mine = this.#bySession.get(session);
-    if (mine === undefined) return;
+  endSession(session: number, unresponsive: UnresponsiveByLock, draft: EffectsDraft): void {
+    const sessionRecord = this.#bySession.get(session);
+    if (sessionRecord === undefined) return;
     const touched = new Set<LockRecord>();
-    for (const grant of [...mine.grants]) {
+    for (const grant of [...sessionRecord.grants]) {
       touched.add(this.#locks.get(grant.lock) as LockRecord);
       this.#end(grant, 'session-ended', draft);
     }
-    for (const waiter of [...mine.waiters]) {
+    for (const waiter of [...sessionRecord.waiters]) {
       const lock = this.#locks.get(waiter.lock) as LockRecord;
       touched.add(lock);
       this.#dequeue(lock, waiter, draft);
-      answerWaiter(waiter, refused(CODES.sessionEnded, 'session-unknown'), draft);
+      completeWaiter(waiter, refused(CODES.sessionEnded, 'session-unknown'), draft);
     }
-    for (const lock of touched) this.#passOn(lock, silent, draft);
+    for (const lock of touched) this.#handOver(lock, unresponsive, draft);
   }
 
   /** Returns the current grant with this token, or null. */
@@ -208,9 +220,9 @@ export class Locks {
   }
 
   /** Whether a request in this mode is compatible with the lock's current holders. */
-  couldJoin(lock: string, asked: Sharing): boolean {
+  couldJoin(lock: string, requested: Sharing): boolean {
     const record = this.#locks.get(lock);
-    return record === undefined || fits(record, asked);
+    return record === undefined || isCompatible(record, requested);
   }
 
   /** The token of the exclusive grant, or 0 if the lock is free or shared. */
@@ -238,28 +250,28 @@ export class Locks {
     for (const { name, waiters } of this.#contended) yield [name, waiters.size];
   }
 
-  one(name: string): LockState | null {
+  get(name: string): LockState | null {
     const lock = this.#locks.get(name);
     if (lock === undefined) return null;
     const grants = Array.from(lock.grants.values(), (grant) => ({ ...grant }));
-    return { lock: name, grants, waiters: Array.from(queue(lock), waiterOf) };
+    return { lock: name, grants, waiters: Array.from(queue(lock), toWaiter) };
   }
 
   /** Returns the locks after `name`, in the order of their names. */
-  *after(name: string, isGone: (token: number) => boolean = () => false): Generator<LockState> {
+  *after(name: string, isReleased: (token: number) => boolean = () => false): Generator<LockState> {
     for (const next of this.#names.after(name)) {
-      const state = this.one(next) as LockState;
-      const grants = state.grants.filter(({ token }) => !isGone(token));
+      const state = this.get(next) as LockState;
+      const grants = state.grants.filter(({ token }) => !isReleased(token));
       if (grants.length > 0) yield { ...state, grants };
     }
   }
 
-  ofSession(session: number): { grants: Grant[]; waiters: Waiter[] } {
-    const mine = this.#bySession.get(session);
-    if (mine === undefined) return { grants: [], waiters: [] };
+  sessionState(session: number): { grants: Grant[]; waiters: Waiter[] } {
+    const sessionRecord = this.#bySession.get(session);
+    if (sessionRecord === undefined) return { grants: [], waiters: [] };
     return {
-      grants: Array.from(mine.grants, (grant) => ({ ...grant })),
-      waiters: Array.from(mine.waiters, waiterOf),
+      grants: Array.from(sessionRecord.grants, (grant) => ({ ...grant })),
+      waiters: Array.from(sessionRecord.waiters, toWaiter),
     };
   }
 
@@ -276,7 +288,7 @@ export class Locks {
         const grant = { session, owner, token, depth, ttlMs, mode };
         grants.push(slots === undefined ? grant : { ...grant, slots });
       }
-      const waiters = lock.head === null ? [] : Array.from(queue(lock), waiterImageOf);
+      const waiters = lock.head === null ? [] : Array.from(queue(lock), toWaiterImage);
       yield { lock: name, grants, waiters };
     }
   }
@@ -287,12 +299,12 @@ export class Locks {
   *load(nextToken: number, locks: Iterable<LockImage>): Steps {
     this.#nextToken = nextToken;
     const add = ({ lock: name, grants, waiters }: LockImage): void => {
-      const lock = this.#make(name);
+      const lock = this.#createLock(name);
       for (const grant of grants) {
         const { session, owner, token, depth, ttlMs } = grant;
         this.#insert(lock, { session, owner, lock: name, token, depth, ttlMs, ...sharingOf(grant) });
       }
-      for (const waiter of waiters) this.#enqueue(lock, waiterOf({ lock: name, ...waiter }), waiter.place);
+      for (const waiter of waiters) this.#enqueue(lock, toWaiter({ lock: name, ...waiter }), waiter.place);
     };
     yield* each(locks, add, WEIGHTS.lock);
     const sort = ({ grants, waiters }: SessionRecord): void => {
@@ -302,11 +314,11 @@ export class Locks {
     yield* each(this.#bySession.values(), sort, ({ grants, waiters }) => grants.size + waiters.size);
   }
 
-  #make(name: string): LockRecord {
+  #createLock(name: string): LockRecord {
     const lock: LockRecord = {
       name,
       grants: new Grants(),
-      waiters: NOBODY,
+      waiters: EMPTY_QUEUE,
       head: null,
       tail: null,
       holdersMax: Number.POSITIVE_INFINITY,
@@ -316,12 +328,16 @@ export class Locks {
     return lock;
   }
 
-  #grant(lock: LockRecord, asked: Holder & Sharing & { readonly ttlMs: number }, draft: EffectsDraft): Grant {
-    assert(fits(lock, asked), () => `a grant of lock ${lock.name} conflicts with a holder`);
+  #grant(
+    lock: LockRecord,
+    requested: Holder & Sharing & { readonly ttlMs: number },
+    draft: EffectsDraft,
+  ): Grant {
+    assert(isCompatible(lock, requested), () => `a grant of lock ${lock.name} conflicts with a holder`);
     assert(this.#nextToken < COUNTER_MAX, 'token counter exhausted');
-    const { session, owner, ttlMs } = asked;
+    const { session, owner, ttlMs } = requested;
     const token = this.#nextToken++;
-    const grant = { session, owner, lock: lock.name, token, depth: 1, ttlMs, ...sharingOf(asked) };
+    const grant = { session, owner, lock: lock.name, token, depth: 1, ttlMs, ...sharingOf(requested) };
     this.#insert(lock, grant);
     draft.granted.push({ ...grant });
     return grant;
@@ -329,19 +345,20 @@ export class Locks {
 
   #insert(lock: LockRecord, grant: Mutable<Grant>): void {
     lock.grants.add(grant);
-    lock.holdersMax = Math.min(lock.holdersMax, allowedByAll([grant]));
+    lock.holdersMax = Math.min(lock.holdersMax, lowestHolderLimit([grant]));
     this.#byToken.set(grant.token, grant);
-    this.#sessionOf(grant.session).grants.add(grant);
+    this.#ensureSession(grant.session).grants.add(grant);
   }
 
-  #end(grant: Grant, cause: GrantEnd, draft: EffectsDraft): void {
+  #end(grant: Grant, cause: GrantEndCause, draft: EffectsDraft): void {
     const lock = this.#locks.get(grant.lock);
     assert(lock?.grants.delete(holderKey(grant)) === true, () => `token ${grant.token} ended twice`);
     // The limit is finite only for exclusive locks and semaphores, which have few holders, so recomputing is cheap.
-    if (lock.holdersMax !== Number.POSITIVE_INFINITY) lock.holdersMax = allowedByAll(lock.grants.values());
+    if (lock.holdersMax !== Number.POSITIVE_INFINITY)
+      lock.holdersMax = lowestHolderLimit(lock.grants.values());
     this.#byToken.delete(grant.token);
-    this.#sessionOf(grant.session).grants.delete(grant);
-    this.#forgetIdle(grant.session);
+    this.#ensureSession(grant.session).grants.delete(grant);
+    this.#removeSessionIfIdle(grant.session);
     const { session, owner, token } = grant;
     draft.ended.push({ session, owner, lock: grant.lock, token, cause });
   }
@@ -352,9 +369,9 @@ export class Locks {
     if (lock.tail === null) lock.head = record;
     else lock.tail.next = record;
     lock.tail = record;
-    if (lock.waiters === NOBODY) lock.waiters = new ChurnMap();
+    if (lock.waiters === EMPTY_QUEUE) lock.waiters = new ChurnMap();
     lock.waiters.set(holderKey(waiter), record);
-    this.#sessionOf(waiter.session).waiters.add(record);
+    this.#ensureSession(waiter.session).waiters.add(record);
     this.#contended.add(lock);
     this.#waiters++;
   }
@@ -368,29 +385,29 @@ export class Locks {
     // Otherwise a removed waiter in V8's old generation would keep all later waiters alive.
     waiter.previous = null;
     waiter.next = null;
-    this.#sessionOf(waiter.session).waiters.delete(waiter);
-    this.#forgetIdle(waiter.session);
+    this.#ensureSession(waiter.session).waiters.delete(waiter);
+    this.#removeSessionIfIdle(waiter.session);
     if (lock.head === null) this.#contended.delete(lock);
     this.#waiters--;
-    draft.unqueued.push(waiterOf(waiter));
+    draft.unqueued.push(toWaiter(waiter));
   }
 
   /**
    * Called after a grant or a waiter was removed. Dequeues unresponsive waiters, then grants the lock to the head of
    * the queue for as long as it is compatible with the current grants.
    */
-  #passOn(lock: LockRecord, silent: SilentByLock, draft: EffectsDraft): void {
-    for (const holder of silent.get(lock.name) ?? []) {
+  #handOver(lock: LockRecord, unresponsive: UnresponsiveByLock, draft: EffectsDraft): void {
+    for (const holder of unresponsive.get(lock.name) ?? []) {
       const waiter = lock.waiters.get(holderKey(holder));
       if (waiter === undefined) continue;
       this.#dequeue(lock, waiter, draft);
-      answerWaiter(waiter, refused(CODES.notHolder, 'waiter-not-heard', exclusiveToken(lock)), draft);
+      completeWaiter(waiter, refused(CODES.notHolder, 'waiter-not-heard', exclusiveToken(lock)), draft);
     }
-    while (lock.head !== null && fits(lock, lock.head)) {
+    while (lock.head !== null && isCompatible(lock, lock.head)) {
       const waiter = lock.head;
       this.#dequeue(lock, waiter, draft);
       const grant = this.#grant(lock, waiter, draft);
-      answerWaiter(waiter, done(grant.token, grant.ttlMs), draft);
+      completeWaiter(waiter, done(grant.token, grant.ttlMs), draft);
     }
     if (lock.grants.size > 0) return;
     assert(lock.head === null, () => `lock ${lock.name} is free and a client waits`);
@@ -398,7 +415,7 @@ export class Locks {
     this.#names.remove(lock.name);
   }
 
-  #sessionOf(session: number): SessionRecord {
+  #ensureSession(session: number): SessionRecord {
     let record = this.#bySession.get(session);
     if (record === undefined) {
       record = { grants: new ChurnSet(), waiters: new ChurnSet() };
@@ -407,8 +424,8 @@ export class Locks {
     return record;
   }
 
-  #forgetIdle(session: number): void {
-    const record = this.#sessionOf(session);
+  #removeSessionIfIdle(session: number): void {
+    const record = this.#ensureSession(session);
     if (record.grants.size === 0 && record.waiters.size === 0) this.#bySession.delete(session);
   }
 }
@@ -432,6 +449,6 @@ function sortSet<T>(set: ChurnSet<T>, compare: (a: T, b: T) => number): void {
   for (const item of sorted) set.add(item);
 }
 
-function answerWaiter(waiter: Waiter, answer: Answer, draft: EffectsDraft): void {
+function completeWaiter(waiter: Waiter, answer: Answer, draft: EffectsDraft): void {
   draft.answers.push({ session: waiter.session, sequence: waiter.sequence, answer });
 }

@@ -16,7 +16,7 @@ import type { Answer, Keep, LogInfo } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeepImage } from './image.ts';
 import { done, refused } from './results.ts';
-import { Keeps } from './retention.ts';
+import { RetentionTable } from './retention.ts';
 import { SortedNames } from './sorted-names.ts';
 
 type LogRecord = { -readonly [K in keyof LogInfo]: LogInfo[K] };
@@ -26,7 +26,7 @@ export class Logs {
   readonly #logs = new Map<string, LogRecord>();
   readonly #byId = new Map<number, LogRecord>();
   readonly #names = new SortedNames();
-  readonly keeps = new Keeps();
+  readonly retention = new RetentionTable();
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   timeMs = 0;
 
@@ -38,14 +38,14 @@ export class Logs {
     return this.#logs.size;
   }
 
-  one(name: string): LogInfo | null {
+  get(name: string): LogInfo | null {
     const log = this.#logs.get(name);
     return log === undefined ? null : { ...log };
   }
 
   /** Returns the logs after `name`, in the order of their names. */
   *after(name: string): Generator<LogInfo> {
-    for (const next of this.#names.after(name)) yield this.one(next) as LogInfo;
+    for (const next of this.#names.after(name)) yield this.get(next) as LogInfo;
   }
 
   create(name: string, guard: string | null, draft: EffectsDraft, keep: Keep = {}): Answer {
@@ -54,7 +54,7 @@ export class Logs {
     assert(this.#nextId < COUNTER_MAX, 'log counter exhausted');
     const id = this.#nextId++;
     this.#insert({ id, name, guard, start: 0, count: 0, bytes: 0, chain: 0 });
-    this.keeps.set({ name, count: 0 }, keep, this.timeMs);
+    this.retention.set({ name, count: 0 }, keep, this.timeMs);
     draft.files.push({ type: 'create', id, name });
     draft.changedLogs.push(name);
     return done(id);
@@ -66,25 +66,25 @@ export class Logs {
     this.#logs.delete(name);
     this.#byId.delete(log.id);
     this.#names.remove(name);
-    this.keeps.delete(name);
+    this.retention.delete(name);
     draft.files.push({ type: 'delete', id: log.id, name });
     draft.changedLogs.push(name);
     return done();
   }
 
   /** Below cluster version 5 `keepsAges` is false, and all records count as new afterwards. */
-  keep(name: string, keep: Keep, keepsAges = false): Answer {
+  setRetention(name: string, keep: Keep, keepsAges = false): Answer {
     const log = this.#logs.get(name);
     if (log === undefined) return refused(CODES.notFound, 'no-such-log');
-    if (keepsAges) this.keeps.change(log, keep, this.timeMs);
-    else this.keeps.set(log, keep, this.timeMs);
+    if (keepsAges) this.retention.change(log, keep, this.timeMs);
+    else this.retention.set(log, keep, this.timeMs);
     return done();
   }
 
   /** Enforces retention. The log may have been deleted or trimmed since the leader proposed this. */
-  trimKept(id: number, before: number, draft: EffectsDraft): void {
+  enforceRetention(id: number, before: number, draft: EffectsDraft): void {
     const log = this.#byId.get(id);
-    if (log !== undefined && this.keeps.has(log.name)) this.trim(log.name, before, draft);
+    if (log !== undefined && this.retention.has(log.name)) this.trim(log.name, before, draft);
   }
 
   /** Removes the records below `before`. Succeeds even if they were already removed. */
@@ -110,7 +110,7 @@ export class Logs {
     log.chain = crc32c(data, log.chain);
     draft.files.push({ type: 'append', id: log.id, offset, data, chain: log.chain });
     draft.changedLogs.push(name);
-    this.keeps.appended(name, log.count, this.timeMs);
+    this.retention.recordAppend(name, log.count, this.timeMs);
     return done(offset);
   }
 
@@ -120,7 +120,7 @@ export class Logs {
 
   load(nextId: number, logs: readonly LogInfo[], keeps: readonly KeepImage[]): void {
     this.#nextId = nextId;
-    this.keeps.load(keeps);
+    this.retention.load(keeps);
     for (const log of logs) this.#insert({ ...log });
   }
 

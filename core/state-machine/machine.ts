@@ -27,16 +27,16 @@ import type {
   Waiter,
 } from './commands.ts';
 import { type EffectsDraft, noEffects } from './effects.ts';
-import { FirstAnswers } from './idempotency-table.ts';
+import { IdempotencyTable } from './idempotency-table.ts';
 import { type LockImage, type MachineImage, type MachineView, type SessionImage, WEIGHTS } from './image.ts';
 import { checkImageInSteps } from './invariants.ts';
 import { KeyExpiries } from './key-expiries.ts';
 import { Kv } from './kv.ts';
-import { bySilentLock, type SilentByLock } from './lock-records.ts';
+import { groupByLock, type UnresponsiveByLock } from './lock-records.ts';
 import { type LockState, Locks } from './locks.ts';
 import { Logs } from './logs.ts';
 import { done, refused } from './results.ts';
-import type { Keeps } from './retention.ts';
+import type { RetentionTable } from './retention.ts';
 import { Sessions } from './sessions.ts';
 import { type TableUsage, usageOf } from './usage.ts';
 import { NONCE_PATTERN, validateOperation } from './validate.ts';
@@ -44,7 +44,7 @@ import { Writes } from './writes.ts';
 
 type Request = Extract<Command, { type: 'request' }>;
 type Once = Extract<Operation, { type: 'once' }>;
-type TakeBack = Extract<Operation, { type: 'take-back' }>;
+type CancelAcquire = Extract<Operation, { type: 'take-back' }>;
 
 export interface MachineCounts {
   readonly sessions: number;
@@ -62,7 +62,7 @@ export class Machine {
   readonly #locks = new Locks();
   readonly #logs = new Logs();
   readonly #kv = new Kv();
-  readonly #firstAnswers = new FirstAnswers();
+  readonly #idempotencyTable = new IdempotencyTable();
   readonly #clientIds = new ClientIds();
   readonly #expiries = new KeyExpiries();
   readonly #writes = new Writes(this.#kv, this.#logs, this.#locks, this.#expiries);
@@ -86,7 +86,7 @@ export class Machine {
     yield* eachBatch(image.entries, (entries) => machine.#kv.load({ ...keys, entries }), WEIGHTS.value);
     yield* eachBatch(image.boundKeys, (boundKeys) => machine.#kv.load({ ...keys, boundKeys }));
     machine.#kv.load({ ...keys, changes: image.changes });
-    yield* eachBatch(image.firstAnswers, (batch) => machine.#firstAnswers.load(timeMs, batch));
+    yield* eachBatch(image.firstAnswers, (batch) => machine.#idempotencyTable.load(timeMs, batch));
     yield* eachBatch(image.clientIds, (batch) => machine.#clientIds.load(batch));
     yield* each(image.keyExpiries, (expiry) => machine.#expiries.set(expiry));
     return machine;
@@ -112,10 +112,10 @@ export class Machine {
       sessions: this.#sessions.image(),
       locks: this.#locks.image(),
       logs: this.#logs.image(),
-      keeps: this.#logs.keeps.image(),
+      keeps: this.#logs.retention.image(),
       ...this.#kv.image(),
-      timeMs: this.#firstAnswers.timeMs,
-      firstAnswers: this.#firstAnswers.image(),
+      timeMs: this.#idempotencyTable.timeMs,
+      firstAnswers: this.#idempotencyTable.image(),
       clientIds: this.#clientIds.image(),
       keyExpiries: this.#expiries.image(),
     };
@@ -140,41 +140,41 @@ export class Machine {
       case 'end-session':
         if (this.#sessions.has(command.session)) {
           draft.executed = true;
-          this.#endSession(command.session, bySilentLock(command.silent), draft);
+          this.#endSession(command.session, groupByLock(command.silent), draft);
         }
         break;
       case 'expire':
         // If n1 proposed this and then lost leadership to n2, n2 has restarted all lease timers. The grants that n1
         // found expired may then be valid again.
         if (command.term === term) {
-          this.#locks.expire(command.grants, bySilentLock(command.silent), draft);
+          this.#locks.expire(command.grants, groupByLock(command.silent), draft);
           draft.executed = draft.ended.length > 0;
         }
         break;
       case 'expire-keys':
         this.#advanceTime(command.timeMs);
-        for (const key of this.#expiries.due(this.timeMs)) this.#kv.delete(key, draft);
+        for (const key of this.#expiries.expiredKeys(this.timeMs)) this.#kv.delete(key, draft);
         draft.executed = draft.kvChanges.length > 0;
         break;
       case 'compact':
         draft.executed = this.#kv.compact();
         break;
       case 'trim':
-        this.#logs.trimKept(command.log, command.before, draft);
+        this.#logs.enforceRetention(command.log, command.before, draft);
         draft.executed = draft.files.length > 0;
         break;
       case 'pass-over':
-        this.#locks.passOver(bySilentLock(command.silent), draft);
+        this.#locks.skipUnresponsive(groupByLock(command.silent), draft);
         draft.executed = draft.unqueued.length > 0;
         break;
       default:
         unreachable(command);
     }
     for (const { token, session } of draft.ended) {
-      this.#kv.endWith(token, draft);
-      this.#noteEndedLease(session, draft);
+      this.#kv.deleteEphemeralKeys(token, draft);
+      this.#recordEndedLease(session, draft);
     }
-    this.#expiries.changed(draft.kvChanges);
+    this.#expiries.clearChanged(draft.kvChanges);
     for (const { session, sequence, answer } of draft.answers)
       this.#sessions.settle(session, sequence, answer);
     return draft;
@@ -219,13 +219,13 @@ export class Machine {
   }
 
   session(session: number): (SessionImage & { grants: Grant[]; waiters: Waiter[] }) | null {
-    const image = this.#sessions.one(session);
-    return image === null ? null : { ...image, ...this.#locks.ofSession(session) };
+    const image = this.#sessions.get(session);
+    return image === null ? null : { ...image, ...this.#locks.sessionState(session) };
   }
 
   /** Returns null if the lock has no holder. Then it has no waiter either. */
   lock(name: string): LockState | null {
-    return this.#locks.one(name);
+    return this.#locks.get(name);
   }
 
   /** The current grants of a lock. They are not copied, so the caller must not retain them. */
@@ -234,8 +234,8 @@ export class Machine {
   }
 
   /** Whether a request in this mode is compatible with the lock's current holders. */
-  couldJoin(lock: string, asked: Sharing): boolean {
-    return this.#locks.couldJoin(lock, asked);
+  couldJoin(lock: string, requested: Sharing): boolean {
+    return this.#locks.couldJoin(lock, requested);
   }
 
   /** The waiters of a lock, in arrival order. The caller must not retain them. */
@@ -252,9 +252,9 @@ export class Machine {
   locksAfter(
     name: string,
     limit: number,
-    isGone?: (token: number) => boolean,
+    isReleased?: (token: number) => boolean,
   ): { locks: LockState[]; more: boolean } {
-    const { items, more } = page(this.#locks.after(name, isGone), limit);
+    const { items, more } = page(this.#locks.after(name, isReleased), limit);
     return { locks: items, more };
   }
 
@@ -279,7 +279,7 @@ export class Machine {
   }
 
   log(name: string): LogInfo | null {
-    return this.#logs.one(name);
+    return this.#logs.get(name);
   }
 
   /** In the order of code units: file_10 comes before file_2. */
@@ -289,8 +289,8 @@ export class Machine {
   }
 
   /** Read access to the logs' retention. */
-  get keeps(): Pick<Keeps, 'get' | 'names' | 'agedBefore'> {
-    return this.#logs.keeps;
+  get keeps(): Pick<RetentionTable, 'get' | 'names' | 'agedBefore'> {
+    return this.#logs.retention;
   }
 
   /** Read access to the keys and values. */
@@ -312,12 +312,12 @@ export class Machine {
 
   /** The cluster time (total time with a leader), as of the last entry that carried it. */
   get timeMs(): number {
-    return this.#firstAnswers.timeMs;
+    return this.#idempotencyTable.timeMs;
   }
 
   /** The table of idempotency keys. */
-  get firstAnswers(): Pick<FirstAnswers, 'bytes' | 'dueAtMs' | 'digestOf'> {
-    return this.#firstAnswers;
+  get firstAnswers(): Pick<IdempotencyTable, 'bytes' | 'dueAtMs' | 'digestOf'> {
+    return this.#idempotencyTable;
   }
 
   get clientIds(): Pick<ClientIds, 'size' | 'dueAtMs'> {
@@ -338,7 +338,7 @@ export class Machine {
       keys: this.#kv.size,
       values: this.#kv.bytes,
       logs: this.#logs.size,
-      'idempotency-keys': this.#firstAnswers.bytes,
+      'idempotency-keys': this.#idempotencyTable.bytes,
       'client-ids': this.#clientIds.size,
     });
   }
@@ -354,7 +354,7 @@ export class Machine {
       sessions: this.#sessions.size,
       logs: this.#logs.size,
       keys: this.#kv.size,
-      firstAnswers: this.#firstAnswers.size,
+      firstAnswers: this.#idempotencyTable.size,
       locks,
       grants,
       waiters,
@@ -378,30 +378,30 @@ export class Machine {
       draft.openRefused = 'malformed';
       return;
     }
-    const known = this.#sessions.openedBy(nonce);
-    const session = known ?? this.#sessions.open(nonce, profile, hasTable);
+    const existing = this.#sessions.openedBy(nonce);
+    const session = existing ?? this.#sessions.open(nonce, profile, hasTable);
     if (session === null) {
       draft.openRefused = profile === 'named-lease' ? 'too-many-leases' : 'too-many-sessions';
       return;
     }
-    draft.executed = known === null;
+    draft.executed = existing === null;
     draft.opened = { nonce, session };
   }
 
-  #endSession(session: number, silent: SilentByLock, draft: EffectsDraft): void {
-    this.#locks.endSession(session, silent, draft);
-    if (draft.ended.length > 0) this.#noteEndedLease(session, draft);
+  #endSession(session: number, unresponsive: UnresponsiveByLock, draft: EffectsDraft): void {
+    this.#locks.endSession(session, unresponsive, draft);
+    if (draft.ended.length > 0) this.#recordEndedLease(session, draft);
     this.#sessions.end(session);
     draft.endedSessions.push(session);
   }
 
-  #noteEndedLease(session: number, draft: EffectsDraft): void {
-    const lease = this.#sessions.leaseOf(session);
+  #recordEndedLease(session: number, draft: EffectsDraft): void {
+    const lease = this.#sessions.leaseName(session);
     if (lease !== null) draft.endedLeases.push(lease);
   }
 
   #advanceTime(timeMs: number): void {
-    this.#firstAnswers.tell(timeMs);
+    this.#idempotencyTable.advanceTime(timeMs);
     this.#logs.timeMs = this.timeMs;
     this.#clientIds.expire(this.timeMs);
   }
@@ -426,22 +426,22 @@ export class Machine {
         return this.#locks.acquire({ session, sequence, index, operation }, draft);
       case 'cancel': {
         const holder: Holder = { session, owner: operation.owner };
-        return this.#locks.cancel(operation.lock, holder, bySilentLock(request.silent), draft);
+        return this.#locks.cancel(operation.lock, holder, groupByLock(request.silent), draft);
       }
       case 'take-back':
-        return this.#takeBack(operation, session, bySilentLock(request.silent), draft);
+        return this.#cancelAcquire(operation, session, groupByLock(request.silent), draft);
       case 'release':
-        return this.#locks.release(operation, session, bySilentLock(request.silent), draft);
+        return this.#locks.release(operation, session, groupByLock(request.silent), draft);
       case 'force-release':
-        return this.#locks.forceRelease(operation.lock, bySilentLock(request.silent), draft);
+        return this.#locks.forceRelease(operation.lock, groupByLock(request.silent), draft);
       case 'once':
         return this.#once(operation, draft);
       case 'new-client-id':
-        return this.#clientIds.issue(operation.sender, this.timeMs, () => this.#sessions.draw());
+        return this.#clientIds.issue(operation.sender, this.timeMs, () => this.#sessions.allocateId());
       case 'administer':
         return refused(CODES.inProgress, 'change-under-way');
       case 'close-session':
-        this.#endSession(session, bySilentLock(request.silent), draft);
+        this.#endSession(session, groupByLock(request.silent), draft);
         return done();
       default:
         return this.#writes.execute(operation, draft);
@@ -451,11 +451,16 @@ export class Machine {
   #once({ key, digest, operation }: Once, draft: EffectsDraft): Answer {
     const execute = (): Answer => this.#writes.execute(operation, draft);
     return typeof key === 'string'
-      ? this.#firstAnswers.once({ key, digest, operation }, execute)
+      ? this.#idempotencyTable.once({ key, digest, operation }, execute)
       : this.#clientIds.once(key, digest, this.timeMs, execute);
   }
 
-  #takeBack(operation: TakeBack, session: number, silent: SilentByLock, draft: EffectsDraft): Answer {
+  #cancelAcquire(
+    operation: CancelAcquire,
+    session: number,
+    unresponsive: UnresponsiveByLock,
+    draft: EffectsDraft,
+  ): Answer {
     const { lock, owner, sequence, slot } = operation;
     const acquire = { sequence, slot, answeredBelow: 0 };
     const state = this.#sessions.requestState(session, acquire);
@@ -466,19 +471,19 @@ export class Machine {
       draft.answers.push({ session, sequence, answer });
       return answer;
     }
-    const waits = state.type === 'pending' && this.#locks.waits(lock, { session, owner }, sequence);
+    const waits = state.type === 'pending' && this.#locks.isWaiting(lock, { session, owner }, sequence);
     if (!waits) return refused(CODES.badRequest, 'malformed');
-    this.#locks.cancel(lock, { session, owner }, silent, draft);
+    this.#locks.cancel(lock, { session, owner }, unresponsive, draft);
     return refused(CODES.notHolder, 'wait-cancelled');
   }
 }
 
 /** Returns the first `limit` items, but at least one if there is one, and whether there are more. */
 function page<T>(items: Iterable<T>, limit: number): { items: T[]; more: boolean } {
-  const taken: T[] = [];
+  const pageItems: T[] = [];
   for (const item of items) {
-    if (taken.length > 0 && taken.length >= limit) return { items: taken, more: true };
-    taken.push(item);
+    if (pageItems.length > 0 && pageItems.length >= limit) return { items: pageItems, more: true };
+    pageItems.push(item);
   }
-  return { items: taken, more: false };
+  return { items: pageItems, more: false };
 }

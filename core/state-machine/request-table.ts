@@ -22,57 +22,57 @@ import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_SLOTS_MAX } from '../base/limits.ts';
 import type { Answer, RequestNumber, RequestState } from './commands.ts';
-import type { KeptRequest, Requests } from './requests.ts';
+import type { RequestDeduplicator, StoredRequest } from './requests.ts';
 
 interface Slot {
   sequence: number;
   answer: Answer | null;
 }
 
-export class RequestTable implements Requests {
+export class RequestTable implements RequestDeduplicator {
   readonly #slots = new Map<number, Slot>();
   /** The slots with pending requests, by request number. */
   readonly #pending = new ChurnMap<number, Slot>();
 
-  constructor(requests: readonly KeptRequest[] = []) {
+  constructor(requests: readonly StoredRequest[] = []) {
     for (const { slot = 0, sequence, answer } of requests) {
-      const kept = { sequence, answer };
-      this.#slots.set(slot, kept);
-      if (answer === null) this.#pending.set(sequence, kept);
+      const entry = { sequence, answer };
+      this.#slots.set(slot, entry);
+      if (answer === null) this.#pending.set(sequence, entry);
     }
   }
 
   state({ sequence, slot }: RequestNumber): RequestState {
     if (slot === undefined || slot >= SESSION_SLOTS_MAX) return { type: 'above' };
-    const kept = this.#slots.get(slot);
-    if (sequence < (kept?.sequence ?? 1)) return { type: 'below' };
-    if (kept?.sequence === sequence)
-      return kept.answer === null ? { type: 'pending' } : { type: 'answered', answer: kept.answer };
-    const isTaken = kept?.answer === null || this.#pending.has(sequence);
+    const entry = this.#slots.get(slot);
+    if (sequence < (entry?.sequence ?? 1)) return { type: 'below' };
+    if (entry?.sequence === sequence)
+      return entry.answer === null ? { type: 'pending' } : { type: 'answered', answer: entry.answer };
+    const isTaken = entry?.answer === null || this.#pending.has(sequence);
     return { type: isTaken ? 'above' : 'unseen' };
   }
 
   begin({ sequence, slot = 0 }: RequestNumber): void {
-    const kept = this.#slots.get(slot) ?? { sequence: 0, answer: null };
+    const entry = this.#slots.get(slot) ?? { sequence: 0, answer: null };
     assert(
-      sequence > kept.sequence,
-      () => `request ${sequence} does not follow request ${kept.sequence} in its slot`,
+      sequence > entry.sequence,
+      () => `request ${sequence} does not follow request ${entry.sequence} in its slot`,
     );
-    kept.sequence = sequence;
-    kept.answer = null;
-    this.#slots.set(slot, kept);
-    this.#pending.set(sequence, kept);
+    entry.sequence = sequence;
+    entry.answer = null;
+    this.#slots.set(slot, entry);
+    this.#pending.set(sequence, entry);
   }
 
   settle(sequence: number, answer: Answer): void {
-    const kept = this.#pending.get(sequence);
-    assert(kept !== undefined, () => `request ${sequence} completed twice`);
+    const entry = this.#pending.get(sequence);
+    assert(entry !== undefined, () => `request ${sequence} completed twice`);
     this.#pending.delete(sequence);
-    kept.answer = answer;
+    entry.answer = answer;
   }
 
-  image(): { answeredBelow: number; requests: KeptRequest[] } {
-    const requests = Array.from(this.#slots, ([slot, kept]) => ({ slot, ...kept }));
+  image(): { answeredBelow: number; requests: StoredRequest[] } {
+    const requests = Array.from(this.#slots, ([slot, entry]) => ({ slot, ...entry }));
     requests.sort((a, b) => a.slot - b.slot);
     return { answeredBelow: 0, requests };
   }

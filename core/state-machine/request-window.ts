@@ -21,16 +21,16 @@ import { assert } from '../base/assert.ts';
 import { ChurnMap } from '../base/churn.ts';
 import { SESSION_WINDOW } from '../base/limits.ts';
 import type { Answer, RequestNumber, RequestState } from './commands.ts';
-import type { KeptRequest, Requests } from './requests.ts';
+import type { RequestDeduplicator, StoredRequest } from './requests.ts';
 
-export class RequestWindow implements Requests {
+export class RequestWindow implements RequestDeduplicator {
   #answeredBelow: number;
   /** By request number. Null: the request is pending. */
   readonly #requests = new ChurnMap<number, Answer | null>();
   /** How many requests are pending. Usually none is, since only a request that waits for a lock stays pending. */
   #pending = 0;
 
-  constructor(answeredBelow = 1, requests: readonly KeptRequest[] = []) {
+  constructor(answeredBelow = 1, requests: readonly StoredRequest[] = []) {
     this.#answeredBelow = answeredBelow;
     for (const { sequence, answer } of requests) {
       this.#requests.set(sequence, answer);
@@ -51,7 +51,7 @@ export class RequestWindow implements Requests {
     const floor = this.#floor(answeredBelow);
     if (floor > this.#answeredBelow) {
       this.#answeredBelow = floor;
-      for (const known of this.#requests.keys()) if (known < floor) this.#requests.delete(known);
+      for (const stored of this.#requests.keys()) if (stored < floor) this.#requests.delete(stored);
     }
     assert(!this.#requests.has(sequence), () => `request ${sequence} started twice`);
     this.#requests.set(sequence, null);
@@ -65,7 +65,7 @@ export class RequestWindow implements Requests {
     this.#pending -= 1;
   }
 
-  image(): { answeredBelow: number; requests: KeptRequest[] } {
+  image(): { answeredBelow: number; requests: StoredRequest[] } {
     const requests = Array.from(this.#requests, ([sequence, answer]) => ({ sequence, answer }));
     requests.sort((a, b) => a.sequence - b.sequence);
     return { answeredBelow: this.#answeredBelow, requests };

@@ -5,19 +5,19 @@
 
 import type { Answer, RequestNumber, RequestState } from './commands.ts';
 
-export interface KeptRequest {
+export interface StoredRequest {
   readonly slot?: number;
   readonly sequence: number;
   /** Null if the request is pending. Only a waiting acquire can be. */
   readonly answer: Answer | null;
 }
 
-export interface Requests {
+export interface RequestDeduplicator {
   state(request: RequestNumber): RequestState;
   /** Records a new request as pending, and discards the results that the client has acknowledged. */
   begin(request: RequestNumber): void;
   /** Caches the result of a pending request. */
   settle(sequence: number, answer: Answer): void;
   /** If `answeredBelow` is 0, this is a table, sorted by slot. Otherwise it is a window, sorted by sequence number. */
-  image(): { readonly answeredBelow: number; readonly requests: readonly KeptRequest[] };
+  image(): { readonly answeredBelow: number; readonly requests: readonly StoredRequest[] };
 }

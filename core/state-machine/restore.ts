@@ -32,8 +32,8 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     Number.isInteger(floor) && floor >= highestIssued(image) && floor <= RESTORE_FLOOR_MAX,
     () => `restore floor ${floor} is out of range`,
   );
-  const bound = new Set(image.boundKeys.map(({ key }) => key));
-  const entries = image.entries.filter(({ key }) => !bound.has(key));
+  const ephemeralKeys = new Set(image.boundKeys.map(({ key }) => key));
+  const entries = image.entries.filter(({ key }) => !ephemeralKeys.has(key));
   // Keys keep the order of their revisions, in which a watch reports them.
   const revisions = entries.map(({ revision }) => revision).sort((a, b) => a - b);
   const renumbered = new Map(revisions.map((revision, rank) => [revision, floor + 1 + rank]));
@@ -56,7 +56,7 @@ export function restoredImage(image: MachineImage, floor: number): MachineImage 
     firstAnswers: image.firstAnswers,
     clientIds: [],
     keyExpiries: image.keyExpiries
-      .filter(({ key }) => !bound.has(key))
+      .filter(({ key }) => !ephemeralKeys.has(key))
       .map((expiry) => ({ ...expiry, revision: renumbered.get(expiry.revision) as number })),
   };
 }

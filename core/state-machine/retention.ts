@@ -12,36 +12,36 @@
 
 import { LOG_MARKS_PER_AGE } from '../base/limits.ts';
 import type { Keep, LogInfo } from './commands.ts';
-import type { KeepImage, Mark } from './image.ts';
+import type { AgeMark, KeepImage } from './image.ts';
 
-export type { Mark };
+export type { AgeMark as Mark };
 
-function isMarkDue(marks: readonly Mark[], timeMs: number, ageMs: number): boolean {
+function isMarkDue(marks: readonly AgeMark[], timeMs: number, ageMs: number): boolean {
   return timeMs - (marks.at(-1)?.timeMs ?? Number.NEGATIVE_INFINITY) >= ageMs / LOG_MARKS_PER_AGE;
 }
 
-export class Keeps {
-  readonly #keeps = new Map<string, KeepImage>();
+export class RetentionTable {
+  readonly #byLog = new Map<string, KeepImage>();
 
   /** Whether the log has a retention limit. */
   has(log: string): boolean {
-    return this.#keeps.has(log);
+    return this.#byLog.has(log);
   }
 
   get(log: string): Keep {
-    return this.#keeps.get(log)?.keep ?? {};
+    return this.#byLog.get(log)?.keep ?? {};
   }
 
   /** The logs that have a retention limit. */
   names(): IterableIterator<string> {
-    return this.#keeps.keys();
+    return this.#byLog.keys();
   }
 
   /** Sets a log's retention. The age of existing records restarts at zero. */
   set({ name: log, count }: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
-    this.#keeps.delete(log);
+    this.#byLog.delete(log);
     if (keep.bytes === undefined && keep.ageMs === undefined) return;
-    this.#keeps.set(log, { log, keep, newest: { before: count, timeMs }, marks: [] });
+    this.#byLog.set(log, { log, keep, newest: { before: count, timeMs }, marks: [] });
   }
 
   /**
@@ -49,49 +49,49 @@ export class Keeps {
    * records may outlive it by a quarter of the old limit.
    */
   change(log: Pick<LogInfo, 'name' | 'count'>, keep: Keep, timeMs: number): void {
-    const known = this.#keeps.get(log.name);
+    const current = this.#byLog.get(log.name);
     const { ageMs } = keep;
-    if (known?.keep.ageMs === undefined || ageMs === undefined) return this.set(log, keep, timeMs);
+    if (current?.keep.ageMs === undefined || ageMs === undefined) return this.set(log, keep, timeMs);
     // A higher limit needs fewer marks in the same time. Without this, repeated raises would exceed LOG_MARKS_MAX.
-    const isRaised = ageMs > known.keep.ageMs;
-    const marks: Mark[] = [];
-    for (const [at, mark] of known.marks.entries()) {
-      const next = known.marks[at + 1] ?? known.newest;
+    const isRaised = ageMs > current.keep.ageMs;
+    const marks: AgeMark[] = [];
+    for (const [index, mark] of current.marks.entries()) {
+      const next = current.marks[index + 1] ?? current.newest;
       if (!isRaised || isMarkDue(marks, next.timeMs, ageMs)) marks.push(mark);
     }
-    this.#keeps.set(log.name, { ...known, keep, marks });
+    this.#byLog.set(log.name, { ...current, keep, marks });
   }
 
   delete(log: string): void {
-    this.#keeps.delete(log);
+    this.#byLog.delete(log);
   }
 
   /** A record was appended, after which the log has `count` records. */
-  appended(log: string, count: number, timeMs: number): void {
-    const known = this.#keeps.get(log);
-    if (known?.keep.ageMs === undefined) return;
-    const { newest, marks } = known;
-    const { ageMs } = known.keep;
+  recordAppend(log: string, count: number, timeMs: number): void {
+    const current = this.#byLog.get(log);
+    if (current?.keep.ageMs === undefined) return;
+    const { newest, marks } = current;
+    const { ageMs } = current.keep;
     // Of the marks beyond the age limit, the newest makes the others redundant.
-    const kept = (isMarkDue(marks, timeMs, ageMs) ? [...marks, newest] : marks).filter(
-      (_, at, all) => (all[at + 1]?.timeMs ?? Number.POSITIVE_INFINITY) > timeMs - ageMs,
+    const liveMarks = (isMarkDue(marks, timeMs, ageMs) ? [...marks, newest] : marks).filter(
+      (_, index, all) => (all[index + 1]?.timeMs ?? Number.POSITIVE_INFINITY) > timeMs - ageMs,
     );
-    this.#keeps.set(log, { ...known, newest: { before: count, timeMs }, marks: kept });
+    this.#byLog.set(log, { ...current, newest: { before: count, timeMs }, marks: liveMarks });
   }
 
   /** Returns the offset below which all records exceed the age limit. */
   agedBefore(log: string, timeMs: number): number {
-    const known = this.#keeps.get(log);
-    if (known?.keep.ageMs === undefined) return 0;
-    const limitMs = timeMs - known.keep.ageMs;
-    return [...known.marks, known.newest].findLast((mark) => mark.timeMs <= limitMs)?.before ?? 0;
+    const current = this.#byLog.get(log);
+    if (current?.keep.ageMs === undefined) return 0;
+    const limitMs = timeMs - current.keep.ageMs;
+    return [...current.marks, current.newest].findLast((mark) => mark.timeMs <= limitMs)?.before ?? 0;
   }
 
   image(): KeepImage[] {
-    return [...this.#keeps.values()].sort((a, b) => (a.log < b.log ? -1 : 1));
+    return [...this.#byLog.values()].sort((a, b) => (a.log < b.log ? -1 : 1));
   }
 
   load(keeps: readonly KeepImage[]): void {
-    for (const keep of keeps) this.#keeps.set(keep.log, keep);
+    for (const keep of keeps) this.#byLog.set(keep.log, keep);
   }
 }

@@ -13,13 +13,13 @@ import type { Answer, RequestNumber, RequestState, SessionProfile } from './comm
 import type { SessionImage } from './image.ts';
 import { RequestTable } from './request-table.ts';
 import { RequestWindow } from './request-window.ts';
-import type { Requests } from './requests.ts';
+import type { RequestDeduplicator } from './requests.ts';
 
 interface SessionRecord {
   readonly session: number;
   readonly nonce: string;
   readonly profile: SessionProfile;
-  readonly requests: Requests;
+  readonly requests: RequestDeduplicator;
 }
 
 export function isLease(profile: SessionProfile | null): boolean {
@@ -47,13 +47,13 @@ export class Sessions {
   }
 
   /** Allocates an id. Sessions and client ids share the counter. */
-  draw(): number {
+  allocateId(): number {
     assert(this.#next < COUNTER_MAX, 'session counter exhausted');
     return this.#next++;
   }
 
   /** The name of the lease that the session represents, or null. */
-  leaseOf(session: number): string | null {
+  leaseName(session: number): string | null {
     const record = this.#sessions.get(session);
     return record !== undefined && isLease(record.profile) ? record.nonce : null;
   }
@@ -73,12 +73,12 @@ export class Sessions {
   /** Opens a session and returns its number. Returns null at the limit. */
   open(nonce: string, profile: SessionProfile, hasTable: boolean): number | null {
     assert(!this.#byNonce.has(nonce), () => `session opened twice by nonce ${nonce}`);
-    const room =
+    const remaining =
       profile === 'named-lease'
         ? LEASES_MAX - this.#namedLeases
         : SESSIONS_MAX - this.size + this.#namedLeases;
-    if (room <= 0) return null;
-    const session = this.draw();
+    if (remaining <= 0) return null;
+    const session = this.allocateId();
     const requests = hasTable ? new RequestTable() : new RequestWindow();
     this.#insert({ session, nonce, profile, requests });
     return session;
@@ -123,9 +123,9 @@ export class Sessions {
     return this.#sessions.get(session)?.profile ?? null;
   }
 
-  one(session: number): SessionImage | null {
+  get(session: number): SessionImage | null {
     const record = this.#sessions.get(session);
-    return record === undefined ? null : imageOf(record);
+    return record === undefined ? null : toImage(record);
   }
 
   /** Valid until the next change. */
@@ -134,18 +134,19 @@ export class Sessions {
   }
 
   *#images(): Generator<SessionImage> {
-    for (const record of this.#sessions.values()) yield imageOf(record);
+    for (const record of this.#sessions.values()) yield toImage(record);
   }
 
   load(next: number, sessions: readonly SessionImage[]): void {
     this.#next = next;
-    for (const { session, nonce, profile, answeredBelow, requests: kept } of sessions) {
-      const requests = answeredBelow === 0 ? new RequestTable(kept) : new RequestWindow(answeredBelow, kept);
+    for (const { session, nonce, profile, answeredBelow, requests: stored } of sessions) {
+      const requests =
+        answeredBelow === 0 ? new RequestTable(stored) : new RequestWindow(answeredBelow, stored);
       this.#insert({ session, nonce, profile, requests });
     }
   }
 }
 
-function imageOf({ session, nonce, profile, requests }: SessionRecord): SessionImage {
+function toImage({ session, nonce, profile, requests }: SessionRecord): SessionImage {
   return { session, nonce, profile, ...requests.image() };
 }

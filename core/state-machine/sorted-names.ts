@@ -24,22 +24,23 @@ export class SortedNames {
       this.#chunks.push([name]);
       return;
     }
-    const at = this.#chunkFor(name);
-    const chunk = this.#chunks[at] as string[];
-    const place = lowerBound(chunk, name);
-    assert(chunk[place] !== name, () => `name added twice: ${name}`);
-    chunk.splice(place, 0, name);
-    if (chunk.length > CHUNK_NAMES_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_NAMES_MAX / 2));
+    const chunkIndex = this.#chunkFor(name);
+    const chunk = this.#chunks[chunkIndex] as string[];
+    const position = lowerBound(chunk, name);
+    assert(chunk[position] !== name, () => `name added twice: ${name}`);
+    chunk.splice(position, 0, name);
+    if (chunk.length > CHUNK_NAMES_MAX)
+      this.#chunks.splice(chunkIndex + 1, 0, chunk.splice(CHUNK_NAMES_MAX / 2));
   }
 
   /** Removes a name. It must be in the set. */
   remove(name: string): void {
-    const at = this.#chunkFor(name);
-    const chunk = this.#chunks[at] ?? [];
-    const place = lowerBound(chunk, name);
-    assert(chunk[place] === name, () => `cannot remove missing name: ${name}`);
-    chunk.splice(place, 1);
-    if (chunk.length === 0) this.#chunks.splice(at, 1);
+    const chunkIndex = this.#chunkFor(name);
+    const chunk = this.#chunks[chunkIndex] ?? [];
+    const position = lowerBound(chunk, name);
+    assert(chunk[position] === name, () => `cannot remove missing name: ${name}`);
+    chunk.splice(position, 1);
+    if (chunk.length === 0) this.#chunks.splice(chunkIndex, 1);
   }
 
   copy(): SortedNames {
@@ -55,10 +56,10 @@ export class SortedNames {
   /** Iterates over the names from `low`, inclusive. The set must not change during the iteration. */
   *from(low: string): Generator<string> {
     const first = this.#chunkFor(low);
-    for (let at = first; at < this.#chunks.length; at++) {
-      const chunk = this.#chunks[at] as string[];
-      const start = at === first ? lowerBound(chunk, low) : 0;
-      for (let place = start; place < chunk.length; place++) yield chunk[place] as string;
+    for (let chunkIndex = first; chunkIndex < this.#chunks.length; chunkIndex++) {
+      const chunk = this.#chunks[chunkIndex] as string[];
+      const start = chunkIndex === first ? lowerBound(chunk, low) : 0;
+      for (let position = start; position < chunk.length; position++) yield chunk[position] as string;
     }
   }
 

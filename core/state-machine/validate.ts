@@ -30,43 +30,45 @@ export function validateOperation(operation: Operation): Reason | null {
   switch (operation.type) {
     case 'acquire':
       if (!isName(operation.lock)) return 'bad-name';
-      if (!isWhole(operation.owner, 1)) return 'malformed';
+      if (!isIntegerInRange(operation.owner, 1)) return 'malformed';
       // The lowest ttl depends on the session's profile. The leader raises a lower one before it proposes the request.
-      if (!isWhole(operation.ttlMs, 1, TTL_MAX_MS)) return 'bad-ttl';
-      if (operation.slots !== undefined && !areSlots(operation)) return 'bad-slots';
-      return isWhole(operation.resendMs, 1, TTL_MAX_MS) ? null : 'bad-ttl';
+      if (!isIntegerInRange(operation.ttlMs, 1, TTL_MAX_MS)) return 'bad-ttl';
+      if (operation.slots !== undefined && !isSemaphore(operation)) return 'bad-slots';
+      return isIntegerInRange(operation.resendMs, 1, TTL_MAX_MS) ? null : 'bad-ttl';
     case 'cancel':
       if (!isName(operation.lock)) return 'bad-name';
-      return isWhole(operation.owner, 1) ? null : 'malformed';
+      return isIntegerInRange(operation.owner, 1) ? null : 'malformed';
     case 'take-back':
       if (!isName(operation.lock)) return 'bad-name';
-      return [operation.owner, operation.sequence].every((number) => isWhole(number, 1)) &&
-        isWhole(operation.slot, 0)
+      return [operation.owner, operation.sequence].every((number) => isIntegerInRange(number, 1)) &&
+        isIntegerInRange(operation.slot, 0)
         ? null
         : 'malformed';
     case 'release':
       if (!isName(operation.lock)) return 'bad-name';
-      return isWhole(operation.owner, 1) && isWhole(operation.token, 0) ? null : 'malformed';
+      return isIntegerInRange(operation.owner, 1) && isIntegerInRange(operation.token, 0)
+        ? null
+        : 'malformed';
     case 'force-release':
       return isName(operation.lock) ? null : 'bad-name';
     case 'append': {
       if (!isName(operation.log)) return 'bad-name';
-      const wrong = operation.fence === null ? null : validateFence(operation.fence);
-      if (wrong !== null) return wrong;
-      return isWhole(operation.data.length, RECORD_BYTES_MIN, RECORD_BYTES_MAX) ? null : 'bad-size';
+      const reason = operation.fence === null ? null : validateFence(operation.fence);
+      if (reason !== null) return reason;
+      return isIntegerInRange(operation.data.length, RECORD_BYTES_MIN, RECORD_BYTES_MAX) ? null : 'bad-size';
     }
     case 'keep-log':
       if (!isName(operation.log)) return 'bad-name';
-      return isKeep(operation.keep) ? null : 'bad-keep';
+      return isRetention(operation.keep) ? null : 'bad-keep';
     case 'create-log':
       if (!isName(operation.log)) return 'bad-name';
-      if (!isKeep(operation.keep ?? {})) return 'bad-keep';
+      if (!isRetention(operation.keep ?? {})) return 'bad-keep';
       return operation.guard === null || isName(operation.guard) ? null : 'bad-name';
     case 'delete-log':
       return isName(operation.log) ? null : 'bad-name';
     case 'trim-log':
       if (!isName(operation.log)) return 'bad-name';
-      return isWhole(operation.before, 0) ? null : 'bad-range';
+      return isIntegerInRange(operation.before, 0) ? null : 'bad-range';
     case 'kv-put':
       if (!isKey(operation.key)) return 'bad-key';
       return isValue(operation.value) ? null : 'bad-value';
@@ -83,7 +85,7 @@ export function validateOperation(operation: Operation): Reason | null {
         validateWrites(operation.writes) ?? (operation.fence === null ? null : validateFence(operation.fence))
       );
     case 'once':
-      if (!isOnceKey(operation.key)) return 'bad-idempotency-key';
+      if (!isIdempotencyKey(operation.key)) return 'bad-idempotency-key';
       return validateOperation(operation.operation);
     // The leader that executes the change validates it.
     case 'administer':
@@ -95,24 +97,24 @@ export function validateOperation(operation: Operation): Reason | null {
   }
 }
 
-function isOnceKey(key: string | ClientSequence): boolean {
-  return typeof key === 'string' ? IDEMPOTENCY_KEY_PATTERN.test(key) : isWhole(key.sequence, 1);
+function isIdempotencyKey(key: string | ClientSequence): boolean {
+  return typeof key === 'string' ? IDEMPOTENCY_KEY_PATTERN.test(key) : isIntegerInRange(key.sequence, 1);
 }
 
-function isKeep({ bytes = 1, ageMs = 1 }: Keep): boolean {
-  return isWhole(bytes, 1) && isWhole(ageMs, 1);
+function isRetention({ bytes = 1, ageMs = 1 }: Keep): boolean {
+  return isIntegerInRange(bytes, 1) && isIntegerInRange(ageMs, 1);
 }
 
-function areSlots({ mode, slots = 0 }: Sharing): boolean {
-  return mode === 'shared' && isWhole(slots, 2, SLOTS_MAX);
+function isSemaphore({ mode, slots = 0 }: Sharing): boolean {
+  return mode === 'shared' && isIntegerInRange(slots, 2, SLOTS_MAX);
 }
 
 function validateWrites(writes: readonly BatchWrite[]): Reason | null {
-  if (!isWhole(writes.length, 1, BATCH_WRITES_MAX)) return 'bad-size';
+  if (!isIntegerInRange(writes.length, 1, BATCH_WRITES_MAX)) return 'bad-size';
   if (writes.reduce((bytes, write) => bytes + bytesOf(write), 0) > RECORD_BYTES_MAX) return 'bad-size';
   for (const write of writes) {
-    const wrong = validateWrite(write);
-    if (wrong !== null) return wrong;
+    const reason = validateWrite(write);
+    if (reason !== null) return reason;
   }
   return null;
 }
@@ -123,15 +125,15 @@ function validateWrite(write: BatchWrite): Reason | null {
       return validateOperation({ ...write, fence: null });
     case 'kv-add':
       if (!isKey(write.key)) return 'bad-key';
-      return isWhole(write.by, -COUNTER_MAX) ? null : 'number-too-large';
+      return isIntegerInRange(write.by, -COUNTER_MAX) ? null : 'number-too-large';
     case 'kv-bind':
       return isKey(write.key) ? null : 'bad-key';
     case 'kv-expire':
       if (!isKey(write.key)) return 'bad-key';
-      return isWhole(write.ttlMs, 1, KEY_TTL_MAX_MS) ? null : 'bad-ttl';
+      return isIntegerInRange(write.ttlMs, 1, KEY_TTL_MAX_MS) ? null : 'bad-ttl';
     case 'kv-check':
       if (!isKey(write.key)) return 'bad-key';
-      return isWhole(write.revision, 0) ? null : 'malformed';
+      return isIntegerInRange(write.revision, 0) ? null : 'malformed';
     default:
       return validateOperation(write);
   }
@@ -140,17 +142,17 @@ function validateWrite(write: BatchWrite): Reason | null {
 /** The total size of a write's key, values and record. */
 export function bytesOf(write: BatchWrite): number {
   if (write.type === 'append') return write.data.length;
-  const texts = [
+  const strings = [
     write.key,
     'value' in write ? write.value : '',
     'expect' in write ? (write.expect ?? '') : '',
   ];
-  return texts.reduce((bytes, text) => bytes + utf8Bytes(text), 0);
+  return strings.reduce((bytes, text) => bytes + utf8Bytes(text), 0);
 }
 
 function validateFence({ lock, token }: Fence): Reason | null {
   if (!isName(lock)) return 'bad-name';
-  return isWhole(token, 0) ? null : 'malformed';
+  return isIntegerInRange(token, 0) ? null : 'malformed';
 }
 
 export function isName(name: string): boolean {
@@ -167,6 +169,6 @@ function isValue(value: string): boolean {
   return value.isWellFormed() && utf8Bytes(value) <= VALUE_BYTES_MAX;
 }
 
-function isWhole(value: number, low: number, high = COUNTER_MAX): boolean {
+function isIntegerInRange(value: number, low: number, high = COUNTER_MAX): boolean {
   return Number.isSafeInteger(value) && value >= low && value <= high;
 }

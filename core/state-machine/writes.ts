@@ -1,7 +1,7 @@
 /** Checks the fencing tokens of writes to keys and logs, and executes the writes. */
 
 import { CODES } from '../base/codes.ts';
-import { Batch } from './batch.ts';
+import { Transaction } from './batch.ts';
 import type { Answer, BatchWrite, Fence, WriteOperation } from './commands.ts';
 import type { EffectsDraft } from './effects.ts';
 import type { KeyExpiries } from './key-expiries.ts';
@@ -32,17 +32,17 @@ export class Writes {
       case 'create-log':
         return this.#logs.create(operation.log, operation.guard, draft, operation.keep);
       case 'keep-log':
-        return this.#logs.keep(operation.log, operation.keep, operation.keepsAges);
+        return this.#logs.setRetention(operation.log, operation.keep, operation.keepsAges);
       case 'delete-log':
         return this.#logs.delete(operation.log, draft);
       case 'trim-log':
         return this.#logs.trim(operation.log, operation.before, draft);
       case 'fenced':
-        return this.#fenced(null, operation.fence, draft) ?? this.#kv.change(operation.operation, draft);
+        return this.#checkFence(null, operation.fence, draft) ?? this.#kv.change(operation.operation, draft);
       case 'batch':
         return (
-          this.#fencedBatch(operation.writes, operation.fence, draft) ??
-          new Batch(this.#kv, this.#logs, this.#expiries, operation.fence?.token ?? 0).run(
+          this.#checkTransactionFence(operation.writes, operation.fence, draft) ??
+          new Transaction(this.#kv, this.#logs, this.#expiries, operation.fence?.token ?? 0).run(
             operation.writes,
             draft,
           )
@@ -53,26 +53,30 @@ export class Writes {
   }
 
   /** Returns null if every write passes the fencing check. */
-  #fencedBatch(writes: readonly BatchWrite[], fence: Fence | null, draft: EffectsDraft): Answer | null {
+  #checkTransactionFence(
+    writes: readonly BatchWrite[],
+    fence: Fence | null,
+    draft: EffectsDraft,
+  ): Answer | null {
     if (fence === null && writes.some(({ type }) => type === 'kv-bind'))
       return refused(CODES.notHolder, 'token-required');
     // A shared grant does not exclude other writers, but its holder may write its own ephemeral keys.
     const grant = fence === null ? null : this.#locks.grant(fence.token);
-    if (grant !== null && grant.lock === fence?.lock && bindsAll(writes)) return null;
+    if (grant !== null && grant.lock === fence?.lock && writesOnlyEphemeralKeys(writes)) return null;
     const logs = writes.flatMap((write) => (write.type === 'append' ? [write.log] : []));
-    const guards = new Set([null, ...logs.map((log) => this.#logs.one(log)?.guard ?? null)]);
+    const guards = new Set([null, ...logs.map((log) => this.#logs.get(log)?.guard ?? null)]);
     for (const guard of guards) {
-      const refusal = this.#fenced(guard, fence, draft);
+      const refusal = this.#checkFence(guard, fence, draft);
       if (refusal !== null) return refusal;
     }
     return null;
   }
 
   #append(operation: Append, draft: EffectsDraft): Answer {
-    const log = this.#logs.one(operation.log);
+    const log = this.#logs.get(operation.log);
     if (log === null) return refused(CODES.notFound, 'no-such-log');
     return (
-      this.#fenced(log.guard, operation.fence, draft) ??
+      this.#checkFence(log.guard, operation.fence, draft) ??
       this.#logs.append(operation.log, operation.data, draft)
     );
   }
@@ -81,7 +85,7 @@ export class Writes {
    * Returns null if the fencing token is the current exclusive grant of its lock, in any session. Keys and unguarded
    * logs need no token, but a token that the client supplies must be current.
    */
-  #fenced(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
+  #checkFence(guard: string | null, fence: Fence | null, draft: EffectsDraft): Answer | null {
     if (fence === null) {
       if (guard === null) return null;
       return refused(CODES.notHolder, 'token-required', this.#locks.exclusiveToken(guard));
@@ -99,9 +103,9 @@ export class Writes {
 }
 
 /** Whether a transaction changes only keys that it makes ephemeral. */
-function bindsAll(writes: readonly BatchWrite[]): boolean {
-  const bound = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
+function writesOnlyEphemeralKeys(writes: readonly BatchWrite[]): boolean {
+  const ephemeralKeys = new Set(writes.flatMap((write) => (write.type === 'kv-bind' ? [write.key] : [])));
   return writes.every(
-    (write) => write.type === 'kv-check' || (write.type !== 'append' && bound.has(write.key)),
+    (write) => write.type === 'kv-check' || (write.type !== 'append' && ephemeralKeys.has(write.key)),
   );
 }

@@ -24,7 +24,7 @@ import { readContents } from './directory/contents.ts';
 import { type DirectoryLock, lockDirectory } from './directory/directory-lock.ts';
 import { openIdentity } from './directory/identity.ts';
 import { refuseOtherThings } from './directory/ownership.ts';
-import { setAside } from './directory/quarantine.ts';
+import { quarantine } from './directory/quarantine.ts';
 import { asError, type FileSystem, isNoSpace, rootedFileSystem } from './fs/file-system.ts';
 import type { HandleCache } from './fs/handle-cache.ts';
 import type {
@@ -49,7 +49,7 @@ import { ClosingError, Space } from './space.ts';
 import { SpoolFile } from './spool.ts';
 import { segmentName, WAL_DIRECTORY } from './wal/format.ts';
 import type { RecoveredLog } from './wal/recovery.ts';
-import { settleLog } from './wal/repair.ts';
+import { repairWal } from './wal/repair.ts';
 import { Wal } from './wal/wal.ts';
 
 export interface StorageOptions {
@@ -132,7 +132,7 @@ class DiskStorage implements Storage {
     });
     this.#records = parts.records;
     this.#records.start(onFatal);
-    this.isBehind = parts.records.isBehind;
+    this.isBehind = parts.records.isRepairDeferred;
   }
 
   takenOver(): void {
@@ -189,7 +189,7 @@ class DiskStorage implements Storage {
   }
 
   needRoom(bytes: number): void {
-    this.#space.needRoom(bytes);
+    this.#space.requestSpace(bytes);
   }
 
   get logBytes(): number {
@@ -206,7 +206,7 @@ class DiskStorage implements Storage {
 
   applyFiles(effects: readonly FileEffect[], index = Number.POSITIVE_INFINITY): void {
     assert(this.#closing === null, 'records applied after close');
-    this.#records.apply(effects, { isNews: index > this.#recoveredIndex });
+    this.#records.apply(effects, { isNewEntry: index > this.#recoveredIndex });
   }
 
   readRecords(
@@ -270,19 +270,19 @@ class DiskStorage implements Storage {
    */
   async #save(snapshot: NewSnapshot): Promise<boolean> {
     const position = { index: snapshot.index, term: snapshot.term };
-    const follows = this.#wal.termAt(snapshot.index) === snapshot.term;
-    const filesSynced = this.#records.sync(snapshot.logs, { patient: !follows });
+    const isInWal = this.#wal.termAt(snapshot.index) === snapshot.term;
+    const filesSynced = this.#records.sync(snapshot.logs, { waitsForSpace: !isInWal });
     let settle: (outcome: Promise<void>) => void = () => {};
     const durable = new Promise<void>((resolve) => {
       settle = resolve;
     });
     // If the WAL does not contain the snapshot's last entry, it restarts after the snapshot. New entries wait until the
     // snapshot is durable.
-    const restarted = follows ? null : this.#wal.restartAfter(position, durable);
+    const restarted = isInWal ? null : this.#wal.restartAfter(position, durable);
     // These two fail only after `work` has failed, and the error of `work` is the one reported.
     durable.catch(() => {});
     restarted?.catch(() => {});
-    const work = this.#makeDurable(snapshot, { filesSynced, waits: !follows });
+    const work = this.#makeDurable(snapshot, { filesSynced, waitsForSpace: !isInWal });
     settle(work.then(() => {}));
     const isDurable = await work;
     if (!isDurable) {
@@ -291,10 +291,11 @@ class DiskStorage implements Storage {
     }
     if (restarted === null) this.#wal.forget(position);
     else await restarted;
-    const before = this.#snapshotIndex;
+    const previousIndex = this.#snapshotIndex;
     this.#snapshotIndex = snapshot.index;
     await this.#wal.removeCovered(snapshot.index);
-    if (before > 0 && before !== snapshot.index) await removeSnapshot(this.#fileSystem, before);
+    if (previousIndex > 0 && previousIndex !== snapshot.index)
+      await removeSnapshot(this.#fileSystem, previousIndex);
     await this.#records.retire();
     this.counters.snapshots += 1;
     this.counters.snapshotBytes = (await snapshot.machine).length;
@@ -303,16 +304,16 @@ class DiskStorage implements Storage {
 
   async #makeDurable(
     snapshot: NewSnapshot,
-    options: { readonly filesSynced: Promise<Map<number, number> | null>; readonly waits: boolean },
+    options: { readonly filesSynced: Promise<Map<number, number> | null>; readonly waitsForSpace: boolean },
   ): Promise<boolean> {
     // Once the log has moved to a new segment, every write before the snapshot is durable.
-    if (!options.waits && !(await this.#wal.rotate())) {
+    if (!options.waitsForSpace && !(await this.#wal.rotate())) {
       await options.filesSynced;
       return false;
     }
     const generations = await options.filesSynced;
     if (generations === null) {
-      if (!options.waits) return false;
+      if (!options.waitsForSpace) return false;
       this.#assertOpen();
       throw new Error('cannot save the snapshot from another server: the disk has failed');
     }
@@ -332,7 +333,7 @@ class DiskStorage implements Storage {
       // The reserve is for writes that must succeed. Release none for a snapshot that would not fit even with all of
       // it.
       if (fits && (await this.#space.makeRoom(machine.length))) continue;
-      if (!options.waits) return false;
+      if (!options.waitsForSpace) return false;
       await this.#space.waitForRoom(machine.length);
     }
   }
@@ -391,22 +392,18 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   await refuseOtherThings(fileSystem, directory);
   await fileSystem.makeDirectory('.');
   const lock = await lockDirectory({ fileSystem, directory, logger });
-  const opening = { fileSystem, counters, lock };
+  const context = { fileSystem, counters, lock };
   try {
     try {
-      return await recover(options, opening);
+      return await recover(options, context);
     } catch (error) {
       if (!(error instanceof DamageError) || options.setsDamageAside !== true) throw error;
-      const folder = await setAside(fileSystem);
+      const folder = await quarantine(fileSystem);
       if (folder === null) throw error;
-      logger.log(
-        `${error.message}: this server starts empty and catches up from its peers`,
-        `${error.message}: this server begins anew, and gets everything from the others`,
-        {
-          movedTo: `${directory}/${folder}`,
-        },
-      );
-      return await recover(options, opening);
+      logger.log('error', `${error.message}: this server starts empty and catches up from its peers`, {
+        movedTo: `${directory}/${folder}`,
+      });
+      return await recover(options, context);
     }
   } catch (error) {
     await lock.release();
@@ -414,15 +411,15 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   }
 }
 
-interface Opening {
+interface OpenContext {
   readonly fileSystem: FileSystem;
   readonly counters: StorageCounters;
   readonly lock: DirectoryLock;
 }
 
-async function recover(options: StorageOptions, opening: Opening): Promise<Storage> {
+async function recover(options: StorageOptions, context: OpenContext): Promise<Storage> {
   const { clock, entropy, logger } = options;
-  const { fileSystem } = opening;
+  const { fileSystem } = context;
   for (const name of [WAL_DIRECTORY, SNAPSHOT_DIRECTORY, STORE_DIRECTORY, FILES_DIRECTORY]) {
     if ((await fileSystem.status(name)) === null) await fileSystem.makeDirectory(name);
   }
@@ -433,13 +430,13 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
   const contents = await readContents(fileSystem, { storageId, logger, logsMax, streams, ...verify });
   const { snapshot, log, handles, leftovers } = contents;
   // Verification has passed. Only the steps below modify the directory.
-  await settleLog(fileSystem, log);
+  await repairWal(fileSystem, log);
   for (const path of leftovers) await fileSystem.remove(path);
   const fileName = await fileNames(fileSystem);
-  const writtenBytes = (): number => opening.counters.bytesWritten;
+  const writtenBytes = (): number => context.counters.bytesWritten;
   const space = new Space({ fileSystem, clock, entropy, logger, writtenBytes });
   const { segmentBytes = SEGMENT_BYTES, setsDamageAside = false } = options;
-  const parts = { ...opening, clock, logger, fileName, handles, space };
+  const parts = { ...context, clock, logger, fileName, handles, space };
   const records = await RecordStore.open({ ...parts, segmentBytes, setsDamageAside }, contents.records);
   await space.open({ reserveBytes: options.reserveBytes ?? null });
   if (log.cutBytes > 0) {
@@ -459,5 +456,5 @@ async function recover(options: StorageOptions, opening: Opening): Promise<Stora
     cutBytes: log.cutBytes,
   };
   const found = { handles, recovered, log, records };
-  return new DiskStorage({ options, ...opening, space, ...found });
+  return new DiskStorage({ options, ...context, space, ...found });
 }

@@ -52,9 +52,9 @@ export interface Spool {
  */
 export interface Backlog {
   readonly stateBytes: number;
-  readState(take: (chunk: Uint8Array) => void): Promise<void>;
+  readState(onData: (chunk: Uint8Array) => void): Promise<void>;
   /** Reads the entries between the snapshot and `Recovered.entries`, in order. All of them are committed. */
-  readEntries(take: (entries: readonly LogEntry[]) => Promise<void>): Promise<void>;
+  readEntries(onData: (entries: readonly LogEntry[]) => Promise<void>): Promise<void>;
   /** The newest configuration among those entries. */
   readonly configuration: LogEntry | null;
 }

@@ -139,7 +139,7 @@ export async function writeSnapshot(
 export interface FoundSnapshot extends StoredSnapshot {
   readonly stateBytes: number;
   /** Reads the state from the file again. */
-  readState(take: (chunk: Uint8Array) => void): Promise<void>;
+  readState(onData: (chunk: Uint8Array) => void): Promise<void>;
 }
 
 function decodePrefix(path: string, bytes: Uint8Array, fileBytes: number) {
@@ -171,13 +171,13 @@ async function readRange(file: OpenFile, start: number, length: number): Promise
 async function readChunks(
   file: OpenFile,
   { start, end }: { readonly start: number; readonly end: number },
-  take: (chunk: Uint8Array) => void,
+  onData: (chunk: Uint8Array) => void,
 ): Promise<void> {
   for (let at = start; at < end; at += CHUNK_BYTES)
-    take(await readRange(file, at, Math.min(CHUNK_BYTES, end - at)));
+    onData(await readRange(file, at, Math.min(CHUNK_BYTES, end - at)));
 }
 
-async function reading<T>(
+async function withFile<T>(
   fileSystem: FileSystem,
   path: string,
   use: (file: OpenFile) => Promise<T>,
@@ -199,7 +199,7 @@ async function loadSnapshot(
   }: { readonly path: string; readonly storageId: string; readonly streams: boolean },
 ): Promise<FoundSnapshot> {
   const end = (await fileSystem.status(path))?.size ?? 0;
-  return reading(fileSystem, path, async (file) => {
+  return withFile(fileSystem, path, async (file) => {
     const { manifestBytes, stateBytes, checksum } = decodePrefix(
       path,
       await readRange(file, 0, PREFIX_BYTES),
@@ -223,7 +223,7 @@ async function loadSnapshot(
       segment,
       generations,
       stateBytes,
-      readState: (take) => reading(fileSystem, path, (again) => readChunks(again, range, take)),
+      readState: (onData) => withFile(fileSystem, path, (again) => readChunks(again, range, onData)),
     };
   });
 }

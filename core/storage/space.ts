@@ -46,7 +46,7 @@ export class Space {
   #neededBytes = 0;
   #totalBytes = 0;
   #writtenAtCheck = 0;
-  #ballast = 0;
+  #reserveFileBytes = 0;
   #freeBytes = 0;
   #checkedAt = 0;
   #waiting = 0;
@@ -55,8 +55,8 @@ export class Space {
   #timer: Timer | null = null;
   #wakeUps = new Set<() => void>();
   /** Serializes resizing the reserve file and querying the free space. */
-  #turn: Promise<unknown> = Promise.resolve();
-  #turns = 0;
+  #queueTail: Promise<unknown> = Promise.resolve();
+  #queuedOperations = 0;
   #reported: SpaceState = 'ok';
   /** When a write last stopped waiting for free space. */
   #waitedAt = Number.NEGATIVE_INFINITY;
@@ -80,16 +80,16 @@ export class Space {
   /** Finds the reserve file, and creates or refills it if there is space. */
   async open(options: { readonly reserveBytes: number | null }): Promise<void> {
     const { freeBytes, totalBytes } = await this.#fileSystem.space('.');
-    const fitting = Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_FRACTION));
+    const proportionalBytes = Math.min(RESERVE_BYTES_MAX, Math.floor(totalBytes * RESERVE_FRACTION));
     this.#totalBytes = totalBytes;
     this.#writtenAtCheck = this.#writtenBytes();
-    this.#reserveBytes = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, fitting);
+    this.#reserveBytes = options.reserveBytes ?? Math.max(RESERVE_BYTES_MIN, proportionalBytes);
     this.#freeBytes = freeBytes;
     this.#checkedAt = this.#clock.now();
-    this.#ballast = (await this.#fileSystem.status(BALLAST_NAME))?.size ?? 0;
+    this.#reserveFileBytes = (await this.#fileSystem.status(BALLAST_NAME))?.size ?? 0;
     // The reserve file keeps its size until the server reports the size of its state.
-    this.#extraBytes = Math.max(0, this.#ballast - this.#reserveBytes);
-    await this.#inTurn(() => this.#refill());
+    this.#extraBytes = Math.max(0, this.#reserveFileBytes - this.#reserveBytes);
+    await this.#serialize(() => this.#refill());
     this.#report();
   }
 
@@ -100,7 +100,7 @@ export class Space {
 
   get state(): SpaceState {
     this.refresh();
-    return this.#present();
+    return this.#currentState();
   }
 
   get freeBytes(): number {
@@ -108,8 +108,8 @@ export class Space {
     return this.#freeBytes;
   }
 
-  get ballastBytes(): number {
-    return this.#ballast;
+  get reserveFileBytes(): number {
+    return this.#reserveFileBytes;
   }
 
   get isShort(): boolean {
@@ -117,7 +117,7 @@ export class Space {
     return this.state !== 'ok' || this.#neededBytes > 0;
   }
 
-  needRoom(bytes: number): void {
+  requestSpace(bytes: number): void {
     this.#neededBytes = bytes;
   }
 
@@ -140,23 +140,26 @@ export class Space {
     if (step === 0) return;
     const needed = Math.ceil(Math.max(0, Math.ceil((bytes * SNAPSHOT_MARGIN) / step) - 1) * step);
     // Resizing on every change of the state's size would wear the disk.
-    const tolerated = this.#present() === 'ok' ? Math.max(this.#reserveBytes, this.#extraBytes / 4) : step;
-    if (needed > this.#extraBytes || needed < this.#extraBytes - tolerated) this.#extraBytes = needed;
+    const toleranceBytes =
+      this.#currentState() === 'ok' ? Math.max(this.#reserveBytes, this.#extraBytes / 4) : step;
+    if (needed > this.#extraBytes || needed < this.#extraBytes - toleranceBytes) this.#extraBytes = needed;
   }
 
-  get #ballastWanted(): number {
+  get #reserveTargetBytes(): number {
     return this.#reserveBytes + this.#extraBytes;
   }
 
   /** The free space if the reserve file had its target size. A snapshot in progress uses its share of the reserve. */
   get #spareBytes(): number {
-    const lent = Math.min(this.#claimedBytes, this.#extraBytes);
-    return this.#freeBytes + this.#ballast - this.#ballastWanted + lent;
+    const borrowedBytes = Math.min(this.#claimedBytes, this.#extraBytes);
+    return this.#freeBytes + this.#reserveFileBytes - this.#reserveTargetBytes + borrowedBytes;
   }
 
-  #present(): SpaceState {
+  #currentState(): SpaceState {
     if (this.#waiting > 0) return 'full';
-    return this.#ballast < this.#reserveBytes || this.#spareBytes < this.#reserveBytes ? 'low' : 'ok';
+    return this.#reserveFileBytes < this.#reserveBytes || this.#spareBytes < this.#reserveBytes
+      ? 'low'
+      : 'ok';
   }
 
   /**
@@ -166,11 +169,11 @@ export class Space {
     const isOld =
       this.#clock.now() - this.#checkedAt >= SPACE_CHECK_MS ||
       this.#writtenBytes() - this.#writtenAtCheck > Math.max(RESERVE_STEP_BYTES, this.#reserveBytes / 4);
-    if (this.#closed || this.#turns > 0 || !isOld) return;
-    this.#inTurn(async () => {
+    if (this.#closed || this.#queuedOperations > 0 || !isOld) return;
+    this.#serialize(async () => {
       await this.#check();
-      if (this.#ballast > this.#ballastWanted)
-        await this.#resize(this.#ballastWanted).then(() => this.#check());
+      if (this.#reserveFileBytes > this.#reserveTargetBytes)
+        await this.#resize(this.#reserveTargetBytes).then(() => this.#check());
       if (this.#waiting === 0) await this.#refill();
       this.#report();
     }).catch((error) => this.#onError(error));
@@ -185,7 +188,7 @@ export class Space {
 
   /** Logs a change of the state, and keeps checking while the state is not 'ok'. */
   #report(): void {
-    const present = this.#present();
+    const present = this.#currentState();
     // A write that has just stopped waiting may fail again. Keep reporting 'full' until it has had time to succeed.
     const isTrying = this.#reported === 'full' && this.#clock.now() - this.#waitedAt < SPACE_CHECK_MS;
     const state = isTrying ? 'full' : present;
@@ -194,7 +197,7 @@ export class Space {
       const level = state === 'ok' ? 'info' : 'warn';
       this.#logger.log(level, `disk space is ${state}`, {
         freeBytes: this.#freeBytes,
-        reserve: this.#ballast,
+        reserve: this.#reserveFileBytes,
       });
     }
     if (state === 'ok' || this.#closed || this.#timer !== null) return;
@@ -211,10 +214,10 @@ export class Space {
    */
   makeRoom(bytes: number): Promise<boolean> {
     assert(bytes >= 0, () => `cannot free ${bytes} bytes`);
-    return this.#inTurn(async () => {
-      if (this.#ballast === 0) return false;
+    return this.#serialize(async () => {
+      if (this.#reserveFileBytes === 0) return false;
       const steps = Math.max(1, Math.ceil(bytes / RESERVE_STEP_BYTES));
-      await this.#resize(Math.max(0, this.#ballast - steps * RESERVE_STEP_BYTES));
+      await this.#resize(Math.max(0, this.#reserveFileBytes - steps * RESERVE_STEP_BYTES));
       await this.#check();
       this.#report();
       return true;
@@ -226,13 +229,13 @@ export class Space {
    * nothing if the whole reserve is not enough.
    */
   claim(bytes: number): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#check();
       const shortBytes = bytes - this.#freeBytes;
-      if (shortBytes > this.#ballast) return false;
+      if (shortBytes > this.#reserveFileBytes) return false;
       this.#claimedBytes = bytes;
       if (shortBytes <= 0) return true;
-      await this.#resize(Math.max(0, this.#ballast - shortBytes - RESERVE_STEP_BYTES));
+      await this.#resize(Math.max(0, this.#reserveFileBytes - shortBytes - RESERVE_STEP_BYTES));
       await this.#check();
       this.#report();
       return true;
@@ -241,7 +244,7 @@ export class Space {
 
   /** Called when the snapshot was aborted, or the files that it replaces were removed. */
   unclaim(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#check().finally(() => {
         this.#claimedBytes = 0;
       });
@@ -257,7 +260,7 @@ export class Space {
         if (this.#closed) throw new ClosingError('the storage is being closed');
         await this.#pause();
         if (this.#closed) throw new ClosingError('the storage is being closed');
-        await this.#inTurn(() => this.#check());
+        await this.#serialize(() => this.#check());
       } while (this.#freeBytes < bytes);
     } finally {
       this.#waiting -= 1;
@@ -282,7 +285,7 @@ export class Space {
     const file = await this.#fileSystem.open(BALLAST_NAME, 'write');
     try {
       await file.truncate(size);
-      this.#ballast = size;
+      this.#reserveFileBytes = size;
       // Journalling file systems release freed blocks only after a commit.
       await file.sync();
     } finally {
@@ -294,13 +297,13 @@ export class Space {
     const reserveBytes = this.#reserveBytes;
     // Other writes may need the reserve meanwhile, so one step adds at most the base size.
     const target =
-      this.#ballast < reserveBytes
+      this.#reserveFileBytes < reserveBytes
         ? reserveBytes
-        : Math.min(this.#ballastWanted, this.#ballast + reserveBytes);
-    const missing = target - this.#ballast;
+        : Math.min(this.#reserveTargetBytes, this.#reserveFileBytes + reserveBytes);
+    const missing = target - this.#reserveFileBytes;
     if (missing <= 0 || this.#freeBytes < 2 * missing || this.#refilling || this.#claimedBytes > 0) return;
     this.#refilling = true;
-    let size = this.#ballast;
+    let size = this.#reserveFileBytes;
     try {
       const present = await this.#fileSystem.status(BALLAST_NAME);
       const file = await this.#fileSystem.open(BALLAST_NAME, present === null ? 'replace' : 'write');
@@ -314,10 +317,10 @@ export class Space {
           size += chunk.length;
         }
         await file.sync();
-        this.#ballast = size;
+        this.#reserveFileBytes = size;
       } catch (error) {
         if (!isNoSpace(error)) throw error;
-        await file.truncate(this.#ballast);
+        await file.truncate(this.#reserveFileBytes);
       } finally {
         await file.close();
       }
@@ -329,12 +332,12 @@ export class Space {
     await this.#check();
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    this.#turns += 1;
-    const result = this.#turn.then(work).finally(() => {
-      this.#turns -= 1;
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    this.#queuedOperations += 1;
+    const result = this.#queueTail.then(work).finally(() => {
+      this.#queuedOperations -= 1;
     });
-    this.#turn = result.catch(() => {});
+    this.#queueTail = result.catch(() => {});
     return result;
   }
 
@@ -344,6 +347,6 @@ export class Space {
     this.#timer?.cancel();
     this.#timer = null;
     for (const wake of [...this.#wakeUps]) wake();
-    await this.#turn;
+    await this.#queueTail;
   }
 }

@@ -14,7 +14,7 @@ export class SpoolFile implements Spool {
   #file: OpenFile | null = null;
   #length = 0;
   /** Serializes the operations. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
 
   constructor(fileSystem: FileSystem) {
     this.#fileSystem = fileSystem;
@@ -27,7 +27,7 @@ export class SpoolFile implements Spool {
   append(bytes: Uint8Array): Promise<boolean> {
     const position = this.#length;
     this.#length += bytes.length;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       try {
         this.#file ??= await this.#fileSystem.open(PATH, 'replace');
         await this.#file.write(bytes, position);
@@ -41,12 +41,12 @@ export class SpoolFile implements Spool {
 
   subarray(start: number, end: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(Math.max(0, Math.min(end, this.#length) - start));
-    return this.#inTurn(async () => bytes.subarray(0, (await this.#file?.read(bytes, start)) ?? 0));
+    return this.#serialize(async () => bytes.subarray(0, (await this.#file?.read(bytes, start)) ?? 0));
   }
 
   clear(): Promise<void> {
     this.#length = 0;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const file = this.#file;
       this.#file = null;
       await file?.close();
@@ -54,9 +54,9 @@ export class SpoolFile implements Spool {
     });
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => {});
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queueTail.then(work);
+    this.#queueTail = result.catch(() => {});
     return result;
   }
 }

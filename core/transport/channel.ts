@@ -41,8 +41,8 @@ import { countDropped } from './counters.ts';
 import { FragmentReceiver } from './fragment-receiver.ts';
 import { type Delivered, FragmentSender, type Outgoing } from './fragment-sender.ts';
 import type { Address, KeyClass, Remote, Way } from './interface.ts';
-import { Gaps } from './links.ts';
-import { PathSize, probeOf } from './path-size.ts';
+import { LossDetector } from './links.ts';
+import { encodeProbe, PathSize } from './path-size.ts';
 import type { Budget, Budgets } from './reassembly.ts';
 import { Route } from './route.ts';
 
@@ -56,13 +56,13 @@ export class Channel {
   readonly #keys: ChannelKeys;
   readonly #route: Route;
   readonly #replay: ReplayWindow;
-  readonly #gaps = new Gaps();
+  readonly #gaps = new LossDetector();
   readonly #reporter = new SizeReporter();
   readonly #sender: FragmentSender;
   readonly #receiver: FragmentReceiver;
   readonly #sendBudget: Budget;
   #counter: number;
-  #small: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
+  #smallMessages: { readonly message: Uint8Array; readonly to: Address | null }[] = [];
   #smallBytes = 0;
   #queuedBytes = 0;
   #flushing = false;
@@ -120,7 +120,7 @@ export class Channel {
     });
     this.#sender = new FragmentSender({
       partBytesMax: this.#route.fragmentBytesMax - FRAGMENT_FRAME_OVERHEAD,
-      nextId: () => (this.#route.isProven ? host.messageIds.next() : host.messageIds.secret()),
+      nextId: () => (this.#route.isValidated ? host.messageIds.next() : host.messageIds.secret()),
     });
   }
 
@@ -133,9 +133,9 @@ export class Channel {
    * Marks the address as validated: the remote has replied to a hello sent there, or acknowledged a message by an id
    * that only its receiver can know.
    */
-  prove(address = this.#route.address): void {
-    if (this.#route.isProven || address !== this.#route.address) return;
-    this.#route.isProven = true;
+  validateAddress(address = this.#route.address): void {
+    if (this.#route.isValidated || address !== this.#route.address) return;
+    this.#route.isValidated = true;
     this.#resize();
   }
 
@@ -144,7 +144,7 @@ export class Channel {
    * Without a key, each address change restarts the transfers, and none would ever finish. The route is therefore
    * pinned while a transfer other than a reply is in flight to its address.
    */
-  get #staysPut(): boolean {
+  get #isRoutePinned(): boolean {
     return this.remote.keyClass === 'insecure' && this.#sender.sendsTo(this.#route.address);
   }
 
@@ -154,7 +154,7 @@ export class Channel {
     this.#route.move(to);
     // The process at the old address knows the ids of the messages in flight, and could use them to validate the new
     // one.
-    if (!this.#route.isProven) this.#sender.cutAnew(() => true, this.#host.clock.now());
+    if (!this.#route.isValidated) this.#sender.restart(() => true, this.#host.clock.now());
     this.#resize();
   }
 
@@ -167,7 +167,7 @@ export class Channel {
     return this.#replay.highest;
   }
 
-  get way(): Way {
+  get pathInfo(): Way {
     return { ...this.#route.sizes, progressAt: this.#receiver.progressAt };
   }
 
@@ -180,29 +180,29 @@ export class Channel {
   /** Returns the plaintext of an authentic datagram that is not a replay, or the reason for rejecting it. */
   open(header: Header, datagram: Uint8Array, from: Address): Uint8Array | 'replay' | 'seal' {
     if (!this.#replay.fresh(header.counter)) {
-      const link = this.#host.links.of(from);
+      const link = this.#host.links.get(from);
       if (link !== undefined) link.datagramsDuplicated++;
       return 'replay';
     }
     const plaintext = this.#keys.open(datagram);
     if (plaintext === null) return 'seal';
     const isNewest = header.counter > this.#replay.highest;
-    if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);
-    this.#route.heard();
+    if (isNewest && from !== this.#route.address && !this.#isRoutePinned) this.#move(from);
+    this.#route.onDatagram();
     this.#reporter.received(datagram.length);
     // An unvalidated address gets fragments only in response to its datagrams, and one has just arrived.
-    if (!this.#route.isProven && !this.#sender.idle) this.#flushSoon();
+    if (!this.#route.isValidated && !this.#sender.idle) this.#flushSoon();
     this.#countArrival(header.counter, from, isNewest);
     this.#replay.mark(header.counter);
     return plaintext;
   }
 
   #countArrival(counter: number, from: Address, isNewest: boolean): void {
-    const link = this.#host.links.of(from);
+    const link = this.#host.links.get(from);
     if (link === undefined) return;
     link.datagramsReceived++;
     if (!isNewest) link.datagramsReordered++;
-    link.datagramsLost += this.#gaps.lostBy(counter, this.#replay);
+    link.datagramsLost += this.#gaps.countLost(counter, this.#replay);
   }
 
   receive(frames: readonly Frame[]): void {
@@ -223,7 +223,7 @@ export class Channel {
 
   #receiveFragment(fragment: Extract<Frame, { type: 'fragment' }>): void {
     const message = this.#receiver.receive(fragment);
-    if (this.#receiver.hasNews) this.#flushSoon();
+    if (this.#receiver.hasPendingAcks) this.#flushSoon();
     if (message !== null) this.#deliver(message);
   }
 
@@ -242,26 +242,26 @@ export class Channel {
   }
 
   #receiveAck(frame: Extract<Frame, { type: 'fragment-ack' }>): void {
-    if (this.#sender.has(frame.id)) this.prove();
+    if (this.#sender.has(frame.id)) this.validateAddress();
     if (this.#route.path.acknowledged(frame)) this.#resize();
     const delivered = this.#sender.acknowledge(frame, this.#host.clock.now());
     this.#flushSoon();
     for (const outgoing of delivered) {
       this.#probe(outgoing);
       this.#dequeue(outgoing.message.length);
-      outgoing.onOver?.(true);
+      outgoing.onSettled?.(true);
     }
   }
 
   /** Probes for a larger datagram size with a fragment of a message that has already arrived. */
-  #probe({ id, shape, message, to, isOnceOnly }: Delivered): void {
+  #probe({ id, shape, message, to, isNeverRetransmitted }: Delivered): void {
     const now = this.#host.clock.now();
     const { path, blackHole, address } = this.#route;
-    const datagramBytes = isOnceOnly && !blackHole.isReduced ? path.due(now) : null;
+    const datagramBytes = isNeverRetransmitted && !blackHole.isReduced ? path.due(now) : null;
     if (datagramBytes === null) return;
     const fragment = { id, index: 0, count: shape.count, size: shape.size, part: partOf(message, shape, 0) };
     path.sent(fragment, now);
-    this.#transmit(probeOf(fragment, datagramBytes - this.#route.envelopeBytes), to ?? address);
+    this.#transmit(encodeProbe(fragment, datagramBytes - this.#route.envelopeBytes), to ?? address);
   }
 
   // --- sending -------------------------------------------------------------------------------------------------------
@@ -269,16 +269,16 @@ export class Channel {
   /** Returns false if the queue is full. */
   send(outgoing: Outgoing): boolean {
     assert(!this.#closed, 'cannot send through a closed channel');
-    const { message, to, onOver } = outgoing;
+    const { message, to, onSettled } = outgoing;
     if (!this.#enqueue(message.length)) return false;
     const size = message.length + MESSAGE_FRAME_OVERHEAD;
     if (size <= this.#route.messageBytesMax) {
       // Send a full datagram immediately, so that the receiver can process it while the next one is packed.
       if (this.#smallBytes + size > Math.min(this.#route.messageBytesMax, DATAGRAM_BYTES_LOOPBACK))
         this.#sendSmall();
-      this.#small.push({ message, to });
+      this.#smallMessages.push({ message, to });
       this.#smallBytes += size;
-      onOver?.(true);
+      onSettled?.(true);
     } else {
       this.#sender.add(outgoing, this.#host.clock.now());
     }
@@ -295,14 +295,14 @@ export class Channel {
 
   #dequeue(size: number): void {
     this.#queuedBytes -= size;
-    this.#sendBudget.give(size);
+    this.#sendBudget.release(size);
   }
 
   /** Cancels and returns the undelivered fragmented messages for `to`, because another boot is now at that address. */
-  takeBack(to: Address): Outgoing[] {
-    const taken = this.#sender.takeBack((outgoing) => outgoing.to === to, this.#host.clock.now());
-    for (const outgoing of taken) this.#dequeue(outgoing.message.length);
-    return taken;
+  cancel(to: Address): Outgoing[] {
+    const cancelled = this.#sender.cancel((outgoing) => outgoing.to === to, this.#host.clock.now());
+    for (const outgoing of cancelled) this.#dequeue(outgoing.message.length);
+    return cancelled;
   }
 
   #flushSoon(): void {
@@ -325,8 +325,8 @@ export class Channel {
   }
 
   #packSmall(): void {
-    const small = this.#small;
-    this.#small = [];
+    const small = this.#smallMessages;
+    this.#smallMessages = [];
     this.#smallBytes = 0;
     for (const { message, to } of small) {
       const size = message.length + MESSAGE_FRAME_OVERHEAD;
@@ -350,18 +350,19 @@ export class Channel {
     this.#checkPath();
     // Small messages belong to the socket now and no longer count. Fragmented ones count until they are delivered.
     this.#dequeue(this.#queuedBytes - this.#sender.queuedBytes);
-    this.#watchResend();
+    this.#scheduleRetransmit();
   }
 
   /** Checks and reports travel in datagrams of their own, which every path carries. */
   #checkPath(): void {
     const { clock } = this.#host;
-    const { blackHole, address, envelopeBytes, isProven } = this.#route;
+    const { blackHole, address, envelopeBytes, isValidated: isProven } = this.#route;
     const report = this.#reporter.due();
     if (report !== null) this.#transmit(encodePathFrame(report), address);
     const check = blackHole.due(clock.now());
     if (check === null) return;
-    if (check.probeBytes !== null) this.#transmit(probeOf(null, check.probeBytes - envelopeBytes), address);
+    if (check.probeBytes !== null)
+      this.#transmit(encodeProbe(null, check.probeBytes - envelopeBytes), address);
     this.#transmit(encodePathFrame(check.frame), address);
     this.#searchTimer?.cancel();
     const { retryAt } = blackHole;
@@ -390,7 +391,7 @@ export class Channel {
     if (sent > 0) this.#route.sentFragments();
     const resent = this.#sender.resent - resentBefore;
     counters.fragmentsResent += resent;
-    const link = this.#host.links.of(this.#route.address);
+    const link = this.#host.links.get(this.#route.address);
     if (link !== undefined) link.fragmentsResent += resent;
     if (sent < FRAGMENT_BURST_MAX) return;
     // The window is spread over a round trip, so the next burst waits for its share of that time.
@@ -418,12 +419,12 @@ export class Channel {
       hint: this.bootBytes.subarray(0, HINT_BYTES),
     });
     const datagram = this.#keys.seal(header, plaintext);
-    const link = host.links.of(to);
+    const link = host.links.get(to);
     if (link !== undefined) link.datagramsSent++;
     host.transmit(datagram, to);
   }
 
-  #watchResend(): void {
+  #scheduleRetransmit(): void {
     const { deadline } = this.#sender;
     if (deadline === null || (this.#resendTimer !== null && this.#resendAt <= deadline)) return;
     const { clock, counters } = this.#host;
@@ -435,7 +436,7 @@ export class Channel {
       for (const outgoing of this.#sender.expire(clock.now())) {
         this.#dequeue(outgoing.message.length);
         countDropped(counters, 'unreachable');
-        outgoing.onOver?.(false);
+        outgoing.onSettled?.(false);
       }
       if (this.#sender.timeouts >= SHRINK_AFTER_TIMEOUTS && this.#route.path.shrink()) this.#resize();
       this.#flush();
@@ -445,13 +446,13 @@ export class Channel {
   /** Flushes the queued small messages, and drops the undelivered fragmented ones. */
   close(): void {
     if (this.#closed) return;
-    if (this.#small.length > 0) this.#flush();
+    if (this.#smallMessages.length > 0) this.#flush();
     this.#closed = true;
-    const undelivered = this.#sender.takeBack(() => true, this.#host.clock.now());
+    const undelivered = this.#sender.cancel(() => true, this.#host.clock.now());
     countDropped(this.#host.counters, 'closed', undelivered.length);
     for (const timer of [this.#paceTimer, this.#resendTimer, this.#searchTimer]) timer?.cancel();
     this.#receiver.close();
     this.#dequeue(this.#queuedBytes);
-    for (const { onOver } of undelivered) onOver?.(false);
+    for (const { onSettled } of undelivered) onSettled?.(false);
   }
 }

@@ -47,15 +47,15 @@ export class Channels {
   readonly #clock: Clock;
   readonly #awakeMax: number;
   /** The highest counter received from each dormant boot, longest idle first. */
-  readonly #asleep = new ChurnMap<string, { readonly seenUpTo: number; readonly ownBoot: Uint8Array }>();
+  readonly #dormant = new ChurnMap<string, { readonly seenUpTo: number; readonly ownBoot: Uint8Array }>();
   #counterFloor = 0;
   /**
    * Called when a remote boot is evicted, with the local boot id that it used. Its replay window is lost, so a recorded
    * datagram could be accepted again. A server therefore changes its own boot id.
    */
-  onForget: (ownBoot: Uint8Array) => void = () => {};
+  onEvict: (ownBoot: Uint8Array) => void = () => {};
   /** The last result of `get`. Many messages in a row usually go to one remote, and building its key string is slow. */
-  #found: Channel | null = null;
+  #lastLookup: Channel | null = null;
 
   constructor(clock: Clock, limits: BootsMax = {}) {
     this.#clock = clock;
@@ -89,27 +89,27 @@ export class Channels {
   }
 
   get(keyClass: KeyClass, boot: string): Channel | null {
-    const last = this.#found;
+    const last = this.#lastLookup;
     if (last?.closed === false && last.remote.boot === boot && last.remote.keyClass === keyClass) return last;
-    this.#found = this.#group(keyClass).channels.get(keyOf(keyClass, boot)) ?? null;
-    return this.#found;
+    this.#lastLookup = this.#group(keyClass).channels.get(channelKey(keyClass, boot)) ?? null;
+    return this.#lastLookup;
   }
 
   /** Datagrams of a boot without a channel are refused up to this counter. */
   seenUpTo(keyClass: KeyClass, boot: string): number {
-    return this.#asleep.get(keyOf(keyClass, boot))?.seenUpTo ?? 0;
+    return this.#dormant.get(channelKey(keyClass, boot))?.seenUpTo ?? 0;
   }
 
   /** Call this when the local boot id changes. Without a channel, datagrams for the old id are rejected anyway. */
-  forgetAsleep(): void {
-    this.#asleep.clear();
+  clearDormant(): void {
+    this.#dormant.clear();
   }
 
   /** Marks a channel as just used. Call it only for authentic datagrams. */
   touch(channel: Channel): void {
     const { keyClass, boot } = channel.remote;
     const { channels } = this.#group(keyClass);
-    const key = keyOf(keyClass, boot);
+    const key = channelKey(keyClass, boot);
     if (!channels.delete(key)) return;
     channel.usedAt = this.#clock.now();
     channels.set(key, channel);
@@ -118,43 +118,43 @@ export class Channels {
   add(channel: Channel): void {
     const { keyClass, boot } = channel.remote;
     const group = this.#group(keyClass);
-    const key = keyOf(keyClass, boot);
-    this.#found = null;
+    const key = channelKey(keyClass, boot);
+    this.#lastLookup = null;
     channel.usedAt = this.#clock.now();
-    this.#asleep.delete(key);
+    this.#dormant.delete(key);
     const before = group.channels.get(key);
-    if (before !== undefined) this.#letGo(before);
+    if (before !== undefined) this.#closeChannel(before);
     group.channels.set(key, channel);
-    if (group.channels.size > group.max) this.onForget(this.#letOldestGo(group).ownBoot);
-    if (group === this.#others) this.#putToSleep();
+    if (group.channels.size > group.max) this.onEvict(this.#evictOldest(group).ownBoot);
+    if (group === this.#others) this.#closeIdle();
   }
 
-  #letOldestGo({ channels }: Group): Channel {
+  #evictOldest({ channels }: Group): Channel {
     const [key, oldest] = channels[Symbol.iterator]().next().value as [string, Channel];
     channels.delete(key);
-    this.#letGo(oldest);
+    this.#closeChannel(oldest);
     return oldest;
   }
 
-  #letGo(channel: Channel): void {
+  #closeChannel(channel: Channel): void {
     // Close first: closing flushes the queued messages, which uses counters.
     channel.close();
     this.#counterFloor = Math.max(this.#counterFloor, channel.counter);
   }
 
-  #putToSleep(): void {
+  #closeIdle(): void {
     const { channels, max } = this.#others;
     const before = this.#clock.now() - CLIENT_AWAKE_MS;
     while (channels.size > this.#awakeMax) {
       const oldest = channels.values().next().value as Channel;
       if (oldest.usedAt > before) return;
-      this.#letOldestGo(this.#others);
+      this.#evictOldest(this.#others);
       const { remote, seenUpTo, ownBoot } = oldest;
-      this.#asleep.set(keyOf(remote.keyClass, remote.boot), { seenUpTo, ownBoot });
-      if (this.#asleep.size <= max) continue;
-      const [[key, forgotten]] = this.#asleep as unknown as [[string, { readonly ownBoot: Uint8Array }]];
-      this.#asleep.delete(key);
-      this.onForget(forgotten.ownBoot);
+      this.#dormant.set(channelKey(remote.keyClass, remote.boot), { seenUpTo, ownBoot });
+      if (this.#dormant.size <= max) continue;
+      const [[key, forgotten]] = this.#dormant as unknown as [[string, { readonly ownBoot: Uint8Array }]];
+      this.#dormant.delete(key);
+      this.onEvict(forgotten.ownBoot);
     }
   }
 
@@ -163,7 +163,7 @@ export class Channels {
       for (const channel of group.channels.values()) channel.close();
       group.channels.clear();
     }
-    this.#asleep.clear();
+    this.#dormant.clear();
   }
 }
 
@@ -171,6 +171,6 @@ function newGroup(max: number): Group {
   return { max, channels: new ChurnMap() };
 }
 
-function keyOf(keyClass: KeyClass, boot: string): string {
+function channelKey(keyClass: KeyClass, boot: string): string {
   return `${keyClass} ${boot}`;
 }

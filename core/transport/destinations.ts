@@ -68,7 +68,7 @@ export class Destinations {
   }
 
   send(outgoing: Outgoing, to: Address): boolean {
-    const destination = this.#use(to);
+    const destination = this.#getOrCreate(to);
     if (destination === null) {
       countDropped(this.#host.counters, 'too-many-destinations');
       return false;
@@ -79,7 +79,7 @@ export class Destinations {
       countDropped(this.#host.counters, 'send-queue-full');
       return false;
     }
-    if (!isKnown && destination.challenge === null) this.#ask(destination);
+    if (!isKnown && destination.challenge === null) this.#startHandshake(destination);
     return true;
   }
 
@@ -89,14 +89,14 @@ export class Destinations {
     return channel?.closed === false ? channel : null;
   }
 
-  #use(address: Address): Destination | null {
-    const known = this.#byAddress.get(address);
-    if (known !== undefined) {
+  #getOrCreate(address: Address): Destination | null {
+    const existing = this.#byAddress.get(address);
+    if (existing !== undefined) {
       this.#byAddress.delete(address);
-      this.#byAddress.set(address, known);
-      return known;
+      this.#byAddress.set(address, existing);
+      return existing;
     }
-    if (this.#byAddress.size >= DESTINATIONS_MAX && !this.#forgetOne()) return null;
+    if (this.#byAddress.size >= DESTINATIONS_MAX && !this.#evictOne()) return null;
     const destination: Destination = {
       address,
       channel: null,
@@ -112,7 +112,7 @@ export class Destinations {
     return destination;
   }
 
-  #forgetOne(): boolean {
+  #evictOne(): boolean {
     for (const [address, destination] of this.#byAddress) {
       if (destination.queue.length > 0 || destination.challenge !== null) continue;
       this.#byAddress.delete(address);
@@ -136,22 +136,22 @@ export class Destinations {
     if (first === undefined) return null;
     const size = first.outgoing.message.length;
     destination.queuedBytes -= size;
-    this.#host.sendBudget.give(size);
+    this.#host.sendBudget.release(size);
     return first.outgoing;
   }
 
-  suspect(to: Address, speaks?: string): void {
+  suspect(to: Address, lastSeenBoot?: string): void {
     const destination = this.#byAddress.get(to);
     // Nothing was sent to this address, so there is no state that could be stale.
     if (destination === undefined) return;
-    if (speaks !== undefined && destination.channel?.remote.boot === speaks) return;
+    if (lastSeenBoot !== undefined && destination.channel?.remote.boot === lastSeenBoot) return;
     if (destination.channel === null && destination.queue.length === 0) return;
     destination.suspectedUntil = this.#host.clock.now() + HELLO_GIVE_UP_MS;
-    this.#ask(destination);
+    this.#startHandshake(destination);
   }
 
   /** Sends a hello as soon as the rate limit allows, and retransmits it until a reply arrives or none is needed. */
-  #ask(destination: Destination): void {
+  #startHandshake(destination: Destination): void {
     const { clock, entropy } = this.#host;
     if (destination.challenge === null) {
       destination.challenge = entropy.bytes(CHALLENGE_BYTES);
@@ -159,22 +159,22 @@ export class Destinations {
     }
     destination.hellos = 0;
     const waitMs = destination.lastHelloAt + HELLO_PAUSE_MIN_MS - clock.now();
-    if (waitMs > 0) this.#again(destination, waitMs);
-    else this.#hello(destination);
+    if (waitMs > 0) this.#scheduleHello(destination, waitMs);
+    else this.#sendHello(destination);
   }
 
-  #again(destination: Destination, delayMs: number): void {
+  #scheduleHello(destination: Destination, delayMs: number): void {
     destination.timer?.cancel();
     destination.timer = this.#host.clock.after(delayMs, () => {
       destination.timer = null;
-      this.#dropOld(destination);
+      this.#dropExpired(destination);
       const suspected = this.#host.clock.now() < destination.suspectedUntil;
-      if (destination.queue.length > 0 || suspected) this.#hello(destination);
-      else this.#settle(destination);
+      if (destination.queue.length > 0 || suspected) this.#sendHello(destination);
+      else this.#endHandshake(destination);
     });
   }
 
-  #hello(destination: Destination): void {
+  #sendHello(destination: Destination): void {
     const { clock, entropy } = this.#host;
     destination.lastHelloAt = clock.now();
     this.#host.sendHello(destination.challenge as Uint8Array, destination.address);
@@ -184,22 +184,22 @@ export class Destinations {
     );
     destination.hellos++;
     // Jitter keeps the clients of a restarted server from sending their hellos at the same moment.
-    this.#again(destination, backoffMs * (1 + entropy.fraction() / 4));
+    this.#scheduleHello(destination, backoffMs * (1 + entropy.fraction() / 4));
   }
 
-  #dropOld(destination: Destination): void {
+  #dropExpired(destination: Destination): void {
     const before = this.#host.clock.now() - HELLO_GIVE_UP_MS;
     for (;;) {
       const first = destination.queue[0];
       if (first === undefined || first.queuedAt > before) return;
       this.#dequeue(destination);
       countDropped(this.#host.counters, 'unreachable');
-      first.outgoing.onOver?.(false);
+      first.outgoing.onSettled?.(false);
     }
   }
 
   /** Ends the handshake. */
-  #settle(destination: Destination): void {
+  #endHandshake(destination: Destination): void {
     destination.timer?.cancel();
     destination.timer = null;
     if (destination.challenge !== null) this.#byChallenge.delete(hex(destination.challenge));
@@ -208,7 +208,7 @@ export class Destinations {
   }
 
   /** Returns the address that a challenge was sent to, or null if the challenge is not outstanding. */
-  asked(challenge: Uint8Array): Address | null {
+  challengeAddress(challenge: Uint8Array): Address | null {
     return this.#byChallenge.get(hex(challenge))?.address ?? null;
   }
 
@@ -216,7 +216,7 @@ export class Destinations {
    * True if this server belongs to a different cluster than the last one that replied. A server without a cluster sends
    * zeros, which are ignored.
    */
-  #isOther(clusterId: Uint8Array | null): boolean {
+  #isOtherCluster(clusterId: Uint8Array | null): boolean {
     if (clusterId === null || clusterId.every((byte) => byte === 0)) return false;
     const before = this.#clusterId;
     this.#clusterId = hex(clusterId);
@@ -227,10 +227,10 @@ export class Destinations {
    * Drops all queued messages and forgets all boot ids. The messages were meant for another cluster, where the same
    * session ids denote other sessions.
    */
-  #renounce(): void {
+  #dropAll(): void {
     for (const destination of this.#byAddress.values()) {
       const { channel, address } = destination;
-      const dropped = channel === null || channel.closed ? [] : channel.takeBack(address);
+      const dropped = channel === null || channel.closed ? [] : channel.cancel(address);
       destination.channel = null;
       for (let next = this.#dequeue(destination); next !== null; next = this.#dequeue(destination)) {
         dropped.push(next);
@@ -241,42 +241,42 @@ export class Destinations {
 
   #drop(dropped: readonly Outgoing[], reason: Drop): void {
     countDropped(this.#host.counters, reason, dropped.length);
-    for (const { onOver } of dropped) onOver?.(false);
+    for (const { onSettled } of dropped) onSettled?.(false);
   }
 
   /**
    * Handles an authenticated hello reply, which identifies the boot at an address. If `clusterId` is null, any cluster
    * is accepted.
    */
-  answered(address: Address, channel: Channel, clusterId: Uint8Array | null): void {
+  onHelloReply(address: Address, channel: Channel, clusterId: Uint8Array | null): void {
     const destination = this.#byAddress.get(address);
     if (destination === undefined) return;
-    this.#settle(destination);
-    const isOther = this.#isOther(clusterId);
-    if (isOther) this.#renounce();
+    this.#endHandshake(destination);
+    const isOtherCluster = this.#isOtherCluster(clusterId);
+    if (isOtherCluster) this.#dropAll();
     const before = destination.channel;
     destination.channel = channel;
     // The old boot may have received a complete message and started its request. If the new boot then rejected the same
     // message, the sender could not tell whether the request was executed. So notify the sender, which sends a new
     // message.
     if (before !== null && before !== channel && !before.closed) {
-      this.#drop(before.takeBack(address), 'unreachable');
+      this.#drop(before.cancel(address), 'unreachable');
     }
     for (let next = this.#dequeue(destination); next !== null; next = this.#dequeue(destination)) {
-      this.#pass(channel, next);
+      this.#forward(channel, next);
     }
-    if (before !== null || isOther) this.#host.found(address, before !== channel, isOther);
+    if (before !== null || isOtherCluster) this.#host.found(address, before !== channel, isOtherCluster);
   }
 
-  #pass(channel: Channel, outgoing: Outgoing): void {
+  #forward(channel: Channel, outgoing: Outgoing): void {
     if (!channel.closed && channel.send(outgoing)) return;
     countDropped(this.#host.counters, 'send-queue-full');
-    outgoing.onOver?.(false);
+    outgoing.onSettled?.(false);
   }
 
   close(): void {
     for (const destination of this.#byAddress.values()) {
-      this.#settle(destination);
+      this.#endHandshake(destination);
       while (this.#dequeue(destination) !== null) countDropped(this.#host.counters, 'closed');
     }
     this.#byAddress.clear();

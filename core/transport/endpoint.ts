@@ -37,7 +37,7 @@ import { CLUSTER_ID_BYTES, helloKey, type KeyRing } from '../wire/keys.ts';
 import { type Aead, type Crypto, NONCE_BYTES } from '../wire/seal.ts';
 import { isLoopback } from './address.ts';
 import { Channel } from './channel.ts';
-import type { ChannelHost } from './channel-host.ts';
+import type { ChannelHost, Flushable } from './channel-host.ts';
 import { ChannelKeys } from './channel-keys.ts';
 import { type BootsMax, Channels } from './channels.ts';
 import { countDropped, countRefused, type Refusal, zeroCounters } from './counters.ts';
@@ -94,7 +94,7 @@ class DatagramEndpoint implements Endpoint {
   #boot: Uint8Array;
   /** Zeros for a client, and for a server that has not joined a cluster yet. */
   readonly #clusterId: Uint8Array;
-  readonly #sends: KeyClass;
+  readonly #sendKeyClass: KeyClass;
   #host: ChannelHost;
   readonly #channels: Channels;
   readonly #destinations: Destinations;
@@ -102,12 +102,12 @@ class DatagramEndpoint implements Endpoint {
   readonly #hellos: FairBuckets;
   /** The seals for hellos: one for each key of each class. */
   readonly #helloSeals = new Map<KeyClass, readonly (Aead | null)[]>();
-  #unflushed: Channel[] = [];
+  #unflushed: Flushable[] = [];
   #handler: ((from: Remote, message: Uint8Array) => void) | null = null;
   #isWanted: IsWanted = () => true;
   #onFound: OnFound = () => {};
   #closed = false;
-  #complained = false;
+  #hasWarned = false;
 
   constructor(options: EndpointOptions) {
     const { socket, clock, entropy, crypto, keys, role } = options;
@@ -126,7 +126,7 @@ class DatagramEndpoint implements Endpoint {
     this.#clusterId = clusterId ?? NO_CLUSTER_ID;
     this.#boot = entropy.bytes(BOOT_BYTES);
     this.boot = hex(this.#boot);
-    this.#sends = keys?.sends ?? 'insecure';
+    this.#sendKeyClass = keys?.sends ?? 'insecure';
     if (keys === null) this.#helloSeals.set('insecure', [null]);
     for (const [keyClass, classKeys] of keys?.classKeys ?? []) {
       this.#helloSeals.set(
@@ -135,7 +135,7 @@ class DatagramEndpoint implements Endpoint {
       );
     }
     this.#channels = new Channels(clock, options.bootsMax);
-    this.#channels.onForget = (ownBoot) => this.#renewBoot(ownBoot);
+    this.#channels.onEvict = (ownBoot) => this.#renewBoot(ownBoot);
     const salt = Math.floor(entropy.fraction() * 2 ** 32);
     const rate = { perSecond: DERIVATIONS_PER_SECOND_MAX, nowMs: clock.now(), salt };
     this.#derivations = new FairBuckets(rate);
@@ -159,7 +159,7 @@ class DatagramEndpoint implements Endpoint {
       clock,
       entropy,
       counters: this.counters,
-      sendBudget: this.#channels.budgets(this.#sends).sending,
+      sendBudget: this.#channels.budgets(this.#sendKeyClass).sending,
       sendHello: (challenge, to) => this.#sendHello(challenge, to),
       found: (...found) => this.#onFound(...found),
     });
@@ -167,7 +167,7 @@ class DatagramEndpoint implements Endpoint {
   }
 
   /** True for a server that belongs to a cluster. It ignores servers of other clusters. */
-  get #belongs(): boolean {
+  get #hasCluster(): boolean {
     return this.#options.role === 'server' && this.#options.clusterId !== null;
   }
 
@@ -180,7 +180,7 @@ class DatagramEndpoint implements Endpoint {
   }
 
   way(to: Address): Way | null {
-    return this.#destinations.channelTo(to)?.way ?? null;
+    return this.#destinations.channelTo(to)?.pathInfo ?? null;
   }
 
   complaint(to: Address): string | null {
@@ -201,21 +201,21 @@ class DatagramEndpoint implements Endpoint {
 
   // --- sending -------------------------------------------------------------------------------------------------------
 
-  send(to: Address, message: Uint8Array, onOver?: OnOver): boolean {
+  send(to: Address, message: Uint8Array, onSettled?: OnOver): boolean {
     if (!this.#sendable(message)) return false;
-    const sent = this.#destinations.send({ message, to, onOver: onOver ?? null }, to);
+    const sent = this.#destinations.send({ message, to, onSettled: onSettled ?? null }, to);
     if (sent) this.counters.messagesSent++;
     return sent;
   }
 
-  reply(to: Remote, message: Uint8Array, onOver?: OnOver): boolean {
+  reply(to: Remote, message: Uint8Array, onSettled?: OnOver): boolean {
     if (!this.#sendable(message)) return false;
     const channel = this.#channels.get(to.keyClass, to.boot);
     if (channel === null) {
       countDropped(this.counters, 'remote-forgotten');
       return false;
     }
-    if (!channel.send({ message, to: null, onOver: onOver ?? null })) {
+    if (!channel.send({ message, to: null, onSettled: onSettled ?? null })) {
       countDropped(this.counters, 'send-queue-full');
       return false;
     }
@@ -235,11 +235,11 @@ class DatagramEndpoint implements Endpoint {
     return problem === null;
   }
 
-  suspect(to: Address, speaks?: string): void {
-    if (!this.#closed) this.#destinations.suspect(to, speaks);
+  suspect(to: Address, lastSeenBoot?: string): void {
+    if (!this.#closed) this.#destinations.suspect(to, lastSeenBoot);
   }
 
-  #flushSoon(channel: Channel): void {
+  #flushSoon(channel: Flushable): void {
     this.#unflushed.push(channel);
     if (this.#unflushed.length === 1) this.#options.clock.soon(() => this.flush());
   }
@@ -260,10 +260,10 @@ class DatagramEndpoint implements Endpoint {
   #sendHello(challenge: Uint8Array, to: Address): void {
     const { entropy } = this.#options;
     // Send one hello under every key that this end holds: during a rotation the other end may know only one of them.
-    for (const aead of this.#helloSeals.get(this.#sends) ?? []) {
+    for (const aead of this.#helloSeals.get(this.#sendKeyClass) ?? []) {
       const hello = encodeHello({
         kind: 'hello-request',
-        keyClass: this.#sends,
+        keyClass: this.#sendKeyClass,
         aead,
         boot: this.#boot,
         nonce: entropy.bytes(NONCE_BYTES),
@@ -291,21 +291,21 @@ class DatagramEndpoint implements Endpoint {
     // This endpoint's own datagram, reflected. Accepting it as another server's reply would connect the endpoint to
     // itself.
     if (equalBytes(header.boot, this.#boot)) return 'handshake';
-    if (header.kind === 'hello-request') return this.#answerHello(header, datagram, from);
-    if (header.kind === 'hello-reply') return this.#learnBoot(header, datagram);
+    if (header.kind === 'hello-request') return this.#replyToHello(header, datagram, from);
+    if (header.kind === 'hello-reply') return this.#handleHelloReply(header, datagram);
     return this.#acceptData(header, datagram, from);
   }
 
   #acceptData(header: Header, datagram: Uint8Array, from: Address): Refusal | null {
     const found = this.#channels.get(header.keyClass, hex(header.boot));
-    const known = found !== null && isForBoot(header, found.ownBoot) ? found : null;
-    if (known === null && !isForBoot(header, this.#boot)) return 'wrong-boot';
-    if (known === null && this.#options.role === 'client') return 'unknown-boot';
-    if (known === null && !this.#derivations.take(from, this.#options.clock.now())) return 'rate';
-    const channel = known ?? this.#newChannel(header, from, this.#clusterId);
+    const existing = found !== null && isForBoot(header, found.ownBoot) ? found : null;
+    if (existing === null && !isForBoot(header, this.#boot)) return 'wrong-boot';
+    if (existing === null && this.#options.role === 'client') return 'unknown-boot';
+    if (existing === null && !this.#derivations.take(from, this.#options.clock.now())) return 'rate';
+    const channel = existing ?? this.#newChannel(header, from, this.#clusterId);
     const plaintext = channel.open(header, datagram, from);
     if (typeof plaintext === 'string') return plaintext;
-    if (known === null) this.#channels.add(channel);
+    if (existing === null) this.#channels.add(channel);
     else this.#channels.touch(channel);
     const frames = decodeFrames(plaintext);
     if (!frames.ok) return 'frame';
@@ -321,7 +321,7 @@ class DatagramEndpoint implements Endpoint {
     this.#boot = this.#options.entropy.bytes(BOOT_BYTES);
     this.boot = hex(this.#boot);
     this.#host = { ...this.#host, boot: this.#boot };
-    this.#channels.forgetAsleep();
+    this.#channels.clearDormant();
   }
 
   #newChannel(header: Header, address: Address, clusterId: Uint8Array, firstKey = 0): Channel {
@@ -336,8 +336,8 @@ class DatagramEndpoint implements Endpoint {
         keyClass,
         clusterId,
         firstKey,
-        own: this.#boot,
-        other: bootBytes,
+        localBoot: this.#boot,
+        remoteBoot: bootBytes,
       }),
       keyClass,
       boot: hex(bootBytes),
@@ -351,7 +351,7 @@ class DatagramEndpoint implements Endpoint {
 
   // --- hello ---------------------------------------------------------------------------------------------------------
 
-  #answerHello(header: Header, datagram: Uint8Array, from: Address): Refusal | null {
+  #replyToHello(header: Header, datagram: Uint8Array, from: Address): Refusal | null {
     const { role, clock, entropy } = this.#options;
     if (role !== 'server') return 'handshake';
     if (!this.#hellos.take(from, clock.now())) return 'rate';
@@ -376,19 +376,19 @@ class DatagramEndpoint implements Endpoint {
     return 'seal';
   }
 
-  #learnBoot(header: Header, datagram: Uint8Array): Refusal | null {
+  #handleHelloReply(header: Header, datagram: Uint8Array): Refusal | null {
     const { logger } = this.#options;
-    if (header.keyClass !== this.#sends) return 'class';
+    if (header.keyClass !== this.#sendKeyClass) return 'class';
     const seals = this.#helloSeals.get(header.keyClass) ?? [];
-    for (let which = 0; which < seals.length; which++) {
-      const body = openHello(datagram, seals[which] as Aead | null);
+    for (let keyIndex = 0; keyIndex < seals.length; keyIndex++) {
+      const body = openHello(datagram, seals[keyIndex] as Aead | null);
       if (body === null) continue;
-      const address = this.#destinations.asked(body.challenge);
+      const address = this.#destinations.challengeAddress(body.challenge);
       if (address === null) return 'handshake-stale';
-      if (this.#belongs && !equalBytes(body.clusterId, this.#clusterId)) {
+      if (this.#hasCluster && !equalBytes(body.clusterId, this.#clusterId)) {
         // Warn once about a server of another cluster. A server without a cluster is about to join one, so ignore it.
-        if (!this.#complained && !equalBytes(body.clusterId, NO_CLUSTER_ID)) {
-          this.#complained = true;
+        if (!this.#hasWarned && !equalBytes(body.clusterId, NO_CLUSTER_ID)) {
+          this.#hasWarned = true;
           logger.log('warn', 'ignoring a server of another cluster', {
             address,
             clusterId: hex(body.clusterId),
@@ -397,11 +397,15 @@ class DatagramEndpoint implements Endpoint {
         return 'wrong-cluster';
       }
       const found = this.#channels.get(header.keyClass, hex(header.boot));
-      const known = found?.ownBoot === this.#boot ? found : null;
-      const channel = known ?? this.#newChannel(header, address, body.clusterId, which);
-      if (known === null) this.#channels.add(channel);
-      channel.prove(address);
-      this.#destinations.answered(address, channel, this.#options.role === 'client' ? body.clusterId : null);
+      const existing = found?.ownBoot === this.#boot ? found : null;
+      const channel = existing ?? this.#newChannel(header, address, body.clusterId, keyIndex);
+      if (existing === null) this.#channels.add(channel);
+      channel.validateAddress(address);
+      this.#destinations.onHelloReply(
+        address,
+        channel,
+        this.#options.role === 'client' ? body.clusterId : null,
+      );
       return null;
     }
     return 'seal';

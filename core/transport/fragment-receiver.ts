@@ -13,7 +13,7 @@ import { countDropped, countRefused } from './counters.ts';
 import type { EndpointCounters } from './interface.ts';
 import { type Budget, Reassembly } from './reassembly.ts';
 
-const NONE: readonly FragmentAck[] = [];
+const NO_ACKS: readonly FragmentAck[] = [];
 
 export class FragmentReceiver {
   readonly #clock: Clock;
@@ -56,7 +56,7 @@ export class FragmentReceiver {
       return null;
     }
     this.#unacknowledged.add(fragment.id);
-    if (result.type === 'kept' && result.begins === true && !this.#isWanted(fragment)) {
+    if (result.type === 'kept' && result.isFirst === true && !this.#isWanted(fragment)) {
       this.#reassembly.refuse(fragment);
       return null;
     }
@@ -75,13 +75,13 @@ export class FragmentReceiver {
     });
   }
 
-  get hasNews(): boolean {
+  get hasPendingAcks(): boolean {
     return this.#unacknowledged.size > 0;
   }
 
   /** Returns the acknowledgements that are due, each only once. */
   takeAcknowledgements(): readonly FragmentAck[] {
-    if (this.#unacknowledged.size === 0) return NONE;
+    if (this.#unacknowledged.size === 0) return NO_ACKS;
     const acks = Array.from(this.#unacknowledged, (id) => this.#reassembly.acknowledgement(id));
     this.#unacknowledged.clear();
     return acks.filter((ack) => ack !== null);

@@ -39,9 +39,9 @@ import type { Fragment, FragmentAck } from '../wire/frame.ts';
 import type { Address } from './interface.ts';
 import {
   ACKNOWLEDGED,
+  IN_FLIGHT,
   LOST,
   markAcknowledged,
-  ON_THE_WAY,
   type Outgoing,
   type Transfer,
   takeIndex,
@@ -54,29 +54,29 @@ export interface Delivered extends Outgoing {
   readonly id: number;
   readonly shape: Geometry;
   /** Each fragment was sent only once, so no late acknowledgement of this message will come. */
-  readonly isOnceOnly: boolean;
+  readonly isNeverRetransmitted: boolean;
 }
 
 interface Waiting extends Outgoing {
   readonly addedAt: number;
 }
 
-interface Flight {
+interface SentFragment {
   readonly transfer: Transfer;
   readonly index: number;
   /** `order` numbers the transmissions of all messages, `transmission` those of this message. */
   readonly order: number;
-  readonly sending: number;
+  readonly transmission: number;
   readonly sentAt: number;
 }
 
-const REORDERING = 3;
+const REORDERING_THRESHOLD = 3;
 /** With fewer fragments than this in the path's queues, a loss is not attributed to congestion. */
 const QUEUED_MIN = 3;
 /**
  * How many transfers are interleaved. With more, each would be idle for so long on a slow link that both ends time out.
  */
-const TURNS = 8;
+const ACTIVE_TRANSFERS_MAX = 8;
 /** A message has stalled after this many RTOs without an acknowledgement, even if other messages make progress. */
 const STALLED_AFTER = 4;
 
@@ -87,20 +87,20 @@ export class FragmentSender {
   #active: Transfer[] = [];
   #activeBytes = 0;
   #turn = 0;
-  #flights: Flight[] = [];
+  #sentFragments: SentFragment[] = [];
   #nextOrder = 1;
-  #recovery = 0;
+  #recoveryOrder = 0;
   #window = FRAGMENT_WINDOW_START;
   /** The slow start threshold: what the path carried at the last loss. Above it the window grows slowly. */
-  #steadyFrom = FRAGMENT_WINDOW_MAX;
+  #slowStartThreshold = FRAGMENT_WINDOW_MAX;
   #roundTripMs: number | null = null;
   #variationMs = 0;
   /** The shortest round trip so far: the one with empty queues. */
-  #leastMs = Number.POSITIVE_INFINITY;
+  #minRoundTripMs = Number.POSITIVE_INFINITY;
   #backoff = 1;
   /** When the retransmission timer started: at the last progress, or when a fragment was sent with none in flight. */
-  #timerFrom = 0;
-  #heardAt = Number.NEGATIVE_INFINITY;
+  #timerStartedAt = 0;
+  #lastAckAt = Number.NEGATIVE_INFINITY;
   resent = 0;
   /** The number of retransmission timeouts since the last acknowledgement. */
   timeouts = 0;
@@ -117,8 +117,8 @@ export class FragmentSender {
     return Math.floor(this.#window);
   }
 
-  get onTheWay(): number {
-    return this.#flights.length;
+  get inFlight(): number {
+    return this.#sentFragments.length;
   }
 
   /** The number of messages that are not yet delivered or timed out. */
@@ -144,8 +144,9 @@ export class FragmentSender {
   /** When `expire` is due; null while nothing is in flight. */
   get deadline(): number | null {
     if (this.#active.length === 0) return null;
-    let deadline = this.#timerFrom + this.resendMs;
-    for (const transfer of this.#active) deadline = Math.min(deadline, transfer.heardAt + TRANSFER_SILENT_MS);
+    let deadline = this.#timerStartedAt + this.resendMs;
+    for (const transfer of this.#active)
+      deadline = Math.min(deadline, transfer.lastAckAt + TRANSFER_SILENT_MS);
     return deadline;
   }
 
@@ -155,19 +156,19 @@ export class FragmentSender {
     this.#activate(nowMs);
   }
 
-  #activate(nowMs: number, countMax = TURNS): void {
+  #activate(nowMs: number, countMax = ACTIVE_TRANSFERS_MAX): void {
     for (;;) {
       const next = this.#waiting[0];
       if (next === undefined || this.#active.length >= countMax) return;
       if (this.#activeBytes + next.message.length > REASSEMBLY_BYTES_PER_SENDER) return;
       this.#waiting.shift();
-      if (this.#active.length === 0) this.#timerFrom = nowMs;
+      if (this.#active.length === 0) this.#timerStartedAt = nowMs;
       this.#activeBytes += next.message.length;
-      this.#active.push(this.#cut(next, nowMs));
+      this.#active.push(this.#createTransfer(next, nowMs));
     }
   }
 
-  #cut(outgoing: Outgoing, nowMs: number): Transfer {
+  #createTransfer(outgoing: Outgoing, nowMs: number): Transfer {
     const { length } = outgoing.message;
     // The path may have grown since the message was queued, but a receiver accepts no fewer than two fragments.
     const halfBytes = Math.max(FRAGMENT_BYTES_MIN, Math.ceil(length / 2));
@@ -177,14 +178,14 @@ export class FragmentSender {
       id: this.#nextId(),
       shape,
       states: new Uint8Array(shape.count),
-      sentTwice: new Uint8Array(shape.count),
+      retransmitted: new Uint8Array(shape.count),
       base: 0,
-      sendings: 0,
-      landed: 0,
+      transmissions: 0,
+      largestAcked: 0,
       nextUnsent: 0,
       lost: [],
       unacknowledged: shape.count,
-      heardAt: nowMs,
+      lastAckAt: nowMs,
       stalls: 0,
     };
   }
@@ -192,16 +193,18 @@ export class FragmentSender {
   /** Sets the maximum fragment size. Transfers with larger fragments restart. */
   resize(partBytesMax: number, nowMs: number): void {
     this.#partBytesMax = partBytesMax;
-    this.cutAnew(({ shape }) => shape.partBytes > partBytesMax, nowMs);
+    this.restart(({ shape }) => shape.partBytes > partBytesMax, nowMs);
   }
 
   /** Restarts transfers under new ids. Fragments that have already arrived are sent again. */
-  cutAnew(which: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): void {
-    const outdated = new Set(this.#active.filter(which));
+  restart(predicate: (transfer: Pick<Delivered, 'shape'>) => boolean, nowMs: number): void {
+    const outdated = new Set(this.#active.filter(predicate));
     if (outdated.size === 0) return;
-    this.#flights = this.#flights.filter(({ transfer }) => !outdated.has(transfer));
+    this.#sentFragments = this.#sentFragments.filter(({ transfer }) => !outdated.has(transfer));
     this.#active = this.#active.map((transfer) =>
-      outdated.has(transfer) ? { ...this.#cut(transfer, nowMs), heardAt: transfer.heardAt } : transfer,
+      outdated.has(transfer)
+        ? { ...this.#createTransfer(transfer, nowMs), lastAckAt: transfer.lastAckAt }
+        : transfer,
     );
   }
 
@@ -217,7 +220,7 @@ export class FragmentSender {
 
   /** Returns the next fragment, which then counts as sent. Returns null if the window is full or nothing is left. */
   next(nowMs: number): { readonly fragment: Fragment; readonly to: Address | null } | null {
-    if (this.#flights.length >= this.window) return null;
+    if (this.#sentFragments.length >= this.window) return null;
     const next = this.#take(nowMs);
     if (next !== null || this.#active.length >= REASSEMBLY_MESSAGES_PER_SENDER) return next;
     // All fragments of the active transfers are in flight, and the window has room for another transfer.
@@ -231,13 +234,13 @@ export class FragmentSender {
       const index = takeIndex(transfer);
       if (index === null) continue;
       if (transfer.states[index] === LOST) {
-        transfer.sentTwice[index] = 1;
+        transfer.retransmitted[index] = 1;
         this.resent++;
       }
-      transfer.states[index] = ON_THE_WAY;
-      if (this.#flights.length === 0) this.#timerFrom = nowMs;
-      const sending = ++transfer.sendings;
-      this.#flights.push({ transfer, index, order: this.#nextOrder++, sending, sentAt: nowMs });
+      transfer.states[index] = IN_FLIGHT;
+      if (this.#sentFragments.length === 0) this.#timerStartedAt = nowMs;
+      const transmission = ++transfer.transmissions;
+      this.#sentFragments.push({ transfer, index, order: this.#nextOrder++, transmission, sentAt: nowMs });
       const { id, shape } = transfer;
       const part = partOf(transfer.message, shape, index);
       return { fragment: { id, index, count: shape.count, size: shape.size, part }, to: transfer.to };
@@ -247,40 +250,40 @@ export class FragmentSender {
 
   /** Returns the messages that this acknowledgement completes. A late one, for an unknown message, changes nothing. */
   acknowledge(ack: FragmentAck, nowMs: number): readonly Delivered[] {
-    const transfer = this.#active.find((one) => one.id === ack.id);
+    const transfer = this.#active.find((candidate) => candidate.id === ack.id);
     if (transfer === undefined) return [];
-    const newly = markAcknowledged(transfer, ack);
-    if (newly === 0) return [];
-    const arrived = Math.min(newly, transfer.sendings);
-    transfer.heardAt = nowMs;
+    const newlyAcked = markAcknowledged(transfer, ack);
+    if (newlyAcked === 0) return [];
+    const arrived = Math.min(newlyAcked, transfer.transmissions);
+    transfer.lastAckAt = nowMs;
     transfer.stalls = 0;
-    this.#heardAt = nowMs;
-    this.#timerFrom = nowMs;
+    this.#lastAckAt = nowMs;
+    this.#timerStartedAt = nowMs;
     this.#backoff = 1;
     this.timeouts = 0;
-    this.#land(nowMs);
+    this.#removeAcknowledged(nowMs);
     this.#findLost();
-    const growth = this.#window < this.#steadyFrom ? arrived : arrived / this.#window;
+    const growth = this.#window < this.#slowStartThreshold ? arrived : arrived / this.#window;
     this.#window = Math.min(FRAGMENT_WINDOW_MAX, this.#window + growth);
     if (transfer.unacknowledged > 0) return [];
     this.#remove(transfer, nowMs);
-    return [{ ...transfer, isOnceOnly: transfer.sendings === transfer.shape.count }];
+    return [{ ...transfer, isNeverRetransmitted: transfer.transmissions === transfer.shape.count }];
   }
 
   /** Removes acknowledged fragments. The newest one that was sent only once gives the round trip (Karn). */
-  #land(nowMs: number): void {
-    let newest: Flight | null = null;
-    this.#flights = this.#flights.filter((flight) => {
-      if (flight.transfer.states[flight.index] !== ACKNOWLEDGED) return true;
-      flight.transfer.landed = Math.max(flight.transfer.landed, flight.sending);
-      if (flight.transfer.sentTwice[flight.index] === 0) newest = flight;
+  #removeAcknowledged(nowMs: number): void {
+    let newest: SentFragment | null = null;
+    this.#sentFragments = this.#sentFragments.filter((sent) => {
+      if (sent.transfer.states[sent.index] !== ACKNOWLEDGED) return true;
+      sent.transfer.largestAcked = Math.max(sent.transfer.largestAcked, sent.transmission);
+      if (sent.transfer.retransmitted[sent.index] === 0) newest = sent;
       return false;
     });
-    if (newest !== null) this.#measure(nowMs - (newest as Flight).sentAt);
+    if (newest !== null) this.#measure(nowMs - (newest as SentFragment).sentAt);
   }
 
   #measure(sampleMs: number): void {
-    this.#leastMs = Math.min(this.#leastMs, sampleMs);
+    this.#minRoundTripMs = Math.min(this.#minRoundTripMs, sampleMs);
     if (this.#roundTripMs === null) {
       this.#roundTripMs = sampleMs;
       this.#variationMs = sampleMs / 2;
@@ -291,27 +294,28 @@ export class FragmentSender {
   }
 
   #findLost(): void {
-    const queued = this.#window * (1 - this.#leastMs / (this.#roundTripMs ?? Number.POSITIVE_INFINITY));
-    this.#lose(
-      (flight) => flight.sending + REORDERING <= flight.transfer.landed,
+    const queued =
+      this.#window * (1 - this.#minRoundTripMs / (this.#roundTripMs ?? Number.POSITIVE_INFINITY));
+    this.#markLost(
+      (sent) => sent.transmission + REORDERING_THRESHOLD <= sent.transfer.largestAcked,
       queued < QUEUED_MIN ? 0.8 : 0.5,
     );
   }
 
   /** `decreaseFactor` is the fraction of the window that remains after a loss. */
-  #lose(isLost: (flight: Flight) => boolean, share: number): void {
+  #markLost(isLost: (sent: SentFragment) => boolean, decreaseFactor: number): void {
     let highestLost = 0;
-    this.#flights = this.#flights.filter((flight) => {
-      if (!isLost(flight)) return true;
-      flight.transfer.states[flight.index] = LOST;
-      flight.transfer.lost.push(flight.index);
-      highestLost = Math.max(highestLost, flight.order);
+    this.#sentFragments = this.#sentFragments.filter((sent) => {
+      if (!isLost(sent)) return true;
+      sent.transfer.states[sent.index] = LOST;
+      sent.transfer.lost.push(sent.index);
+      highestLost = Math.max(highestLost, sent.order);
       return false;
     });
-    if (highestLost <= this.#recovery) return;
-    this.#window = Math.max(FRAGMENT_WINDOW_MIN, this.#window * share);
-    this.#steadyFrom = this.#window;
-    this.#recovery = this.#nextOrder - 1;
+    if (highestLost <= this.#recoveryOrder) return;
+    this.#window = Math.max(FRAGMENT_WINDOW_MIN, this.#window * decreaseFactor);
+    this.#slowStartThreshold = this.#window;
+    this.#recoveryOrder = this.#nextOrder - 1;
   }
 
   /**
@@ -319,39 +323,39 @@ export class FragmentSender {
    * the messages that have timed out.
    */
   expire(nowMs: number): readonly Outgoing[] {
-    if (nowMs >= this.#timerFrom + this.resendMs) {
-      this.#lose(() => true, 0.5);
+    if (nowMs >= this.#timerStartedAt + this.resendMs) {
+      this.#markLost(() => true, 0.5);
       this.timeouts++;
       this.#backoff = Math.min(this.#backoff * 2, RESEND_MAX_MS / RESEND_MIN_MS);
-      this.#timerFrom = nowMs;
+      this.#timerStartedAt = nowMs;
     }
-    this.#loseStalled(nowMs);
+    this.#markStalledLost(nowMs);
     // Add, as `deadline` does. A subtraction rounds differently, and at the deadline there would be nothing to do.
-    const isOver = (sinceMs: number) => sinceMs + TRANSFER_SILENT_MS <= nowMs;
+    const hasTimedOut = (sinceMs: number) => sinceMs + TRANSFER_SILENT_MS <= nowMs;
     // If the remote is unresponsive, a queued message times out as early as one in flight.
-    const isWaste = ({ addedAt }: Waiting) => isOver(addedAt) && isOver(this.#heardAt);
-    const unsent = this.#takeWaiting(isWaste);
-    const silent = this.#active.filter(({ heardAt }) => isOver(heardAt));
-    for (const transfer of silent) this.#remove(transfer, nowMs);
-    return [...silent, ...unsent];
+    const isExpired = ({ addedAt }: Waiting) => hasTimedOut(addedAt) && hasTimedOut(this.#lastAckAt);
+    const unsent = this.#takeWaiting(isExpired);
+    const timedOut = this.#active.filter(({ lastAckAt: heardAt }) => hasTimedOut(heardAt));
+    for (const transfer of timedOut) this.#remove(transfer, nowMs);
+    return [...timedOut, ...unsent];
   }
 
   /**
    * All fragments of one message may be lost while others get through, for example because only its datagrams are too
    * large for the path.
    */
-  #loseStalled(nowMs: number): void {
+  #markStalledLost(nowMs: number): void {
     const silentMs = STALLED_AFTER * this.resendMs;
-    const hasStalled = ({ transfer, sentAt }: Flight): boolean =>
-      Math.max(transfer.heardAt, sentAt) + silentMs <= nowMs;
-    const stalled = new Set(this.#flights.filter(hasStalled).map(({ transfer }) => transfer));
+    const hasStalled = ({ transfer, sentAt }: SentFragment): boolean =>
+      Math.max(transfer.lastAckAt, sentAt) + silentMs <= nowMs;
+    const stalled = new Set(this.#sentFragments.filter(hasStalled).map(({ transfer }) => transfer));
     for (const transfer of stalled) this.timeouts = Math.max(this.timeouts, ++transfer.stalls);
-    if (stalled.size > 0) this.#lose(hasStalled, 0.5);
+    if (stalled.size > 0) this.#markLost(hasStalled, 0.5);
   }
 
   #remove(transfer: Transfer, nowMs: number): void {
-    this.#active = this.#active.filter((one) => one !== transfer);
-    this.#flights = this.#flights.filter((flight) => flight.transfer !== transfer);
+    this.#active = this.#active.filter((candidate) => candidate !== transfer);
+    this.#sentFragments = this.#sentFragments.filter((sent) => sent.transfer !== transfer);
     this.#activeBytes -= transfer.shape.size;
     this.queuedBytes -= transfer.shape.size;
     assert(this.#activeBytes >= 0, () => `${this.#activeBytes} bytes in flight`);
@@ -359,16 +363,16 @@ export class FragmentSender {
   }
 
   /** Cancels and returns the undelivered messages that match `predicate`. */
-  takeBack(which: (outgoing: Outgoing) => boolean, nowMs: number): Outgoing[] {
-    const unsent = this.#takeWaiting(which);
-    const active = this.#active.filter(which);
+  cancel(predicate: (outgoing: Outgoing) => boolean, nowMs: number): Outgoing[] {
+    const unsent = this.#takeWaiting(predicate);
+    const active = this.#active.filter(predicate);
     for (const transfer of active) this.#remove(transfer, nowMs);
     return [...active, ...unsent];
   }
 
-  #takeWaiting(which: (waiting: Waiting) => boolean): readonly Outgoing[] {
-    const taken = this.#waiting.filter(which);
-    this.#waiting = this.#waiting.filter((one) => !which(one));
+  #takeWaiting(predicate: (waiting: Waiting) => boolean): readonly Outgoing[] {
+    const taken = this.#waiting.filter(predicate);
+    this.#waiting = this.#waiting.filter((candidate) => !predicate(candidate));
     for (const { message } of taken) this.queuedBytes -= message.length;
     return taken;
   }

@@ -18,7 +18,7 @@ export type OnOver = (isDelivered: boolean) => void;
  * `isNewBoot`: the server's boot id has changed. `isOtherCluster`: it belongs to a different cluster than the servers
  * that replied to this client before.
  */
-export type OnFound = (address: Address, isNew: boolean, isOther: boolean) => void;
+export type OnFound = (address: Address, isNewBoot: boolean, isOtherCluster: boolean) => void;
 
 export type IsWanted = (from: Remote, id: number, start: Uint8Array) => boolean;
 
@@ -103,16 +103,16 @@ export interface Endpoint {
    * - True: every fragment was acknowledged. A message that fits one datagram reports true immediately.
    * - False: the endpoint dropped the message.
    */
-  send(to: Address, message: Uint8Array, onOver?: OnOver): boolean;
+  send(to: Address, message: Uint8Array, onSettled?: OnOver): boolean;
   /** Sends a message to a remote that has sent one. Works like `send`, but never starts a handshake. */
-  reply(to: Remote, message: Uint8Array, onOver?: OnOver): boolean;
+  reply(to: Remote, message: Uint8Array, onSettled?: OnOver): boolean;
   /** Sends the queued messages now instead of at the end of the event loop turn. Call it when no more will follow. */
   flush(): void;
   /**
    * Repeats the handshake, because responses are missing and the boot id at the address may have changed. Does nothing
    * if messages already go to `lastSeenBoot`, the boot that last sent from there.
    */
-  suspect(to: Address, speaks?: string): void;
+  suspect(to: Address, lastSeenBoot?: string): void;
   /** Counts the datagrams to and from an address, from the first call on. */
   watch(address: Address): LinkCounters;
   /** Returns null for an address that has not replied yet. */

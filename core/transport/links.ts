@@ -17,8 +17,8 @@ export class Links {
 
   /** Returns the counters of an address. If too many addresses are watched already, these counters stay at zero. */
   watch(address: Address): LinkCounters {
-    const known = this.#links.get(address);
-    if (known !== undefined) return known;
+    const existing = this.#links.get(address);
+    if (existing !== undefined) return existing;
     const counters = {
       datagramsSent: 0,
       datagramsReceived: 0,
@@ -31,28 +31,29 @@ export class Links {
     return counters;
   }
 
-  of(address: Address): LinkCounters | undefined {
+  get(address: Address): LinkCounters | undefined {
     return this.#links.get(address);
   }
 }
 
 /** Finds the gaps in the numbers of one sender. Each gap is reported once. */
-export class Gaps {
+export class LossDetector {
   /** Every counter up to this one is classified as received or lost. Null before the first datagram. */
-  #judged: number | null = null;
+  #classifiedUpTo: number | null = null;
 
   /**
    * Returns how many datagrams count as lost now that `counter` has arrived. Call it before marking `counter` as seen.
    */
-  lostBy(counter: number, seen: ReplayWindow): number {
-    this.#judged ??= counter - 1;
+  countLost(counter: number, seen: ReplayWindow): number {
+    this.#classifiedUpTo ??= counter - 1;
     const until = counter - LATE_DATAGRAMS;
-    if (until <= this.#judged) return 0;
+    if (until <= this.#classifiedUpTo) return 0;
     const { highest } = seen;
     // Nothing above the highest counter has arrived. Below it, the replay window records what has.
-    let lost = Math.max(0, until - Math.max(highest, this.#judged));
-    for (let one = this.#judged + 1; one <= Math.min(until, highest); one++) if (seen.fresh(one)) lost++;
-    this.#judged = until;
+    let lost = Math.max(0, until - Math.max(highest, this.#classifiedUpTo));
+    for (let candidate = this.#classifiedUpTo + 1; candidate <= Math.min(until, highest); candidate++)
+      if (seen.fresh(candidate)) lost++;
+    this.#classifiedUpTo = until;
     return lost;
   }
 }

@@ -47,7 +47,7 @@ export class PathSize {
   #candidate = 0;
   #tries = 0;
   #probe: Probe | null = null;
-  #restsUntil = Number.NEGATIVE_INFINITY;
+  #pausedUntil = Number.NEGATIVE_INFINITY;
 
   /**
    * `fixedBytes` is the path's datagram size if it is known; null enables probing. `packetBytesMax` is the largest
@@ -61,7 +61,7 @@ export class PathSize {
 
   /** Returns the size of the probe to send now, or null. */
   due(nowMs: number): number | null {
-    if (this.isFixed || nowMs < this.#restsUntil) return null;
+    if (this.isFixed || nowMs < this.#pausedUntil) return null;
     if (this.#probe !== null) {
       if (nowMs < this.#probe.sentAt + PROBE_LOST_MS) return null;
       this.#probe = null;
@@ -69,7 +69,7 @@ export class PathSize {
     }
     const size = this.#candidates[this.#candidate];
     if (size !== undefined && size > this.bytes) return size;
-    this.#restsUntil = nowMs + PROBE_PAUSE_MS;
+    this.#pausedUntil = nowMs + PROBE_PAUSE_MS;
     this.#candidate = 0;
     return null;
   }
@@ -102,13 +102,13 @@ export class PathSize {
     this.#probe = null;
     this.#tries = 0;
     this.#candidate = 0;
-    this.#restsUntil = Number.NEGATIVE_INFINITY;
+    this.#pausedUntil = Number.NEGATIVE_INFINITY;
     return true;
   }
 }
 
 /** Returns the plaintext of a probe: the fragment, if there is one, padded up to `sizeBytes`. */
-export function probeOf(fragment: Fragment | null, sizeBytes: number): Uint8Array {
+export function encodeProbe(fragment: Fragment | null, sizeBytes: number): Uint8Array {
   const writer = new Writer();
   if (fragment !== null) writeFrame(writer, { type: 'fragment', ...fragment });
   writeFiller(writer, sizeBytes - writer.size);

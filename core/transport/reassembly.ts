@@ -42,7 +42,7 @@ export class Budget {
     return true;
   }
 
-  give(size: number): void {
+  release(size: number): void {
     this.#used -= size;
     assert(this.#used >= 0, () => `a budget of ${this.#used} bytes in use`);
   }
@@ -60,13 +60,13 @@ export type Reassembled =
   | { readonly type: 'refused' }
   | { readonly type: 'full' }
   /** Acknowledge the message after all frames of this turn. `isFirst`: this is fragment 0 of an incomplete message. */
-  | { readonly type: 'kept'; readonly begins?: boolean }
+  | { readonly type: 'kept'; readonly isFirst?: boolean }
   | { readonly type: 'whole'; readonly message: Uint8Array };
 
 export class Reassembly {
   readonly #budget: Budget;
   /** Incomplete messages by id, the longest idle first. */
-  readonly #assemblies = new ChurnMap<number, { readonly assembly: Assembly; heardAt: number }>();
+  readonly #assemblies = new ChurnMap<number, { readonly assembly: Assembly; lastFragmentAt: number }>();
   /** The ids of finished messages with their numbers of fragments, the oldest first. */
   readonly #finished = new ChurnMap<number, number>();
   #bytes = 0;
@@ -85,8 +85,8 @@ export class Reassembly {
     const { id } = fragment;
     // The message was delivered before. A second delivery would do no harm, but the receiver would do its work twice.
     if (this.#finished.has(id)) return { type: 'kept' };
-    const known = this.#assemblies.get(id);
-    let assembly = known?.assembly;
+    const existing = this.#assemblies.get(id);
+    let assembly = existing?.assembly;
     if (assembly === undefined) {
       if (!this.#reserve(shape.size, nowMs)) return { type: 'full' };
       assembly = new Assembly(shape);
@@ -95,8 +95,8 @@ export class Reassembly {
     const { message } = assembly;
     this.#assemblies.delete(id);
     if (message === null) {
-      this.#assemblies.set(id, { assembly, heardAt: nowMs });
-      return { type: 'kept', begins: fragment.index === 0 };
+      this.#assemblies.set(id, { assembly, lastFragmentAt: nowMs });
+      return { type: 'kept', isFirst: fragment.index === 0 };
     }
     this.#release(shape.size);
     this.#finish(id, shape.count);
@@ -126,8 +126,8 @@ export class Reassembly {
    * Returns false if even that one may still be in flight.
    */
   #replaceOldest(nowMs: number): boolean {
-    for (const [id, { assembly, heardAt }] of this.#assemblies) {
-      if (nowMs - heardAt < REPLACED_AFTER_MS) return false;
+    for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {
+      if (nowMs - lastFragmentAt < REPLACED_AFTER_MS) return false;
       this.#assemblies.delete(id);
       this.#release(assembly.size);
       return true;
@@ -137,7 +137,7 @@ export class Reassembly {
 
   #release(size: number): void {
     this.#bytes -= size;
-    this.#budget.give(size);
+    this.#budget.release(size);
   }
 
   #finish(id: number, count: number): void {
@@ -157,8 +157,8 @@ export class Reassembly {
   /** Drops the messages that have been idle for too long, and returns their number. */
   expire(nowMs: number): number {
     let dropped = 0;
-    for (const [id, { assembly, heardAt }] of this.#assemblies) {
-      if (nowMs - heardAt < REASSEMBLY_IDLE_MS) break;
+    for (const [id, { assembly, lastFragmentAt }] of this.#assemblies) {
+      if (nowMs - lastFragmentAt < REASSEMBLY_IDLE_MS) break;
       this.#assemblies.delete(id);
       this.#release(assembly.size);
       dropped++;

@@ -18,13 +18,13 @@ export class Route {
   path: PathSize;
   blackHole: BlackHoleDetector;
   /** True if the remote has proved that it receives datagrams at `address`. */
-  isProven: boolean;
+  isValidated: boolean;
   /** The bytes of a datagram that are not frames: the header and the seal. */
   readonly envelopeBytes: number;
   readonly #hasKey: boolean;
   readonly #sizeFor: (address: Address) => PathSize;
   /** True if an unvalidated remote has sent a datagram since it was last sent a fragment. */
-  #hasAsked = false;
+  #hasSendCredit = false;
 
   constructor(options: {
     address: Address;
@@ -36,7 +36,7 @@ export class Route {
     this.address = address;
     this.envelopeBytes = options.envelopeBytes;
     this.#hasKey = hasKey;
-    this.isProven = hasKey;
+    this.isValidated = hasKey;
     this.#sizeFor = sizeFor;
     this.path = sizeFor(address);
     this.blackHole = new BlackHoleDetector(this.path.bytes);
@@ -46,12 +46,12 @@ export class Route {
     this.address = to;
     this.path = this.#sizeFor(to);
     this.blackHole = new BlackHoleDetector(this.path.bytes);
-    this.isProven = this.#hasKey;
-    this.#hasAsked = false;
+    this.isValidated = this.#hasKey;
+    this.#hasSendCredit = false;
   }
 
-  heard(): void {
-    this.#hasAsked = true;
+  onDatagram(): void {
+    this.#hasSendCredit = true;
   }
 
   get sizes(): Pick<Way, 'datagramBytes' | 'lostBytes'> {
@@ -62,7 +62,7 @@ export class Route {
   /** The bytes of fragments that fit one datagram. Fragments are acknowledged, so they may use the probed size. */
   get fragmentBytesMax(): number {
     const { bytes } = this.blackHole.isReduced ? this.blackHole : this.path;
-    return (this.isProven ? bytes : Math.min(bytes, DATAGRAM_BYTES_MAX)) - this.envelopeBytes;
+    return (this.isValidated ? bytes : Math.min(bytes, DATAGRAM_BYTES_MAX)) - this.envelopeBytes;
   }
 
   /** The bytes of whole messages that fit one datagram. They are not acknowledged, so they never use a probed size. */
@@ -72,10 +72,10 @@ export class Route {
 
   /** How many fragments may be sent in one burst. */
   get burstMax(): number {
-    return this.isProven ? FRAGMENT_BURST_MAX : Number(this.#hasAsked);
+    return this.isValidated ? FRAGMENT_BURST_MAX : Number(this.#hasSendCredit);
   }
 
   sentFragments(): void {
-    this.#hasAsked = false;
+    this.#hasSendCredit = false;
   }
 }

@@ -39,7 +39,7 @@ export class Shaper implements DatagramSocket {
    * For each rule, when the link to or from each peer is free again. As in the kernel, each direction of each peer is a
    * separate link.
    */
-  readonly #lines = new WeakMap<ShaperRule, Map<string, { freeAt: number }>>();
+  readonly #links = new WeakMap<ShaperRule, Map<string, { freeAt: number }>>();
   #timer: Timer | null = null;
   #closed = false;
 
@@ -70,30 +70,30 @@ export class Shaper implements DatagramSocket {
   }
 
   #pass(
-    way: 'in' | 'out',
+    direction: 'in' | 'out',
     datagram: Uint8Array,
     other: Address,
     deliver: (datagram: Uint8Array) => void,
   ): void {
     const peer = this.#rules.length === 0 ? null : this.#peerAt(other);
     if (peer === null) return deliver(datagram);
-    const fate = this.#fate(way, datagram, peer);
+    const fate = this.#fate(direction, datagram, peer);
     if (fate === null) return;
     for (let left = fate.copies; left > 0; left--) {
       // Each receiver owns its datagram and may modify it, so all duplicates but the last need their own buffer.
-      const one = left > 1 ? fate.datagram.slice() : fate.datagram;
-      if (fate.delayMs <= 0) deliver(one);
-      else this.#later(fate.delayMs, () => deliver(one));
+      const copy = left > 1 ? fate.datagram.slice() : fate.datagram;
+      if (fate.delayMs <= 0) deliver(copy);
+      else this.#delay(fate.delayMs, () => deliver(copy));
     }
   }
 
-  #fate(way: 'in' | 'out', datagram: Uint8Array, peer: string): Fate | null {
+  #fate(direction: 'in' | 'out', datagram: Uint8Array, peer: string): Fate | null {
     let fate: Fate = { datagram, delayMs: 0, copies: 1 };
     for (const rule of this.#rules) {
       const { fault } = rule;
-      if (fault.direction !== 'both' && fault.direction !== way) continue;
+      if (fault.direction !== 'both' && fault.direction !== direction) continue;
       if (fault.peer !== null && fault.peer !== peer) continue;
-      const next = this.#inflict(rule, fate, `${way} ${peer}`);
+      const next = this.#applyRule(rule, fate, `${direction} ${peer}`);
       if (next !== fate) rule.hits++;
       if (next === null) return null;
       fate = next;
@@ -101,7 +101,7 @@ export class Shaper implements DatagramSocket {
     return fate;
   }
 
-  #inflict(rule: ShaperRule, fate: Fate, lineName: string): Fate | null {
+  #applyRule(rule: ShaperRule, fate: Fate, linkName: string): Fate | null {
     const { fault } = rule;
     const { shaper } = FAULT_KINDS[fault.kind];
     if (shaper === undefined) return fate;
@@ -110,19 +110,19 @@ export class Shaper implements DatagramSocket {
       isPicked: fraction() * 100 < fault.percent,
       fraction,
       now: this.#clock.now(),
-      line: this.#line(rule, lineName),
+      line: this.#link(rule, linkName),
     });
   }
 
-  #line(rule: ShaperRule, name: string): { freeAt: number } {
-    const lines = this.#lines.get(rule) ?? new Map<string, { freeAt: number }>();
-    this.#lines.set(rule, lines);
+  #link(rule: ShaperRule, name: string): { freeAt: number } {
+    const lines = this.#links.get(rule) ?? new Map<string, { freeAt: number }>();
+    this.#links.set(rule, lines);
     const line = lines.get(name) ?? { freeAt: Number.NEGATIVE_INFINITY };
     lines.set(name, line);
     return line;
   }
 
-  #later(delayMs: number, pass: () => void): void {
+  #delay(delayMs: number, pass: () => void): void {
     // If the queue is full, the newest datagram is lost, as in a router.
     if (this.#closed || this.#waiting.length >= SHAPED_DATAGRAMS_MAX) return;
     const dueAt = this.#clock.now() + delayMs;

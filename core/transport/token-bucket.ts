@@ -64,9 +64,9 @@ export class FairBuckets {
   /** `source`: `host:port`. */
   take(source: string, nowMs: number): boolean {
     const host = source.slice(0, source.lastIndexOf(':'));
-    const of = (buckets: readonly TokenBucket[], name: string): TokenBucket =>
+    const bucketFor = (buckets: readonly TokenBucket[], name: string): TokenBucket =>
       buckets[hash(name, this.#salt) % SOURCE_BUCKETS] as TokenBucket;
-    const all = [of(this.#hosts, host), of(this.#sources, source), this.#total];
+    const all = [bucketFor(this.#hosts, host), bucketFor(this.#sources, source), this.#total];
     // If one bucket refuses, take from none of them, so that the others keep their tokens.
     if (!all.every((bucket) => bucket.has(nowMs))) return false;
     for (const bucket of all) bucket.take(nowMs);

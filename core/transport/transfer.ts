@@ -10,11 +10,11 @@ import type { Address, OnOver } from './interface.ts';
 export interface Outgoing {
   readonly message: Uint8Array;
   readonly to: Address | null;
-  readonly onOver: OnOver | null;
+  readonly onSettled: OnOver | null;
 }
 
 const UNSENT = 0;
-export const ON_THE_WAY = 1;
+export const IN_FLIGHT = 1;
 export const LOST = 2;
 export const ACKNOWLEDGED = 3;
 
@@ -22,26 +22,26 @@ export interface Transfer extends Outgoing {
   readonly id: number;
   readonly shape: Geometry;
   readonly states: Uint8Array;
-  readonly sentTwice: Uint8Array;
+  readonly retransmitted: Uint8Array;
   /** The lowest fragment that is not acknowledged. */
   base: number;
   /**
    * `transmissions` counts the fragments sent, including retransmissions. `largestAcked` is the newest of them that was
    * acknowledged.
    */
-  sendings: number;
-  landed: number;
+  transmissions: number;
+  largestAcked: number;
   nextUnsent: number;
   lost: number[];
   unacknowledged: number;
   /** When the transfer started or was last acknowledged. */
-  heardAt: number;
+  lastAckAt: number;
   /** How often it has stalled since then. */
   stalls: number;
 }
 
 /** How many fragments beyond its base an acknowledgement can cover. */
-const ACK_REACH = ACK_BITMAP_BYTES * 8;
+const ACK_RANGE = ACK_BITMAP_BYTES * 8;
 
 /** Returns the fragment to send next: a lost one first, then one that was never sent. */
 export function takeIndex(transfer: Transfer): number | null {
@@ -52,7 +52,7 @@ export function takeIndex(transfer: Transfer): number | null {
   }
   if (transfer.nextUnsent >= transfer.shape.count) return null;
   // An acknowledgement cannot cover fragments further ahead.
-  if (transfer.nextUnsent > transfer.base + ACK_REACH) return null;
+  if (transfer.nextUnsent > transfer.base + ACK_RANGE) return null;
   return transfer.nextUnsent++;
 }
 
@@ -60,16 +60,16 @@ export function takeIndex(transfer: Transfer): number | null {
 export function markAcknowledged(transfer: Transfer, ack: FragmentAck): number {
   const { states, shape } = transfer;
   // Unsent fragments can be acknowledged only as part of the whole message, which means that the receiver declines it.
-  const isOver = ack.base === shape.count;
+  const isFullAck = ack.base === shape.count;
   const high = Math.min(shape.count, ack.base + 1 + ack.bitmap.length * 8);
-  let newly = 0;
+  let newlyAcked = 0;
   for (let index = transfer.base; index < high; index++) {
     if (states[index] === ACKNOWLEDGED || !acknowledges(ack, index)) continue;
-    if (states[index] === UNSENT && !isOver) continue;
+    if (states[index] === UNSENT && !isFullAck) continue;
     states[index] = ACKNOWLEDGED;
-    newly++;
+    newlyAcked++;
   }
   while (transfer.base < shape.count && states[transfer.base] === ACKNOWLEDGED) transfer.base++;
-  transfer.unacknowledged -= newly;
-  return newly;
+  transfer.unacknowledged -= newlyAcked;
+  return newlyAcked;
 }

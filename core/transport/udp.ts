@@ -70,8 +70,8 @@ class BoundUdpSocket implements UdpSocket {
     const { address, port } = socket.address();
     this.address = formatAddress({ host: address, port });
     socket.on('error', this.#count);
-    this.#ask(() => socket.setRecvBufferSize(SOCKET_BUFFER_BYTES));
-    this.#ask(() => socket.setSendBufferSize(SOCKET_BUFFER_BYTES));
+    this.#trySetOption(() => socket.setRecvBufferSize(SOCKET_BUFFER_BYTES));
+    this.#trySetOption(() => socket.setSendBufferSize(SOCKET_BUFFER_BYTES));
     this.buffers = { receiveBytes: socket.getRecvBufferSize(), sendBytes: socket.getSendBufferSize() };
     // Other sockets on this machine probably have the same buffer. It must hold the bursts of four senders.
     const share = Math.floor(this.buffers.receiveBytes / (4 * FRAGMENT_BURST_MAX));
@@ -79,7 +79,7 @@ class BoundUdpSocket implements UdpSocket {
   }
 
   /** Linux clamps a size above its limit. Other systems reject it, and the buffer then keeps its size. */
-  #ask(set: () => void): void {
+  #trySetOption(set: () => void): void {
     try {
       set();
     } catch (error) {
@@ -112,8 +112,8 @@ class BoundUdpSocket implements UdpSocket {
   }
 
   #target(to: Address): HostPort | null {
-    const known = this.#parsed.get(to);
-    if (known !== undefined) return known;
+    const existing = this.#parsed.get(to);
+    if (existing !== undefined) return existing;
     const parsed = parseAddress(to);
     const numeric = this.#family === 6 ? /:/ : /^\d+\.\d+\.\d+\.\d+$/;
     const fits = parsed !== null && parsed.port > 0 && numeric.test(parsed.host);

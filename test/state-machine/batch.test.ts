@@ -7,7 +7,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const put = (key: string, value: string): BatchWrite => ({ type: 'kv-put', key, value });
 const add = (key: string, by: number): BatchWrite => ({ type: 'kv-add', key, by });
 
-function stage(fence: { lock: string; token: number } | null = null) {
+function setUp(fence: { lock: string; token: number } | null = null) {
   const driver = new Driver();
   const session = driver.open();
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
@@ -18,7 +18,7 @@ function stage(fence: { lock: string; token: number } | null = null) {
 }
 
 test('transaction: all writes apply in one entry, and each sees the effects of the earlier ones', (t) => {
-  const { driver, run } = stage();
+  const { driver, run } = setUp();
   const answer = run([
     put('a', '1'),
     { type: 'kv-cas', key: 'a', expect: '1', value: '2' },
@@ -43,7 +43,7 @@ test('transaction: all writes apply in one entry, and each sees the effects of t
 });
 
 test('transaction: if one write fails, nothing changes, and the rejection identifies that write', (t) => {
-  const { driver, run } = stage();
+  const { driver, run } = setUp();
   run([put('text', 'x'), put('large', `${Number.MAX_SAFE_INTEGER}`)]);
   const before = driver.machine.image();
   const wrong: [BatchWrite, ReturnType<typeof refusal>][] = [
@@ -74,7 +74,7 @@ test('transaction: if one write fails, nothing changes, and the rejection identi
 });
 
 test('transaction: the fencing token must be valid for every log in it', (t) => {
-  const { driver, session, run } = stage();
+  const { driver, session, run } = setUp();
   const append: BatchWrite = { type: 'append', log: 'guarded', data: bytes('x') };
   t.deepEqual(run([put('a', '1'), append]), refusal(2, 'token-required'));
   const token = driver.hold(session, 'g');
@@ -86,8 +86,8 @@ test('transaction: the fencing token must be valid for every log in it', (t) => 
 
 test('transaction: a random one has the same effect as its writes one by one, or no effect', (t) => {
   const prng = new Prng(3);
-  const { driver, session, run } = stage();
-  const single = stage();
+  const { driver, session, run } = setUp();
+  const single = setUp();
   let done = 0;
   for (let round = 0; round < 2_000; round++) {
     const writes = Array.from({ length: prng.between(1, 5) }, (): BatchWrite => {

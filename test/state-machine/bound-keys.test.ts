@@ -8,7 +8,7 @@ const bound = (key: string, value = 'v'): BatchWrite[] => [
   { type: 'kv-bind', key },
 ];
 
-function stage() {
+function setUp() {
   const driver = new Driver();
   const session = driver.open();
   const write = (writes: readonly BatchWrite[], token: number | null, lock = 'l') =>
@@ -26,7 +26,7 @@ test('kv-bind: however a grant ends, its ephemeral keys are deleted in the same 
     (driver, session) => driver.run(session, { type: 'close-session' }),
   ];
   for (const end of ends) {
-    const { driver, session, write, keys } = stage();
+    const { driver, session, write, keys } = setUp();
     write([{ type: 'kv-put', key: 'stays', value: '' }], null);
     const token = driver.hold(session, 'l');
     t.is(write([...bound('b'), ...bound('a')], token)?.code, 0);
@@ -43,7 +43,7 @@ test('kv-bind: however a grant ends, its ephemeral keys are deleted in the same 
 });
 
 test('kv-bind: holders that share a lock each have their own keys, and may write no others', (t) => {
-  const { driver, session, write, keys } = stage();
+  const { driver, session, write, keys } = setUp();
   const first = driver.hold(session, 'l', { mode: 'shared', owner: 1 });
   const second = driver.hold(session, 'l', { mode: 'shared', owner: 2 });
   write(bound('one'), first);
@@ -60,7 +60,7 @@ test('kv-bind: holders that share a lock each have their own keys, and may write
 });
 
 test('kv-bind: a later plain write unbinds a key, and another grant can bind it to itself', (t) => {
-  const { driver, session, write, keys } = stage();
+  const { driver, session, write, keys } = setUp();
   const first = driver.hold(session, 'l', { mode: 'shared', owner: 1 });
   const second = driver.hold(session, 'l', { mode: 'shared', owner: 2 });
   write([...bound('kept'), ...bound('taken'), ...bound('gone')], first);
@@ -77,7 +77,7 @@ test('kv-bind: a later plain write unbinds a key, and another grant can bind it 
 });
 
 test('kv-bind: a holder that acquired its lock twice keeps its keys until the last release', (t) => {
-  const { driver, session, write, keys } = stage();
+  const { driver, session, write, keys } = setUp();
   const token = driver.hold(session, 'l');
   driver.hold(session, 'l');
   write(bound('a'), token);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { FIRST_ANSWER_KEPT_MS, FIRST_ANSWERS_BYTES_MAX } from '#core/base/limits.ts';
 import type { WriteOperation } from '#core/state-machine/commands.ts';
-import { FirstAnswers } from '#core/state-machine/idempotency-table.ts';
+import { IdempotencyTable } from '#core/state-machine/idempotency-table.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import { Driver, done, refusal } from './kit.ts';
 
@@ -88,7 +88,7 @@ test('once: a restored state has the cached results and their times', (t) => {
 });
 
 test('IdempotencyTable.once: a full table rejects new keys until its oldest results expire, and evicts none early', (t) => {
-  const answers = new FirstAnswers();
+  const answers = new IdempotencyTable();
   const digest = '';
   let asked = 0;
   const operation = put('1');
@@ -101,14 +101,14 @@ test('IdempotencyTable.once: a full table rejects new keys until its oldest resu
     answers.once({ key: '0'.repeat(200), digest, operation }, () => done(0)),
     done(1),
   );
-  answers.tell(FIRST_ANSWER_KEPT_MS - 1);
+  answers.advanceTime(FIRST_ANSWER_KEPT_MS - 1);
   t.is(ask().code, 5);
-  answers.tell(FIRST_ANSWER_KEPT_MS);
+  answers.advanceTime(FIRST_ANSWER_KEPT_MS);
   t.is(ask().code, 0);
 });
 
 test('IdempotencyTable.once: a transaction is charged in proportion to its number of results', (t) => {
-  const answers = new FirstAnswers();
+  const answers = new IdempotencyTable();
   const results = Array.from({ length: 100 }, (_, at) => at);
   const writes = results.map(() => ({ type: 'kv-delete', key: 'k' }) as const);
   const operation = { type: 'batch', fence: null, writes } as const;
@@ -123,11 +123,11 @@ test('IdempotencyTable.once: a transaction is charged in proportion to its numbe
 });
 
 test('IdempotencyTable: results expire individually, in time order', (t) => {
-  const answers = new FirstAnswers();
+  const answers = new IdempotencyTable();
   const keys = () => answers.image().map(({ key }) => key);
   const expected: string[] = [];
   for (let timeMs = 0; timeMs < 3 * FIRST_ANSWER_KEPT_MS; timeMs += FIRST_ANSWER_KEPT_MS / 10) {
-    answers.tell(timeMs);
+    answers.advanceTime(timeMs);
     const key = `at ${timeMs}`;
     t.deepEqual(
       answers.once({ key, digest: '', operation: put('1') }, () => done(timeMs)),

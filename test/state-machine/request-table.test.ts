@@ -16,42 +16,42 @@ function withTable(driver = new Driver()) {
     hasTable: true,
   });
   const session = opened?.session ?? 0;
-  const ask = (slot: number, sequence: number, operation: Operation) => {
+  const send = (slot: number, sequence: number, operation: Operation) => {
     driver.apply({ type: 'request', session, sequence, answeredBelow: 0, slot, operation, silent: [] });
     return driver.answerOf(session, sequence);
   };
   const state = (slot: number, sequence: number) => driver.machine.requestState(session, sequence, 0, slot);
-  return { driver, session, ask, state };
+  return { driver, session, ask: send, state };
 }
 
 test('RequestTable: a completed request gets the cached result until its slot is reused, and never runs again', (t) => {
-  const { driver, ask, state } = withTable();
-  t.deepEqual(ask(0, 1, put('first')), done(1));
-  t.is(ask(0, 1, put('again')), null);
+  const { driver, ask: send, state } = withTable();
+  t.deepEqual(send(0, 1, put('first')), done(1));
+  t.is(send(0, 1, put('again')), null);
   t.deepEqual(state(0, 1), { type: 'answered', answer: done(1) });
-  t.deepEqual(ask(0, 2, put('second')), done(2));
+  t.deepEqual(send(0, 2, put('second')), done(2));
   t.is(state(0, 1).type, 'below');
-  t.is(ask(0, 1, put('late')), null);
+  t.is(send(0, 1, put('late')), null);
   t.is(driver.machine.kv.get('k')?.value, 'second');
 });
 
 test('RequestTable: the next request in a slot closes an abandoned one, even if that one never arrived', (t) => {
-  const { ask, state } = withTable();
-  ask(0, 7, put('next'));
+  const { ask: send, state } = withTable();
+  send(0, 7, put('next'));
   t.is(state(0, 3).type, 'below');
-  t.is(ask(0, 3, put('late')), null);
+  t.is(send(0, 3, put('late')), null);
 });
 
 test('RequestTable: a waiting request blocks only its own slot', (t) => {
   const driver = new Driver();
   const holder = driver.open();
   const token = driver.hold(holder, 'a');
-  const { ask, state } = withTable(driver);
-  t.is(ask(0, 1, acquire('a')), null);
-  for (let sequence = 2; sequence < 200; sequence++) t.is(ask(1, sequence, put('v'))?.code, 0);
+  const { ask: send, state } = withTable(driver);
+  t.is(send(0, 1, acquire('a')), null);
+  for (let sequence = 2; sequence < 200; sequence++) t.is(send(1, sequence, put('v'))?.code, 0);
   t.is(state(0, 1).type, 'pending');
-  t.is(ask(0, 200, put('past one that waits')), null);
-  t.is(ask(2, 1, put('with the number of one that waits')), null);
+  t.is(send(0, 200, put('past one that waits')), null);
+  t.is(send(2, 1, put('with the number of one that waits')), null);
   driver.release(holder, 'a', token);
   t.is(state(0, 1).type, 'answered');
 });
@@ -69,11 +69,11 @@ test('take-back: a waiting acquire leaves the queue, and both requests get the s
   const driver = new Driver();
   const reader = driver.open();
   driver.hold(reader, 'a', { mode: 'shared' });
-  const { ask, session } = withTable(driver);
-  ask(0, 1, acquire('a'));
+  const { ask: send, session } = withTable(driver);
+  send(0, 1, acquire('a'));
   driver.acquire(driver.open(), 'a', { mode: 'shared' });
   const answer = refusal(2, 'wait-cancelled');
-  t.deepEqual(ask(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
+  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
   t.deepEqual(driver.answerOf(session, 1), answer);
   t.is(driver.machine.lock('a')?.grants.length, 2, 'the reader behind it has the lock');
 });
@@ -81,32 +81,32 @@ test('take-back: a waiting acquire leaves the queue, and both requests get the s
 test('take-back: an acquire that arrives after its take-back never waits', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
-  const { ask, state } = withTable(driver);
+  const { ask: send, state } = withTable(driver);
   const answer = refusal(2, 'wait-cancelled');
-  t.deepEqual(ask(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
-  t.is(ask(0, 1, acquire('a')), null);
+  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), answer);
+  t.is(send(0, 1, acquire('a')), null);
   t.deepEqual(state(0, 1), { type: 'answered', answer });
   t.is(driver.machine.counts.waiters, 0);
 });
 
 test('take-back: if the lock was already granted, the grant stays and is the result', (t) => {
-  const { driver, ask } = withTable();
-  const granted = ask(0, 1, acquire('a'));
-  t.deepEqual(ask(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
+  const { driver, ask: send } = withTable();
+  const granted = send(0, 1, acquire('a'));
+  t.deepEqual(send(1, 2, { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 }), granted);
   t.is(driver.machine.holderOf('a')?.token, granted?.value);
 });
 
 test('take-back: is malformed if it names another lock, itself or a closed request', (t) => {
   const driver = new Driver();
   driver.hold(driver.open(), 'a');
-  const { ask } = withTable(driver);
-  ask(0, 1, acquire('a'));
-  ask(1, 2, put('v'));
-  ask(1, 3, put('v'));
+  const { ask: send } = withTable(driver);
+  send(0, 1, acquire('a'));
+  send(1, 2, put('v'));
+  send(1, 3, put('v'));
   const wrong = refusal(4, 'malformed');
   const takeBack = { type: 'take-back', lock: 'a', owner: 1, slot: 0, sequence: 1 } as const;
-  t.deepEqual(ask(2, 4, { ...takeBack, lock: 'b' }), wrong);
-  t.deepEqual(ask(2, 5, { ...takeBack, slot: 2, sequence: 5 }), wrong);
-  t.deepEqual(ask(2, 6, { ...takeBack, slot: 1, sequence: 2 }), wrong);
+  t.deepEqual(send(2, 4, { ...takeBack, lock: 'b' }), wrong);
+  t.deepEqual(send(2, 5, { ...takeBack, slot: 2, sequence: 5 }), wrong);
+  t.deepEqual(send(2, 6, { ...takeBack, slot: 1, sequence: 2 }), wrong);
   t.is(driver.machine.counts.waiters, 1);
 });

@@ -1,13 +1,13 @@
 import test from 'ava';
 import { LOG_MARKS_MAX } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
-import { Keeps } from '#core/state-machine/retention.ts';
+import { RetentionTable } from '#core/state-machine/retention.ts';
 import { Driver, done, refusal } from './kit.ts';
 
 test('RetentionTable.agedBefore: a record is due for trimming at between 1 and 1.25 times the age limit', (t) => {
   const prng = new Prng(1);
   const ageMs = 1_000;
-  const keeps = new Keeps();
+  const keeps = new RetentionTable();
   const log = { name: 'l', count: 0 };
   keeps.set(log, { ageMs }, 0);
   const born: number[] = [];
@@ -15,7 +15,7 @@ test('RetentionTable.agedBefore: a record is due for trimming at between 1 and 1
   for (let now = 0; now < 100_000; now += prng.between(0, prng.chance(0.02) ? 3_000 : 40)) {
     if (prng.chance(0.8)) {
       born.push(now);
-      keeps.appended('l', born.length, now);
+      keeps.recordAppend('l', born.length, now);
     }
     const before = keeps.agedBefore('l', now);
     for (; gone < before; gone++) t.true((born[gone] as number) <= now - ageMs, `${gone} at ${now}`);
@@ -27,7 +27,7 @@ test('RetentionTable.agedBefore: a record is due for trimming at between 1 and 1
 });
 
 test('RetentionTable: existing records count as new when the age is set, and expire without a further append', (t) => {
-  const keeps = new Keeps();
+  const keeps = new RetentionTable();
   keeps.set({ name: 'l', count: 50 }, { ageMs: 100 }, 1_000);
   t.is(keeps.agedBefore('l', 1_099), 0);
   t.is(keeps.agedBefore('l', 1_100), 50);
@@ -60,14 +60,14 @@ test('keep-log, trim: a trim names the log by its id, so that a log of the same 
 
 test('RetentionTable.change: under any changes of the age limit, no record expires early and the marks stay bounded', (t) => {
   const prng = new Prng(2);
-  const keeps = new Keeps();
+  const keeps = new RetentionTable();
   let ageMs = 100;
   keeps.set({ name: 'l', count: 0 }, { ageMs }, 0);
   const born: number[] = [];
   let [marksMax, early, gone] = [0, 0, 0];
   for (let now = 0; now < 400_000; now += prng.between(0, 20)) {
     born.push(now);
-    keeps.appended('l', born.length, now);
+    keeps.recordAppend('l', born.length, now);
     if (prng.chance(20 / ageMs)) {
       ageMs = ageMs > 20_000 ? 100 : Math.ceil(ageMs * prng.pick([0.8, 1, 1.1, 2]));
       keeps.change({ name: 'l', count: born.length }, { ageMs }, now);

@@ -6,7 +6,7 @@ import { Driver, refusal } from './kit.ts';
 const slots = (count: number, owner: number, wait = true) =>
   ({ mode: 'shared', slots: count, owner, wait }) as const;
 
-function stage() {
+function setUp() {
   const driver = new Driver();
   const session = driver.open();
   const tokens = () => driver.machine.lock('l')?.grants.map(({ token }) => token) ?? [];
@@ -14,7 +14,7 @@ function stage() {
 }
 
 test('semaphore: admits as many holders as it has slots, and waiters follow in arrival order', (t) => {
-  const { driver, session, tokens } = stage();
+  const { driver, session, tokens } = setUp();
   for (const owner of [1, 2, 3]) driver.hold(session, 'l', slots(3, owner));
   t.is(driver.acquire(session, 'l', slots(3, 4)), null);
   t.is(driver.acquire(session, 'l', slots(3, 5)), null);
@@ -26,7 +26,7 @@ test('semaphore: admits as many holders as it has slots, and waiters follow in a
 });
 
 test('semaphore: if the holders and the next waiter specify different sizes, the smallest applies', (t) => {
-  const { driver, session, tokens } = stage();
+  const { driver, session, tokens } = setUp();
   driver.hold(session, 'l', slots(5, 1));
   driver.hold(session, 'l', slots(2, 2));
   t.is(driver.acquire(session, 'l', slots(5, 3)), null, 'the second holder allows only two holders');
@@ -39,7 +39,7 @@ test('semaphore: if the holders and the next waiter specify different sizes, the
 });
 
 test('semaphore: without a size, an exclusive request needs the whole lock and a shared one takes a slot', (t) => {
-  const { driver, session, tokens } = stage();
+  const { driver, session, tokens } = setUp();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', { mode: 'shared', owner: 2 });
   t.is(driver.acquire(session, 'l', { mode: 'shared', owner: 3 }), null);
@@ -52,7 +52,7 @@ test('semaphore: without a size, an exclusive request needs the whole lock and a
 });
 
 test('semaphore: a holder can write keys under its token while it holds the lock, but cannot append to a guarded log', (t) => {
-  const { driver, session } = stage();
+  const { driver, session } = setUp();
   driver.run(session, { type: 'create-log', log: 'guarded', guard: 'l' });
   driver.run(session, { type: 'create-log', log: 'open', guard: null });
   const token = driver.hold(session, 'l', slots(2, 1));
@@ -67,7 +67,7 @@ test('semaphore: a holder can write keys under its token while it holds the lock
 });
 
 test('semaphore: a restored state has the sizes that holders and waiters specified', (t) => {
-  const { driver, session } = stage();
+  const { driver, session } = setUp();
   driver.hold(session, 'l', slots(2, 1));
   driver.hold(session, 'l', slots(2, 2));
   driver.acquire(session, 'l', slots(3, 3));
@@ -80,7 +80,7 @@ test('semaphore: a restored state has the sizes that holders and waiters specifi
 });
 
 test('semaphore: invalid sizes are refused', (t) => {
-  const { driver, session } = stage();
+  const { driver, session } = setUp();
   for (const wrong of [slots(1, 1), slots(0, 1), slots(1_001, 1), { mode: 'exclusive', slots: 2 } as const])
     t.deepEqual(driver.acquire(session, 'l', wrong), refusal(4, 'bad-slots'));
 });

@@ -6,7 +6,7 @@ import { scale } from '../support/scale.ts';
 test('SortedNames: an empty set returns nothing from any starting point', (t) => {
   const names = new SortedNames();
   t.deepEqual([...names.list(), ...names.from('a'), ...names.after('a')], []);
-  t.throws(() => names.remove('a'), { message: /not there/ });
+  t.throws(() => names.remove('a'), { message: /missing name/ });
 });
 
 test('SortedNames.add: adding a name twice fails an assertion', (t) => {

@@ -11,8 +11,8 @@ export interface StorageUnderTest {
   open(): Promise<Storage>;
 }
 
-function omitGuard(book: LogBook, id: number): RecordsState {
-  const { guard, ...state } = book.snapshot(1).logs.find((log) => log.id === id) as LogInfo;
+function omitGuard(model: LogBook, id: number): RecordsState {
+  const { guard, ...state } = model.snapshot(1).logs.find((log) => log.id === id) as LogInfo;
   return state;
 }
 
@@ -127,19 +127,19 @@ export function storageContract(
   test(`${name}: records are read back at once, before and after they are in their files`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
+    const model = new LogBook();
     storage.applyFiles([
-      book.create(1, 'a'),
-      book.append(1, 'x'),
-      book.append(1, 'yy'),
-      book.append(1, 'zzz'),
+      model.create(1, 'a'),
+      model.append(1, 'x'),
+      model.append(1, 'yy'),
+      model.append(1, 'zzz'),
     ]);
     const read = async (range: { from: number; to: number; bytesMax: number }) =>
       (await storage.readRecords(1, range)).map(utf8Text);
     t.deepEqual(await read({ from: 0, to: 3, bytesMax: 100 }), ['x', 'yy', 'zzz']);
-    t.true(await storage.saveSnapshot(await written(storage, book)));
+    t.true(await storage.saveSnapshot(await written(storage, model)));
     t.deepEqual(await read({ from: 0, to: 3, bytesMax: 100 }), ['x', 'yy', 'zzz']);
-    storage.applyFiles([book.append(1, 'late')]);
+    storage.applyFiles([model.append(1, 'late')]);
     t.deepEqual(await read({ from: 0, to: 9, bytesMax: 100 }), ['x', 'yy', 'zzz', 'late']);
     t.deepEqual(await read({ from: 1, to: 2, bytesMax: 100 }), ['yy']);
     t.deepEqual(await read({ from: 4, to: 9, bytesMax: 100 }), [], 'at count');
@@ -153,17 +153,17 @@ export function storageContract(
   });
 
   /** Writes one entry, waits until it is durable, and returns the model's snapshot at its index. */
-  async function written(storage: Storage, book: LogBook) {
+  async function written(storage: Storage, model: LogBook) {
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
-    return book.snapshot(1);
+    return model.snapshot(1);
   }
 
   test(`${name}: a read of a missing log or record is refused with a descriptive error`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.append(1, 'y'), book.trim(1, 1)]);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.append(1, 'y'), model.trim(1, 1)]);
     const range = { from: 0, to: 2, bytesMax: 10 };
     await t.throwsAsync(storage.readRecords(1, range), {
       instanceOf: RangeError,
@@ -171,7 +171,7 @@ export function storageContract(
     });
     await t.throwsAsync(storage.readRecords(2, range), { instanceOf: RangeError, message: /log 2/ });
     t.deepEqual((await storage.readRecords(1, { ...range, from: 1 })).map(utf8Text), ['y']);
-    storage.applyFiles([book.delete(1)]);
+    storage.applyFiles([model.delete(1)]);
     await t.throwsAsync(storage.readRecords(1, { ...range, from: 1 }), { instanceOf: RangeError });
     await storage.close();
   });
@@ -180,13 +180,13 @@ export function storageContract(
     const disk = await make(t);
     const storage = await disk.open();
     const watch = new DurableWatch(storage);
-    const book = new LogBook();
+    const model = new LogBook();
     await watch.reach(
       storage.write({ hardState: { term: 1, votedFor: 'n1', commitIndex: 0 }, entries: entries(1, 6) }),
     );
     const before = storage.logBytes;
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.append(1, 'y'), book.trim(1, 1)]);
-    const snapshot = book.snapshot(4);
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.append(1, 'y'), model.trim(1, 1)]);
+    const snapshot = model.snapshot(4);
     t.true(await storage.saveSnapshot(snapshot));
     t.true(storage.logBytes < before);
     t.is(storage.counters.snapshots, 1);
@@ -205,24 +205,24 @@ export function storageContract(
   test(`${name}: stage stores another server's records early, and applyFiles later skips them`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x')]);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     storage.stage([{ type: 'record', id: 1, data: utf8('y') }]);
     t.is(storage.fileState(1)?.count, 2);
-    storage.applyFiles([book.append(1, 'y'), book.append(1, 'z')]);
-    t.deepEqual(storage.fileState(1), { ...omitGuard(book, 1), start: 0 });
+    storage.applyFiles([model.append(1, 'y'), model.append(1, 'z')]);
+    t.deepEqual(storage.fileState(1), { ...omitGuard(model, 1), start: 0 });
     // A log that differs restarts at the start offset of the other server's log.
     const place = await storage.recordsBefore(1, 2);
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 2, ...place }]);
     t.is(storage.fileState(1)?.count, 2);
     storage.stage([{ type: 'record', id: 1, data: utf8('z') }]);
     storage.stage([{ type: 'begin', id: 2, name: 'b', start: 0, bytes: 0, chain: 0 }]);
-    const begun = book.create(2, 'b');
+    const begun = model.create(2, 'b');
     storage.applyFiles([begun]);
     t.is(storage.fileStates().length, 2);
     t.deepEqual((await storage.readRecords(1, { from: 2, to: 9, bytesMax: 9 })).map(utf8Text), ['z']);
-    book.trim(1, 2);
-    t.true(await storage.saveSnapshot(book.snapshot(40, 7)));
+    model.trim(1, 2);
+    t.true(await storage.saveSnapshot(model.snapshot(40, 7)));
     await storage.close();
     const again = await disk.open();
     t.is(again.recovered.snapshot?.index, 40);
@@ -233,12 +233,17 @@ export function storageContract(
   test(`${name}: records applied after the snapshot are gone after a restart and can be applied again`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.create(2, 'b'), book.append(2, 'q')]);
-    await storage.saveSnapshot(await written(storage, book));
+    const model = new LogBook();
+    storage.applyFiles([
+      model.create(1, 'a'),
+      model.append(1, 'x'),
+      model.create(2, 'b'),
+      model.append(2, 'q'),
+    ]);
+    await storage.saveSnapshot(await written(storage, model));
     const later = [
-      ...[book.append(1, 'y'), book.append(1, 'z'), book.trim(1, 1), book.delete(2)],
-      ...[book.create(3, 'b'), book.append(3, 'new')],
+      ...[model.append(1, 'y'), model.append(1, 'z'), model.trim(1, 1), model.delete(2)],
+      ...[model.create(3, 'b'), model.append(3, 'new')],
     ];
     storage.applyFiles(later);
     await storage.close();
@@ -256,11 +261,11 @@ export function storageContract(
   test(`${name}: a log that is deleted while its records are held can be read until they are released`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x')]);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     await storage.filesWritten();
     const release = storage.holdRecords();
-    storage.applyFiles([book.append(1, 'y'), book.delete(1)]);
+    storage.applyFiles([model.append(1, 'y'), model.delete(1)]);
     await storage.filesWritten();
     const read = () => storage.readRecords(1, { from: 0, to: 9, bytesMax: 9 });
     t.deepEqual((await read()).map(utf8Text), ['x', 'y']);
@@ -274,9 +279,9 @@ export function storageContract(
   test(`${name}: records that are trimmed while they are held can be read until they are released`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), ...[...'abcd'].map((text) => book.append(1, text))]);
-    storage.applyFiles([book.trim(1, 1)]);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), ...[...'abcd'].map((text) => model.append(1, text))]);
+    storage.applyFiles([model.trim(1, 1)]);
     await storage.filesWritten();
     const read = async (from: number) =>
       (await storage.readRecords(1, { from, to: from + 1, bytesMax: 9 })).map(utf8Text);
@@ -288,7 +293,7 @@ export function storageContract(
       ['g', 6],
       ['h', 8],
     ] as const) {
-      storage.applyFiles([book.append(1, text), book.trim(1, before)]);
+      storage.applyFiles([model.append(1, text), model.trim(1, before)]);
       if (before !== 5) await storage.filesWritten();
     }
     for (let from = 1; from < 8; from++) {
@@ -305,10 +310,10 @@ export function storageContract(
   test(`${name}: a snapshot that the log does not reach replaces the log`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
+    const model = new LogBook();
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: entries(1, 4) }));
-    const saved = storage.saveSnapshot(book.snapshot(100, 7));
+    const saved = storage.saveSnapshot(model.snapshot(100, 7));
     const next = storage.write({ entries: [entry(101, 'behind', 7)] });
     t.true(await saved);
     await watch.reach(next);
@@ -323,10 +328,10 @@ export function storageContract(
   test(`${name}: a snapshot with another term than the log's entry replaces the log`, async (t) => {
     const disk = await make(t);
     const storage = await disk.open();
-    const book = new LogBook();
+    const model = new LogBook();
     const before = new DurableWatch(storage);
     storage.write({ entries: entries(1, 9) });
-    t.true(await storage.saveSnapshot(book.snapshot(4, 2)));
+    t.true(await storage.saveSnapshot(model.snapshot(4, 2)));
     await before.reach(storage.write({ hardState: { term: 3, votedFor: 'n1', commitIndex: 4 } }));
     t.deepEqual(before.last, { write: 2, index: 4, term: 2 }, 'nothing is left of the old log');
     await storage.close();

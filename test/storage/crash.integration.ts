@@ -4,11 +4,11 @@ import test, { type ExecutionContext } from 'ava';
 import { utf8, utf8Text } from '#core/base/bytes.ts';
 import type { Keep } from '#core/state-machine/commands.ts';
 import type { Snapshot, Storage } from '#core/storage/interface.ts';
-import { EVERY_REMAINS, FaultyFileSystem, type Remains } from '../support/faulty-file-system.ts';
+import { CRASH_STATES, type CrashState, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
 import { assertRecords, openAt, TINY } from './record-kit.ts';
-import { bookAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
+import { modelAfter, type Progress, recover, run, type Step, TRIMS, toEffect, toEntry } from './steps.ts';
 
 const DIRECTORY = '/data';
 const clock = abandonedClock;
@@ -46,7 +46,7 @@ async function check(
   const { count } = recover(storage);
   if (count < progress.durable)
     t.fail(`${about}: ${progress.durable} steps were durable, ${count} are there`);
-  const expected = bookAfter(steps, count);
+  const expected = modelAfter(steps, count);
   for (const [id, { info, records }] of expected.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
     const found = await storage.readRecords(id, range);
@@ -97,7 +97,7 @@ async function enumerate(
     const progress: Progress = { durable: 0 };
     const work = openIn(disk, setting).then((storage) => run(storage, plan, progress));
     await Promise.race([disk.crashed, work]);
-    const remains = EVERY_REMAINS.filter((_, at) => stride === 1 || (crashAt + at) % 2 === 0);
+    const remains = CRASH_STATES.filter((_, at) => stride === 1 || (crashAt + at) % 2 === 0);
     for (const left of remains) await checkTwice(t, disk, { steps, setting, progress, crashAt, left });
   }
 }
@@ -110,7 +110,7 @@ async function checkTwice(
     readonly setting: Setting;
     readonly progress: Progress;
     readonly crashAt: number;
-    readonly left: Remains;
+    readonly left: CrashState;
   },
 ): Promise<void> {
   const { steps, setting, progress, crashAt, left } = plan;
@@ -128,7 +128,7 @@ async function checkTwice(
   }
 }
 
-const LIFE: readonly Step[] = [
+const WORKLOAD: readonly Step[] = [
   { type: 'create', id: 1, name: 'a' },
   { type: 'append', id: 1, text: 'one' },
   { type: 'append', id: 1, text: 'two' },
@@ -148,12 +148,12 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
   const when = `startup checks ${checked} logs`;
 
   test(`saveSnapshot: a power cut at every call leaves everything that was durable; ${when}`, async (t) => {
-    await enumerate(t, { steps: LIFE, snapshotsAfter: [2, 5], setting: { logsCheckedMax } });
+    await enumerate(t, { steps: WORKLOAD, snapshotsAfter: [2, 5], setting: { logsCheckedMax } });
   });
 
   test(`applyFiles: a power cut at every call of a trim leaves the retained records; ${when}`, async (t) => {
     const steps: Step[] = [
-      ...LIFE,
+      ...WORKLOAD,
       { type: 'trim', id: 1, before: 1 },
       { type: 'append', id: 1, text: 'four' },
       { type: 'trim', id: 1, before: 2 },
@@ -172,7 +172,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
 
   test(`applyFiles: survives a power cut at every call that deletes a log and creates one of that name; ${when}`, async (t) => {
     const steps: Step[] = [
-      ...LIFE,
+      ...WORKLOAD,
       { type: 'delete', id: 1 },
       { type: 'create', id: 3, name: 'a' },
       { type: 'append', id: 3, text: 'new' },
@@ -187,7 +187,7 @@ for (const [checked, logsCheckedMax] of Object.entries(CHECKED)) {
 }
 
 test('saveSnapshot: survives a power cut at every call while a snapshot replaces the log', async (t) => {
-  const received = (book: LogBook): Snapshot => book.snapshot(50, 9);
+  const received = (model: LogBook): Snapshot => model.snapshot(50, 9);
   const script = async (fileSystem: FaultyFileSystem, progress: { index: number; voted: boolean }) => {
     const storage = await openTest(DIRECTORY, { clock, fileSystem });
     const watch = new DurableWatch(storage);
@@ -212,7 +212,7 @@ test('saveSnapshot: survives a power cut at every call while a snapshot replaces
     disk.crashAt = crashAt;
     const progress = { index: 0, voted: false };
     await Promise.race([disk.crashed, script(disk, progress)]);
-    for (const left of EVERY_REMAINS) {
+    for (const left of CRASH_STATES) {
       const about = `crash at ${crashAt}, names ${left.names}, data ${left.data}`;
       const after = disk.powerCut(left);
       const storage = await openTest(DIRECTORY, { clock, fileSystem: after });
@@ -235,18 +235,18 @@ test('saveSnapshot: keeps the files that a snapshot needs, even if their log is 
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem });
   const watch = new DurableWatch(storage);
-  const book = new LogBook();
-  for (const [at, step] of LIFE.slice(0, 3).entries()) {
+  const model = new LogBook();
+  for (const [at, step] of WORKLOAD.slice(0, 3).entries()) {
     await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
-    storage.applyFiles([toEffect(book, step)]);
+    storage.applyFiles([toEffect(model, step)]);
   }
   let encoded: (machine: Uint8Array) => void = () => {};
   const machine = new Promise<Uint8Array>((resolve) => {
     encoded = resolve;
   });
-  const saved = storage.saveSnapshot({ ...book.snapshot(3), machine });
+  const saved = storage.saveSnapshot({ ...model.snapshot(3), machine });
   await storage.filesWritten();
-  storage.applyFiles([book.trim(1, 1)]);
+  storage.applyFiles([model.trim(1, 1)]);
   await storage.filesWritten();
   encoded(utf8('machine'));
   t.true(await saved);
@@ -285,7 +285,7 @@ test('saveSnapshot: once a snapshot that conflicts with the log survives a power
     const disk = new FaultyFileSystem();
     disk.crashAt = crashAt;
     await Promise.race([disk.crashed, script(disk)]);
-    for (const left of EVERY_REMAINS) {
+    for (const left of CRASH_STATES) {
       const { recovered } = await openTest(DIRECTORY, { clock, fileSystem: disk.powerCut(left) });
       if (recovered.snapshot !== null) t.deepEqual(recovered.entries, [], `crash at ${crashAt}`);
     }

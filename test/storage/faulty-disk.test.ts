@@ -11,8 +11,8 @@ test('FaultyDisk: during a full-disk fault, only freed space can be written agai
   const folder = temporaryFolder(t);
   const disk = new FaultyDisk(realFileSystem, testClock);
   const { fileSystem } = disk;
-  const ballast = await fileSystem.open(`${folder}/ballast`, 'create');
-  await ballast.write(new Uint8Array(1_000), 0);
+  const filler = await fileSystem.open(`${folder}/ballast`, 'create');
+  await filler.write(new Uint8Array(1_000), 0);
   const file = await fileSystem.open(`${folder}/log`, 'create');
   await file.write(new Uint8Array(100), 0);
 
@@ -22,11 +22,11 @@ test('FaultyDisk: during a full-disk fault, only freed space can be written agai
   const error = await t.throwsAsync(file.write(new Uint8Array(100), 100));
   t.true(isNoSpace(error));
   t.is(disk.hits('full-disk'), 1);
-  await ballast.truncate(850);
+  await filler.truncate(850);
   t.is((await fileSystem.space(folder)).freeBytes, 150);
   await file.write(new Uint8Array(100), 100);
   await t.throwsAsync(file.write(new Uint8Array(100), 200), { code: 'ENOSPC' });
-  await ballast.close();
+  await filler.close();
   await fileSystem.remove(`${folder}/ballast`);
   await file.write(new Uint8Array(900), 200);
 

@@ -10,7 +10,7 @@ import { DurableWatch, entry, LogBook, openTest, TestLogger } from '../support/s
 const DIRECTORY = '/data';
 
 /** The same disk, but `Log` and `log` are one name. It lists the names in `shown` with their original case. */
-function ignoringCapitals(disk: FaultyFileSystem, shown: readonly string[] = []): FileSystem {
+function caseInsensitive(disk: FaultyFileSystem, shown: readonly string[] = []): FileSystem {
   const low = (path: string): string => path.toLowerCase();
   return {
     open: (path, mode) => disk.open(low(path), mode),
@@ -33,10 +33,10 @@ function ignoringCapitals(disk: FaultyFileSystem, shown: readonly string[] = [])
   };
 }
 
-async function save(storage: Storage, book: LogBook, index: number): Promise<void> {
+async function save(storage: Storage, model: LogBook, index: number): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(index)] }));
-  if (!(await storage.saveSnapshot(book.snapshot(index)))) throw new Error('no snapshot');
+  if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
 }
 
 /** What is in files/, by name. */
@@ -47,19 +47,19 @@ function plainFiles(disk: FaultyFileSystem): Record<string, string | null> {
 
 test('openStorage: logs whose names differ only in case get a file each, even if the file system ignores case', async (t) => {
   const disk = new FaultyFileSystem();
-  const book = new LogBook();
+  const model = new LogBook();
   const logger = new TestLogger();
-  const first = await openTest(DIRECTORY, { fileSystem: ignoringCapitals(disk), logger });
+  const first = await openTest(DIRECTORY, { fileSystem: caseInsensitive(disk), logger });
   for (const [at, name] of ['log', 'Log', 'LOG', 'file_7'].entries()) {
-    first.applyFiles([book.create(at + 1, name), book.append(at + 1, `of ${name}`)]);
+    first.applyFiles([model.create(at + 1, name), model.append(at + 1, `of ${name}`)]);
   }
-  await save(first, book, 1);
+  await save(first, model, 1);
   const expected = { log: 'of log', 'log+1': 'of Log', 'log+7': 'of LOG', file_7: 'of file_7' };
   t.deepEqual(plainFiles(disk), expected);
-  first.applyFiles([book.delete(2)]);
-  await save(first, book, 2);
+  first.applyFiles([model.delete(2)]);
+  await save(first, model, 2);
   await first.close();
-  const second = await openTest(DIRECTORY, { fileSystem: ignoringCapitals(disk.reboot()), logger });
+  const second = await openTest(DIRECTORY, { fileSystem: caseInsensitive(disk.reboot()), logger });
   await second.close();
   const { 'log+1': _gone, ...kept } = expected;
   t.deepEqual(plainFiles(disk), kept);
@@ -68,15 +68,15 @@ test('openStorage: logs whose names differ only in case get a file each, even if
 
 test('openStorage: renames the files of a directory that was written as if case mattered', async (t) => {
   const disk = new FaultyFileSystem();
-  const book = new LogBook();
+  const model = new LogBook();
   const first = await openTest(DIRECTORY, { fileSystem: disk });
   first.applyFiles([
-    book.create(1, 'Log'),
-    book.append(1, 'one'),
-    book.create(2, 'Copied'),
-    book.append(2, 'two'),
+    model.create(1, 'Log'),
+    model.append(1, 'one'),
+    model.create(2, 'Copied'),
+    model.append(2, 'two'),
   ]);
-  await save(first, book, 1);
+  await save(first, model, 1);
   await first.close();
   t.deepEqual(plainFiles(disk), { Log: 'one', Copied: 'two' }, 'the names as they are');
   const moved = disk.reboot();
@@ -86,7 +86,7 @@ test('openStorage: renames the files of a directory that was written as if case 
   await moved.rename(`${DIRECTORY}/files/Log`, `${DIRECTORY}/files/log`);
   const logger = new TestLogger();
   const storage = await openTest(DIRECTORY, {
-    fileSystem: ignoringCapitals(moved, ['Log', 'Copied']),
+    fileSystem: caseInsensitive(moved, ['Log', 'Copied']),
     logger,
   });
   t.deepEqual(

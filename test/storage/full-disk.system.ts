@@ -108,10 +108,10 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   t.true(next.token > held.token, 'a release succeeds and hands the lock to the waiter');
   await next.release();
   // Far more than the WAL has preallocated, so the reserve file must shrink.
-  const ballast = statSync(join(dataDir, 'reserve')).size;
+  const reserveFileBytes = statSync(join(dataDir, 'reserve')).size;
   await Promise.all(keys.map((key) => client.kv.delete(key)));
   t.true((await metric(server, 'no_space')) > 0, 'writes hit the full disk');
-  t.true(statSync(join(dataDir, 'reserve')).size < ballast, 'the reserve file has shrunk');
+  t.true(statSync(join(dataDir, 'reserve')).size < reserveFileBytes, 'the reserve file has shrunk');
 
   makeRoom(folder);
   await eventually(async () => {
@@ -123,7 +123,10 @@ test('server: on a full disk it refuses new data with code 5, still renews and r
   t.is(texts[0], 'before\n');
   t.is(texts.at(-1), 'after');
   t.false(texts.includes('during') || texts.includes('during\n'), 'nothing that was refused is there');
-  await eventually(() => statSync(join(dataDir, 'reserve')).size === ballast, 'the reserve file is refilled');
+  await eventually(
+    () => statSync(join(dataDir, 'reserve')).size === reserveFileBytes,
+    'the reserve file is refilled',
+  );
   t.false(server.running.hasEnded);
 });
 

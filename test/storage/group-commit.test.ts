@@ -1,12 +1,12 @@
 // Tests when the WAL starts its next batch on a slow disk, with a manual clock.
 
 import test from 'ava';
-import { Gathering } from '#core/storage/wal/group-commit.ts';
+import { GroupCommit } from '#core/storage/wal/group-commit.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 
 function slowDisk() {
   const clock = new ManualClock();
-  return { clock, gathering: new Gathering(clock) };
+  return { clock, gathering: new GroupCommit(clock) };
 }
 
 test('GroupCommit: after a slow sync, a batch waits for the clients just served, for at most a fifth of the sync time', (t) => {
@@ -51,7 +51,7 @@ test('GroupCommit.wait: resolves at its deadline, or as soon as notify is called
   await inTime;
   gathering.synced({ written: 30, waiting: 10, syncMs: 15 });
   const looked = gathering.wait();
-  gathering.look();
+  gathering.notify();
   await looked;
   t.is(clock.timers, 0);
 });

@@ -35,15 +35,15 @@ async function readSome(storage: Storage, logs: readonly LogInfo[], records: Rec
 }
 
 async function live(storage: Storage, prng: Prng): Promise<void> {
-  const book = new LogBook();
+  const model = new LogBook();
   const records = new Map<number, Uint8Array[]>();
-  const infos = () => Array.from(book.logs.values(), ({ info }) => info);
+  const infos = () => Array.from(model.logs.values(), ({ info }) => info);
   const holders: { readonly release: () => void; readonly logs: readonly LogInfo[] }[] = [];
   const reads: Promise<void>[] = [];
   let saving = Promise.resolve(true);
   const create = (id: number) => {
-    storage.applyFiles([book.create(id, `log-${id}`)]);
-    records.set(id, book.logs.get(id)?.records ?? []);
+    storage.applyFiles([model.create(id, `log-${id}`)]);
+    records.set(id, model.logs.get(id)?.records ?? []);
   };
   create(1);
   storage.write({ entries: [entry(1)] });
@@ -52,16 +52,16 @@ async function live(storage: Storage, prng: Prng): Promise<void> {
     const { id, start, count } = prng.pick(infos());
     const dice = prng.between(0, 30);
     if (dice === 0) create(step);
-    else if (dice === 1 && book.logs.size > 1) storage.applyFiles([book.delete(id)]);
+    else if (dice === 1 && model.logs.size > 1) storage.applyFiles([model.delete(id)]);
     else if (dice < 7 && start < count)
-      storage.applyFiles([book.trim(id, prng.between(start + 1, count + 1))]);
+      storage.applyFiles([model.trim(id, prng.between(start + 1, count + 1))]);
     else if (dice === 7) holders.push({ release: storage.holdRecords(), logs: infos() });
     else if (dice === 8) holders.shift()?.release();
     else if (dice === 9) await Promise.all([saving, ...reads.splice(0)]);
     else if (dice === 10) {
       await saving;
-      saving = storage.saveSnapshot(book.snapshot(step));
-    } else storage.applyFiles([book.append(id, `record ${step}`), book.append(id, `and ${step}`)]);
+      saving = storage.saveSnapshot(model.snapshot(step));
+    } else storage.applyFiles([model.append(id, `record ${step}`), model.append(id, `and ${step}`)]);
     for (const { logs } of [...holders, { logs: infos() }])
       reads.push(readSome(storage, logs, records, prng));
     // The test waits for one read. The others continue while files are created and removed.

@@ -1,7 +1,7 @@
 // A whole server loses power while a batch is being written. At every byte: test/storage/power-cut.soak.ts.
 
 import test from 'ava';
-import { cutPowerAtBytes, goOnAfterPowerCut } from './power-cut.ts';
+import { cutPowerAtBytes, resumeAfterPowerCut } from './power-cut.ts';
 
 test('server: a power cut inside a batch leaves exactly what was acknowledged', async (t) => {
   await cutPowerAtBytes(t, { stride: 80, seed: 1 });
@@ -9,6 +9,6 @@ test('server: a power cut inside a batch leaves exactly what was acknowledged', 
 
 for (const part of [0, 0.5]) {
   test(`client: requests in a batch of which ${part * 100} % was written are executed once by the next server`, async (t) => {
-    await goOnAfterPowerCut(t, { part, seed: 2 + part * 10 });
+    await resumeAfterPowerCut(t, { part, seed: 2 + part * 10 });
   });
 }

@@ -79,9 +79,9 @@ async function fillBatch(
   { disk, client, server }: { disk: FaultyFileSystem; client: Client; server: WholeServer },
   work: readonly (() => Promise<unknown>)[],
 ): Promise<{ durableBytes: number; pending: Promise<unknown>[] }> {
-  let goOn: () => void = () => {};
+  let resumeClients: () => void = () => {};
   const held = new Promise<void>((resolve) => {
-    goOn = resolve;
+    resumeClients = resolve;
   });
   let syncs = 0;
   disk.intercept = ({ operation, path }) => {
@@ -103,14 +103,14 @@ async function fillBatch(
     await eventually(() => lastIndex() === wanted, `entry ${wanted} is in the log`);
   }
   const durableBytes = logBytes();
-  goOn();
+  resumeClients();
   await last;
   await eventually(() => syncs === 2, 'the batch is written and not synced');
   return { durableBytes, pending };
 }
 
 /** What a power cut may leave of the log: it ends at `cut`, or has zeros or garbage from there on. */
-function remains(log: Buffer, cut: number, prng: Prng): Buffer[] {
+function crashStates(log: Buffer, cut: number, prng: Prng): Buffer[] {
   const zeros = Buffer.from(log).fill(0, cut);
   const garbage = Buffer.concat([log.subarray(0, cut), prng.bytes(log.length - cut)]);
   return [log.subarray(0, cut), zeros, garbage].filter((one) => !one.equals(log));
@@ -141,14 +141,14 @@ export async function cutPowerAtBytes(
   const stalled = await stallInBatch(t, seed);
   const { disk, durableBytes, log } = stalled;
   // This comes first, while the clients still wait.
-  await goOn(t, stalled, { cut: log.length, seed });
+  await resumeClients(t, stalled, { cut: log.length, seed });
   const prng = new Prng(seed);
   const cuts = [log.length - 1];
   for (let cut = durableBytes; cut < log.length - 1; cut += stride) cuts.push(cut);
   let starts = 0;
   for (const cut of cuts) {
     // Startup mostly waits for timers, so the variants of one cut start concurrently.
-    const variants = remains(log, cut, prng).map(async (bytes, which) => {
+    const variants = crashStates(log, cut, prng).map(async (bytes, which) => {
       starts += 1;
       // Unsynced data in other files survives every second time.
       const image = disk.powerCut({ names: 'all', data: starts % 2 === 0 ? 'all' : 'synced' });
@@ -164,7 +164,7 @@ export async function cutPowerAtBytes(
 }
 
 /** The clients that waited for the torn batch must continue transparently with the restarted server. */
-async function goOn(
+async function resumeClients(
   t: ExecutionContext,
   stalled: Stalled,
   options: { readonly cut: number; readonly seed: number },
@@ -185,7 +185,7 @@ async function goOn(
   await client.close();
 }
 
-export async function goOnAfterPowerCut(
+export async function resumeAfterPowerCut(
   t: ExecutionContext,
   options: { readonly part: number; readonly seed: number },
 ): Promise<void> {
@@ -193,5 +193,5 @@ export async function goOnAfterPowerCut(
   const stalled = await stallInBatch(t, seed);
   const { durableBytes, log } = stalled;
   const cut = durableBytes + Math.floor(part * (log.length - durableBytes));
-  await goOn(t, stalled, { cut, seed });
+  await resumeClients(t, stalled, { cut, seed });
 }

@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import { setAside } from '#core/storage/directory/quarantine.ts';
+import { quarantine } from '#core/storage/directory/quarantine.ts';
 import { rootedFileSystem } from '#core/storage/fs/file-system.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import { DamageError } from '#core/storage/interface.ts';
@@ -63,6 +63,6 @@ test('openStorage: after a crash during the quarantine, the directory still coun
 test('quarantine: gives up on a disk that is corrupted repeatedly', async (t) => {
   const directory = await temporaryDirectory(t);
   const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});
-  for (let count = 1; count <= 5; count++) t.is(await setAside(fileSystem), `damaged-${count}`);
-  t.is(await setAside(fileSystem), null);
+  for (let count = 1; count <= 5; count++) t.is(await quarantine(fileSystem), `damaged-${count}`);
+  t.is(await quarantine(fileSystem), null);
 });

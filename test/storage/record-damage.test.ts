@@ -59,10 +59,10 @@ test('openStorage: a record file that is missing or truncated is corruption', as
 });
 
 test('openStorage: does not fall back from a corrupt snapshot to an older one', async (t) => {
-  const { disk, book } = await makeLog(['alpha']);
+  const { disk, model } = await makeLog(['alpha']);
   const older = [...disk.contents()].find(([path]) => path.includes('/snapshots/'));
   const storage = await open(disk);
-  await save(storage, book, 2);
+  await save(storage, model, 2);
   await storage.close();
   const newer = [...disk.contents().keys()].find((path) => path.includes('/snapshots/')) ?? '';
   disk.put(older?.[0] ?? '', older?.[1] ?? Buffer.alloc(0));
@@ -107,7 +107,7 @@ test('openStorage: data beyond the startup verification limit is scrubbed later,
 });
 
 test('openStorage: a log that is deleted before the scrub reaches it is not reported as damaged', async (t) => {
-  const { disk, book } = await makeLog(Array.from({ length: 10 }, (_, at) => String(at).repeat(300_000)));
+  const { disk, model } = await makeLog(Array.from({ length: 10 }, (_, at) => String(at).repeat(300_000)));
   const logger = new TestLogger();
   let scrub = () => {};
   const clock: Clock = {
@@ -119,8 +119,8 @@ test('openStorage: a log that is deleted before the scrub reaches it is not repo
     },
   };
   const storage = await openTest(DIRECTORY, { fileSystem: disk, clock, logger, verifyBytesMax: 1_000_000 });
-  storage.applyFiles([book.delete(1)]);
-  await save(storage, book, 2);
+  storage.applyFiles([model.delete(1)]);
+  await save(storage, model, 2);
   t.false(disk.contents().has(`${DIRECTORY}/store/1-1.data`));
   scrub();
   await storage.close();
@@ -128,11 +128,11 @@ test('openStorage: a log that is deleted before the scrub reaches it is not repo
 });
 
 test('openStorage: a log whose file is replaced before the scrub reaches it is not reported as damaged', async (t) => {
-  const { disk, book } = await makeLog(['alpha']);
+  const { disk, model } = await makeLog(['alpha']);
   disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
   const [logger, clock] = [new TestLogger(), new ManualClock()];
   const storage = await openAt(disk, { version: 4 }, { clock, logger, logsCheckedMax: 0 });
-  storage.applyFiles([book.append(1, 'beta'), book.trim(1, 2)]);
+  storage.applyFiles([model.append(1, 'beta'), model.trim(1, 2)]);
   await storage.filesWritten();
   t.is(dataFiles(disk)['1-2.data'], 0);
   clock.advance(SCRUB_PAUSE_MS);
@@ -143,9 +143,9 @@ test('openStorage: a log whose file is replaced before the scrub reaches it is n
 test('openStorage: keeps foreign files in files/, and moves one aside with a warning if a log needs its name', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
-  const book = new LogBook();
-  first.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.create(2, 'b'), book.append(2, 'y')]);
-  await save(first, book, 1);
+  const model = new LogBook();
+  first.applyFiles([model.create(1, 'a'), model.append(1, 'x'), model.create(2, 'b'), model.append(2, 'y')]);
+  await save(first, model, 1);
   await first.close();
   await writeFile(`${directory}/files/notes`, 'mine');
   await writeFile(`${directory}/files/c`, 'mine too');
@@ -161,8 +161,8 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
   t.is(await readFile(`${directory}/files/notes`, 'utf8'), 'mine');
   await t.throwsAsync(readFile(`${directory}/files/copy`), { code: 'ENOENT' });
   t.true(logger.has('renamed a foreign file') && logger.has('kept a foreign file in files/'));
-  storage.applyFiles([book.create(3, 'c'), book.append(3, 'z')]);
-  await save(storage, book, 2);
+  storage.applyFiles([model.create(3, 'c'), model.append(3, 'z')]);
+  await save(storage, model, 2);
   t.is(await readFile(`${directory}/files/c`, 'utf8'), 'z');
   t.is(await readFile(`${directory}/files/.displaced-c-1`, 'utf8'), 'mine too');
   await storage.close();
@@ -171,9 +171,9 @@ test('openStorage: keeps foreign files in files/, and moves one aside with a war
 test('openStorage: restores the hard links in a directory that was copied without them, so each log is stored once', async (t) => {
   const directory = await temporaryDirectory(t);
   const first = await openTest(directory);
-  const book = new LogBook();
-  first.applyFiles([book.create(1, 'a'), book.append(1, 'abc'), book.create(2, 'b')]);
-  await save(first, book, 1);
+  const model = new LogBook();
+  first.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.create(2, 'b')]);
+  await save(first, model, 1);
   await first.close();
   const copy = await temporaryDirectory(t);
   await cp(directory, copy, { recursive: true });
@@ -187,18 +187,18 @@ test('openStorage: restores the hard links in a directory that was copied withou
 });
 
 test('applyFiles: a file is not split at a damaged record, and the server continues', async (t) => {
-  const { disk, book } = await makeLog(['one'.repeat(20), 'two', 'three']);
+  const { disk, model } = await makeLog(['one'.repeat(20), 'two', 'three']);
   const logger = new TestLogger();
   const storage = await openAt(disk, {}, { ...TINY, logger });
   const failures: Error[] = [];
   storage.onFatal((error) => failures.push(error));
   disk.get(`${DIRECTORY}/files/a`).fill(0, 60, 61);
-  storage.applyFiles([book.trim(1, 1)]);
+  storage.applyFiles([model.trim(1, 1)]);
   await storage.filesWritten();
   t.true(logger.has('trimmed records stay on the disk'));
   t.deepEqual(dataFiles(disk), { '1-1.data': 68 });
   await t.throwsAsync(storage.readRecords(1, { from: 1, to: 2, bytesMax: 10 }), { instanceOf: DamageError });
-  await save(storage, book, 2);
+  await save(storage, model, 2);
   await storage.close();
   t.deepEqual(failures, []);
 });
@@ -206,10 +206,10 @@ test('applyFiles: a file is not split at a damaged record, and the server contin
 test('openStorage: a segment that is missing, truncated or modified is corruption', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openAt(disk, { keep: { ageMs: 1_000 } }, TINY);
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => book.append(1, text))]);
-  storage.applyFiles([book.trim(1, 3)]);
-  await save(storage, book, 1);
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a'), ...[...'abcdefghijkl'].map((text) => model.append(1, text))]);
+  storage.applyFiles([model.trim(1, 3)]);
+  await save(storage, model, 1);
   await storage.close();
   const files = [...disk.contents()].filter(([path]) => path.includes('/store/'));
   t.is(files.length, 6);
@@ -227,9 +227,9 @@ test('openStorage: a segment that is missing, truncated or modified is corruptio
 test("readRecords: detects that another program wrote into a log's file", async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a'), book.append(1, 'abc'), book.append(1, 'def')]);
-  await save(storage, book, 1);
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a'), model.append(1, 'abc'), model.append(1, 'def')]);
+  await save(storage, model, 1);
   await writeFile(`${directory}/files/a`, 'abcdxf', { flag: 'r+' });
   const range = { from: 0, to: 2, bytesMax: 100 };
   const error = await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
@@ -256,26 +256,26 @@ for (const logsCheckedMax of [100, 0]) {
   test(`openStorage: keeps a foreign folder in store/ when a start checks ${logsCheckedMax} logs`, async (t) => {
     const directory = await temporaryDirectory(t);
     const storage = await openTest(directory);
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'alpha')]);
-    await save(storage, book, 1);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
+    await save(storage, model, 1);
     await storage.close();
     await mkdir(`${directory}/store/@eaDir`);
     const again = await openTest(directory, { logsCheckedMax });
     again.onFatal((error) => t.fail(error.message));
-    await save(again, book, 2);
+    await save(again, model, 2);
     await again.close();
     t.deepEqual(await readdir(`${directory}/store`), ['1-1.data', '1-1.index', '@eaDir']);
   });
 }
 
 test('openStorage: if a log is trimmed to its end before its damaged index is checked, new records are still readable', async (t) => {
-  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const { disk, model } = await makeLog(['alpha', 'beta']);
   const path = `${DIRECTORY}/store/1-1.index`;
   disk.put(path, Buffer.concat([disk.get(path).subarray(0, -1), Buffer.from([0])]));
   const storage = await openAt(disk, {}, { ...TINY, logsCheckedMax: 0 });
-  storage.applyFiles([book.trim(1, 2), book.append(1, 'gamma')]);
-  await save(storage, book, 2);
+  storage.applyFiles([model.trim(1, 2), model.append(1, 'gamma')]);
+  await save(storage, model, 2);
   t.deepEqual((await storage.readRecords(1, { from: 2, to: 3, bytesMax: 99 })).map(utf8Text), ['gamma']);
   await storage.close();
 });
@@ -285,9 +285,9 @@ test('openStorage: damage that is found while the server runs is quarantined by 
   const logger = new TestLogger();
   const options = { logger, logsCheckedMax: 0, setsDamageAside: true };
   const first = await openTest(directory, options);
-  const book = new LogBook();
-  first.applyFiles([book.create(1, 'a'), book.append(1, 'alpha')]);
-  await save(first, book, 1);
+  const model = new LogBook();
+  first.applyFiles([model.create(1, 'a'), model.append(1, 'alpha')]);
+  await save(first, model, 1);
   await first.close();
   await writeFile(`${directory}/store/1-1.data`, 'Alpha');
   const second = await openTest(directory, options);

@@ -7,7 +7,7 @@ import { crc32c } from '#core/base/crc32c.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Keep, LogInfo } from '#core/state-machine/commands.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { EVERY_REMAINS, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { scale } from '../support/scale.ts';
 import { entry, LogBook, TestLogger } from '../support/storage-kit.ts';
@@ -15,11 +15,11 @@ import { assertRecords, DIRECTORY, dataFiles, openAt } from './record-kit.ts';
 
 const SEEDS = scale(10) < 10 ? 20 : 1_000;
 const STEPS = 250;
-const KEEPS: readonly Keep[] = [{}, { bytes: 1_000 }, { bytes: 30_000 }, { ageMs: 1 }];
+const RETENTIONS: readonly Keep[] = [{}, { bytes: 1_000 }, { bytes: 30_000 }, { ageMs: 1 }];
 
-function copyOf(book: LogBook): LogBook {
+function copyOf(model: LogBook): LogBook {
   const copy = new LogBook();
-  for (const [id, { info, records }] of book.logs) copy.logs.set(id, { info, records: [...records] });
+  for (const [id, { info, records }] of model.logs) copy.logs.set(id, { info, records: [...records] });
   return copy;
 }
 
@@ -33,7 +33,7 @@ class Run {
   #disk = new FaultyFileSystem();
   #clock = new ManualClock();
   #storage!: Storage;
-  #book = new LogBook();
+  #model = new LogBook();
   #holds: (() => void)[] = [];
   #isSaving = false;
   #index = 0;
@@ -41,7 +41,7 @@ class Run {
 
   constructor(seed: number) {
     this.#prng = new Prng(seed);
-    this.#cluster = { version: this.#prng.pick([4, 5]), keep: this.#prng.pick(KEEPS) };
+    this.#cluster = { version: this.#prng.pick([4, 5]), keep: this.#prng.pick(RETENTIONS) };
   }
 
   async run(): Promise<void> {
@@ -74,10 +74,10 @@ class Run {
     this.#storage = await openAt(this.#disk, this.#cluster, options);
     this.#storage.onFatal((error) => this.#failures.push(error));
     const { snapshot, entries } = this.#storage.recovered;
-    this.#book = copyOf(this.#books.get(snapshot?.index ?? 0) as LogBook);
+    this.#model = copyOf(this.#books.get(snapshot?.index ?? 0) as LogBook);
     this.#index = entries.at(-1)?.index ?? snapshot?.index ?? 0;
     [this.#isSaving, this.#holds] = [false, []];
-    await assertRecords(this.#storage, this.#book);
+    await assertRecords(this.#storage, this.#model);
   }
 
   async #pass(seconds: number): Promise<void> {
@@ -92,20 +92,20 @@ class Run {
     this.#isSaving = true;
     this.#index += 1;
     storage.write({ entries: [entry(this.#index)] });
-    this.#books.set(this.#index, copyOf(this.#book));
-    const isSaved = await storage.saveSnapshot(this.#book.snapshot(this.#index));
+    this.#books.set(this.#index, copyOf(this.#model));
+    const isSaved = await storage.saveSnapshot(this.#model.snapshot(this.#index));
     if (storage === this.#storage) this.#isSaving = false;
     return isSaved;
   }
 
   async #step(): Promise<void> {
-    const [prng, storage, book, disk] = [this.#prng, this.#storage, this.#book, this.#disk];
+    const [prng, storage, model, disk] = [this.#prng, this.#storage, this.#model, this.#disk];
     const note = (error: unknown): void => void this.#failures.push(error);
-    const logs = Array.from(book.logs.values(), ({ info }) => info);
+    const logs = Array.from(model.logs.values(), ({ info }) => info);
     const dice = prng.between(0, 60);
     if (logs.length === 0 || dice === 0) {
       const name = `log-${prng.between(0, 3)}`;
-      if (logs.every((log) => log.name !== name)) storage.applyFiles([book.create(this.#nextId++, name)]);
+      if (logs.every((log) => log.name !== name)) storage.applyFiles([model.create(this.#nextId++, name)]);
     } else if (dice < 2) this.#holds.push(storage.holdRecords());
     else if (dice < 4) this.#holds.pop()?.();
     else if (dice < 8) void (this.#isSaving || this.#save().catch(note));
@@ -113,34 +113,34 @@ class Run {
       disk.capacityBytes = 2 ** 40;
       if (prng.chance(0.5)) disk.capacityBytes -= (await disk.space()).freeBytes - 4_096 * prng.between(0, 8);
     } else if (dice < 10)
-      Object.assign(this.#cluster, prng.pick([{ version: 5 }, { keep: prng.pick(KEEPS) }]));
+      Object.assign(this.#cluster, prng.pick([{ version: 5 }, { keep: prng.pick(RETENTIONS) }]));
     else if (dice < 11) {
-      this.#disk = disk.powerCut(prng.pick(EVERY_REMAINS));
+      this.#disk = disk.powerCut(prng.pick(CRASH_STATES));
       await this.#open();
     } else if (dice < 16) {
-      for (const log of copyOf(book).logs) assertRecords(storage, bookOf(log)).catch(note);
+      for (const log of copyOf(model).logs) assertRecords(storage, singleLogModel(log)).catch(note);
     } else if (dice < 19) this.#clock.advance(prng.pick([60, 120]));
     else if (dice < 22) await this.#pass(1);
     else this.#change(prng.pick(logs));
   }
 
   #change({ id, name, start, count }: LogInfo): void {
-    const [prng, storage, book] = [this.#prng, this.#storage, this.#book];
+    const [prng, storage, model] = [this.#prng, this.#storage, this.#model];
     const dice = prng.between(0, 38);
-    if (dice === 0) storage.applyFiles([book.delete(id)]);
+    if (dice === 0) storage.applyFiles([model.delete(id)]);
     else if (dice === 1) {
-      const records = book.logs.get(id)?.records ?? [];
+      const records = model.logs.get(id)?.records ?? [];
       const before = Buffer.concat(records.slice(0, start));
       storage.stage([{ type: 'begin', id, name, start, bytes: before.length, chain: crc32c(before) }]);
       storage.stage(records.slice(start).map((data) => ({ type: 'record', id, data })));
-    } else if (dice === 2) storage.applyFiles([book.trim(id, count)]);
-    else if (dice < 8) storage.applyFiles([book.trim(id, prng.between(start, count + 1))]);
-    else storage.applyFiles([book.append(id, prng.bytes(prng.between(1, prng.pick([20, 400]))))]);
+    } else if (dice === 2) storage.applyFiles([model.trim(id, count)]);
+    else if (dice < 8) storage.applyFiles([model.trim(id, prng.between(start, count + 1))]);
+    else storage.applyFiles([model.append(id, prng.bytes(prng.between(1, prng.pick([20, 400]))))]);
   }
 
   /** files/ has the end of each log and nothing else, and deleted logs have left no file. */
   #checkFiles(): void {
-    const logs = [...this.#book.logs.values()];
+    const logs = [...this.#model.logs.values()];
     const paths = [...this.#disk.contents().keys()].filter((path) => path.includes('/files/'));
     assert.equal(paths.length, logs.length);
     for (const { info, records } of logs) {
@@ -148,15 +148,15 @@ class Run {
       assert.deepEqual(file, all.subarray(all.length - file.length));
     }
     for (const name of Object.keys(dataFiles(this.#disk)))
-      assert(this.#book.logs.has(Number.parseInt(name, 10)));
+      assert(this.#model.logs.has(Number.parseInt(name, 10)));
   }
 }
 
 /** A model with one log, so that its read starts immediately. */
-function bookOf([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogBook {
-  const book = new LogBook();
-  book.logs.set(id, log);
-  return book;
+function singleLogModel([id, log]: [number, { info: LogInfo; records: Uint8Array[] }]): LogBook {
+  const model = new LogBook();
+  model.logs.set(id, log);
+  return model;
 }
 
 test('the record store matches the model under full disks, power cuts and changes of retention', async (t) => {

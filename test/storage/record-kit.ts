@@ -9,25 +9,25 @@ import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../suppo
 export const DIRECTORY = '/data';
 
 /** Makes a snapshot of the model at `index`, so that everything is in the files. */
-export async function save(storage: Storage, book: LogBook, index: number): Promise<void> {
+export async function save(storage: Storage, model: LogBook, index: number): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(index)] }));
-  if (!(await storage.saveSnapshot(book.snapshot(index)))) throw new Error('no snapshot');
+  if (!(await storage.saveSnapshot(model.snapshot(index)))) throw new Error('no snapshot');
 }
 
 /** A disk with one log of a few records and a snapshot of it. */
 export async function makeLog(
   texts: readonly string[],
   trim = 0,
-): Promise<{ disk: FaultyFileSystem; book: LogBook }> {
+): Promise<{ disk: FaultyFileSystem; model: LogBook }> {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a'), ...texts.map((text) => book.append(1, text))]);
-  if (trim > 0) storage.applyFiles([book.trim(1, trim)]);
-  await save(storage, book, 1);
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
+  if (trim > 0) storage.applyFiles([model.trim(1, trim)]);
+  await save(storage, model, 1);
   await storage.close();
-  return { disk: fileSystem.reboot(), book };
+  return { disk: fileSystem.reboot(), model };
 }
 
 /** With this segment size of the write-ahead log, a log's segment is full at 32 bytes, index entries included. */
@@ -51,11 +51,11 @@ export function dataFiles(disk: FaultyFileSystem): Record<string, number> {
 }
 
 /** Throws unless the storage returns exactly the records that the model retains. */
-export async function assertRecords(storage: Storage, book: LogBook): Promise<void> {
-  for (const [id, { info, records }] of book.logs) {
+export async function assertRecords(storage: Storage, model: LogBook): Promise<void> {
+  for (const [id, { info, records }] of model.logs) {
     const range = { from: info.start, to: info.count, bytesMax: Number.MAX_SAFE_INTEGER };
     const found = await storage.readRecords(id, range);
-    const isSame = found.length === info.count - info.start && Buffer.concat(found).equals(book.plain(id));
+    const isSame = found.length === info.count - info.start && Buffer.concat(found).equals(model.plain(id));
     if (!isSame) throw new Error(`log ${id} has ${found.length} records, or others than ${records.length}`);
   }
 }

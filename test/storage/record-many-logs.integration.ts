@@ -34,9 +34,9 @@ test('applyFiles: opens the files of many new logs once each, also when it appli
   const disk = new FaultyFileSystem();
   const counts = counting(disk);
   const logs = 2 * OPEN_FILES_MAX;
-  const book = new LogBook();
-  const effects = Array.from({ length: logs }, (_, id) => book.create(id + 1, `log-${id}`));
-  for (let id = 1; id <= logs; id++) effects.push(book.append(id, 'record'));
+  const model = new LogBook();
+  const effects = Array.from({ length: logs }, (_, id) => model.create(id + 1, `log-${id}`));
+  for (let id = 1; id <= logs; id++) effects.push(model.append(id, 'record'));
   for (const round of ['new', 'applied again']) {
     counts.opened = 0;
     const storage = await openTest(DIRECTORY, { fileSystem: disk });
@@ -51,11 +51,11 @@ test('applyFiles: opens the files of many new logs once each, also when it appli
 test('HandleCache: with 100 logs the open files stay within their limit', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const book = new LogBook();
-  for (let id = 1; id <= 100; id++) storage.applyFiles([book.create(id, `file_${id}`)]);
+  const model = new LogBook();
+  for (let id = 1; id <= 100; id++) storage.applyFiles([model.create(id, `file_${id}`)]);
   for (let round = 0; round < 3; round++) {
-    for (let id = 1; id <= 100; id++) storage.applyFiles([book.append(id, `${id}:${round} `)]);
-    await save(storage, book, round + 1);
+    for (let id = 1; id <= 100; id++) storage.applyFiles([model.append(id, `${id}:${round} `)]);
+    await save(storage, model, round + 1);
     const reads = Array.from({ length: 100 }, (_, at) =>
       storage.readRecords(at + 1, { from: 0, to: 10, bytesMax: 100 }),
     );
@@ -65,7 +65,7 @@ test('HandleCache: with 100 logs the open files stay within their limit', async 
   }
   // Concurrent reads may exceed the limit. Operations that run one at a time must not.
   fileSystem.openFilesMax = 0;
-  await save(storage, book, 4);
+  await save(storage, model, 4);
   for (let id = 1; id <= 100; id++) await storage.readRecords(id, { from: 0, to: 10, bytesMax: 100 });
   t.true(fileSystem.openFilesMax <= 64 + 4, `${fileSystem.openFilesMax} open files`);
   await storage.close();
@@ -77,11 +77,11 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   const ids = Array.from({ length: logs }, (_, at) => at + 1);
   const disk = new FaultyFileSystem();
   const first = await openTest(DIRECTORY, { fileSystem: disk });
-  const book = new LogBook();
-  first.applyFiles(ids.flatMap((id) => [book.create(id, `log-${id}`), book.append(id, 'gone')]));
-  first.applyFiles(ids.flatMap((id) => [book.append(id, 'kept'), book.trim(id, 1)]));
-  await save(first, book, 1);
-  const later = ids.map((id) => book.append(id, 'late'));
+  const model = new LogBook();
+  first.applyFiles(ids.flatMap((id) => [model.create(id, `log-${id}`), model.append(id, 'gone')]));
+  first.applyFiles(ids.flatMap((id) => [model.append(id, 'kept'), model.trim(id, 1)]));
+  await save(first, model, 1);
+  const later = ids.map((id) => model.append(id, 'late'));
   new DurableWatch(first);
   first.write({ entries: [entry(2)] });
   first.applyFiles(later, 2);
@@ -100,17 +100,17 @@ test('openStorage: with many logs, a start opens none of their files, and a stop
   third.applyFiles(later, 2);
   await third.filesWritten();
   t.is(counts.written, 0, 'the files already hold the replayed records');
-  third.applyFiles([book.append(7, 'new')], 3);
+  third.applyFiles([model.append(7, 'new')], 3);
   t.deepEqual((await third.readRecords(7, { from: 1, to: 9, bytesMax: 99 })).map(utf8Text), [
     ...['kept', 'late', 'new'],
   ]);
   await third.close();
   for (const id of [1, 7, logs])
-    t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`).toString(), `gone${book.plain(id)}`, `log ${id}`);
+    t.deepEqual(disk.get(`${DIRECTORY}/files/log-${id}`).toString(), `gone${model.plain(id)}`, `log ${id}`);
 });
 
 test('openStorage: with many logs, the start finds a missing file, and the running server finds other damage', async (t) => {
-  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const { disk, model } = await makeLog(['alpha', 'beta']);
   const late = { logsCheckedMax: 0 };
   const missing = disk.reboot();
   missing.drop(`${DIRECTORY}/store/1-1.index`);
@@ -122,29 +122,29 @@ test('openStorage: with many logs, the start finds a missing file, and the runni
   const range = { from: 0, to: 2, bytesMax: 99 };
   await t.throwsAsync(storage.readRecords(1, range), { instanceOf: DamageError });
   while (!logger.has('does not match')) await new Promise((resolve) => setTimeout(resolve, 10));
-  storage.applyFiles([book.append(1, 'gamma')]);
+  storage.applyFiles([model.append(1, 'gamma')]);
   await storage.close();
   t.is(disk.get(path).toString(), 'alphaBetagamma');
 });
 
 test('openStorage: a segment that a crash has left does not become part of a later snapshot', async (t) => {
-  const { disk, book } = await makeLog(['alpha', 'beta']);
+  const { disk, model } = await makeLog(['alpha', 'beta']);
   disk.put(`${DIRECTORY}/store/1-1-3.index`, Buffer.from('torn'));
   const storage = await openTest(DIRECTORY, { fileSystem: disk, logsCheckedMax: 0, clock: abandonedClock });
-  storage.applyFiles([book.append(1, 'gamma'), book.append(1, 'delta')]);
-  await save(storage, book, 2);
+  storage.applyFiles([model.append(1, 'gamma'), model.append(1, 'delta')]);
+  await save(storage, model, 2);
   const again = await open(disk.powerCut({ names: 'synced', data: 'synced' }));
-  await t.notThrowsAsync(assertRecords(again, book));
+  await t.notThrowsAsync(assertRecords(again, model));
   await Promise.all([storage.close(), again.close()]);
 });
 
 test('openStorage: a log takes over files that a power cut has torn at any byte, and the next start accepts them', async (t) => {
   const late = { logsCheckedMax: 0, clock: abandonedClock };
-  const { disk, book } = await makeLog(['alpha']);
+  const { disk, model } = await makeLog(['alpha']);
   // A header and these records end with zeros, as a fresh buffer does. Log 3 stays empty, so no later write fills its
   // header up.
   const texts = ['beta\0', '\0\0'];
-  const news = [book.create(2, 'b'), ...texts.map((text) => book.append(2, text)), book.create(3, 'c')];
+  const news = [model.create(2, 'b'), ...texts.map((text) => model.append(2, text)), model.create(3, 'c')];
   const before = await openTest(DIRECTORY, { fileSystem: disk, ...late });
   before.applyFiles(news, 2);
   await before.filesWritten();
@@ -157,7 +157,7 @@ test('openStorage: a log takes over files that a power cut has torn at any byte,
       torn.put(path, whole.subarray(0, size));
       const storage = await openTest(DIRECTORY, { fileSystem: torn, ...late });
       storage.applyFiles(news, 2);
-      await save(storage, book, 2);
+      await save(storage, model, 2);
       await storage.close();
       const again = await open(torn.reboot());
       const records = await again.readRecords(2, { from: 0, to: 9, bytesMax: 99 });
@@ -168,15 +168,15 @@ test('openStorage: a log takes over files that a power cut has torn at any byte,
 });
 
 test('openStorage: after a failed sync a start writes the records again, though the files seem to hold them', async (t) => {
-  const { disk, book } = await makeLog(['alpha']);
+  const { disk, model } = await makeLog(['alpha']);
   const late = { logsCheckedMax: 0, clock: abandonedClock };
   const storage = await openTest(DIRECTORY, { fileSystem: disk, ...late });
-  const news = [book.append(1, 'beta')];
+  const news = [model.append(1, 'beta')];
   storage.applyFiles(news, 2);
   disk.intercept = ({ operation, path }) => {
     if (operation === 'sync' && path.endsWith('/1-1.data')) throw fileError('EIO', 'sync', path);
   };
-  await t.throwsAsync(save(storage, book, 2), { message: /EIO|failed|no snapshot/ });
+  await t.throwsAsync(save(storage, model, 2), { message: /EIO|failed|no snapshot/ });
   await storage.close();
   const after = disk.reboot();
   const written: string[] = [];

@@ -21,16 +21,16 @@ import { assertRecords, DIRECTORY, makeLog, open, openAt, save, TINY } from './r
 test('readRecords: reads any range of 10,000 small records', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const book = new LogBook();
+  const model = new LogBook();
   const texts = Array.from({ length: 10_000 }, (_, at) => `record ${at}\n`);
-  storage.applyFiles([book.create(1, 'many'), ...texts.map((text) => book.append(1, text))]);
+  storage.applyFiles([model.create(1, 'many'), ...texts.map((text) => model.append(1, text))]);
   const read = async (from: number, to: number, bytesMax = 1_000_000) =>
     (await storage.readRecords(1, { from, to, bytesMax })).map(utf8Text);
   // This read happens while the records are still being written to the file.
   // Compared as one string each, since comparing long lists takes ava seconds.
   const whole = texts.join('|');
   t.true((await read(0, 10_000)).join('|') === whole);
-  await save(storage, book, 1);
+  await save(storage, model, 1);
   t.true((await read(0, 10_000)).join('|') === whole);
   t.deepEqual(await read(4_095, 4_098), texts.slice(4_095, 4_098), 'across two parts of the index');
   t.deepEqual(await read(9_999, 20_000), texts.slice(9_999), 'the last one');
@@ -46,11 +46,11 @@ test('readRecords: reads any range of 10,000 small records', async (t) => {
 test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const book = new LogBook();
+  const model = new LogBook();
   const random = new Prng(3);
   const large = random.bytes(1_048_576);
   const records = [large, random.bytes(1), random.bytes(1_048_575), large, random.bytes(7)];
-  storage.applyFiles([book.create(1, 'large'), ...records.map((record) => book.append(1, record))]);
+  storage.applyFiles([model.create(1, 'large'), ...records.map((record) => model.append(1, record))]);
   for (const round of ['from memory', 'from the disk']) {
     const read = async (from: number, bytesMax: number) =>
       (await storage.readRecords(1, { from, to: 5, bytesMax })).length;
@@ -62,7 +62,7 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
     t.is(await read(1, 10_000_000), 4, round);
     const all = await storage.readRecords(1, { from: 0, to: 5, bytesMax: 10_000_000 });
     t.true(Buffer.concat(all).equals(Buffer.concat(records)), round);
-    if (round === 'from memory') await save(storage, book, 1);
+    if (round === 'from memory') await save(storage, model, 1);
   }
   await storage.close();
   t.true((await readFile(`${directory}/files/large`)).equals(concatBytes(records)));
@@ -71,26 +71,26 @@ test('readRecords: records of 1 MiB, one byte, and both mixed', async (t) => {
 test('readRecords: a trimmed log keeps its record numbers, and below cluster version 5 its file', async (t) => {
   const directory = await temporaryDirectory(t);
   const storage = await openTest(directory);
-  const book = new LogBook();
+  const model = new LogBook();
   const texts = Array.from({ length: 100 }, (_, at) => `<${at}>`);
-  storage.applyFiles([book.create(1, 'a'), ...texts.map((text) => book.append(1, text))]);
-  storage.applyFiles([book.trim(1, 40), book.append(1, '<100>'), book.trim(1, 60)]);
+  storage.applyFiles([model.create(1, 'a'), ...texts.map((text) => model.append(1, text))]);
+  storage.applyFiles([model.trim(1, 40), model.append(1, '<100>'), model.trim(1, 60)]);
   const read = async (from: number) =>
     (await storage.readRecords(1, { from, to: 200, bytesMax: 10_000 })).map(utf8Text);
   t.deepEqual(await read(60), [...texts.slice(60), '<100>'], 'at the start');
   await t.throwsAsync(read(59), { instanceOf: RangeError }, 'below the start');
-  await save(storage, book, 1);
+  await save(storage, model, 1);
   t.deepEqual(await read(60), [...texts.slice(60), '<100>']);
   t.deepEqual(await read(61), [...texts.slice(61), '<100>']);
   // Trims the log until it is empty, then appends again.
-  storage.applyFiles([book.trim(1, 101), book.append(1, 'next')]);
+  storage.applyFiles([model.trim(1, 101), model.append(1, 'next')]);
   t.deepEqual(await read(101), ['next']);
-  await save(storage, book, 2);
+  await save(storage, model, 2);
   t.deepEqual(await read(101), ['next']);
   await storage.close();
   const again = await openTest(directory);
   t.deepEqual((await again.readRecords(1, { from: 101, to: 200, bytesMax: 10 })).map(utf8Text), ['next']);
-  again.applyFiles([book.append(1, 'last')]);
+  again.applyFiles([model.append(1, 'last')]);
   await again.close();
   const before = `${texts.join('')}<100>`;
   t.is(await readFile(`${directory}/files/a`, 'utf8'), `${before}nextlast`);
@@ -103,17 +103,17 @@ test('readRecords: a trimmed log keeps its record numbers, and below cluster ver
 });
 
 test('readRecords: an in-flight read survives the trim, the deletion and the snapshot that follow', async (t) => {
-  const { disk, book } = await makeLog(['one', 'two', 'three']);
+  const { disk, model } = await makeLog(['one', 'two', 'three']);
   const storage = await open(disk);
   const range = { from: 0, to: 3, bytesMax: 100 };
   const first = storage.readRecords(1, range);
-  storage.applyFiles([book.trim(1, 2)]);
+  storage.applyFiles([model.trim(1, 2)]);
   const second = storage.readRecords(1, { ...range, from: 2 });
-  storage.applyFiles([book.delete(1)]);
-  await save(storage, book, 2);
+  storage.applyFiles([model.delete(1)]);
+  await save(storage, model, 2);
   t.deepEqual((await first).map(utf8Text), ['one', 'two', 'three']);
   t.deepEqual((await second).map(utf8Text), ['three']);
-  await save(storage, book, 3);
+  await save(storage, model, 3);
   t.false(
     [...disk.contents().keys()].some((path) => path.includes('/store/')),
     'and then the files are gone',
@@ -125,9 +125,10 @@ test('close: a snapshot that is still syncing the files of many logs is aborted,
   const storage = await openTest(DIRECTORY, { fileSystem });
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const book = new LogBook();
+  const model = new LogBook();
   const logs = 50;
-  for (let id = 1; id <= logs; id++) storage.applyFiles([book.create(id, `log-${id}`), book.append(id, 'x')]);
+  for (let id = 1; id <= logs; id++)
+    storage.applyFiles([model.create(id, `log-${id}`), model.append(id, 'x')]);
   let synced = 0;
   let closed: Promise<void> | null = null;
   fileSystem.intercept = ({ operation, path }) => {
@@ -135,7 +136,7 @@ test('close: a snapshot that is still syncing the files of many logs is aborted,
     synced += 1;
     closed ??= storage.close();
   };
-  t.false(await storage.saveSnapshot(book.snapshot(1)));
+  t.false(await storage.saveSnapshot(model.snapshot(1)));
   await closed;
   t.true(synced < logs, `${synced} of ${2 * logs} files synced`);
   const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot() });
@@ -154,13 +155,13 @@ for (const [what, at] of [
     storage.onFatal((error) => t.fail(error.message));
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
-    const book = new LogBook();
-    storage.applyFiles([book.create(1, 'a'), book.append(1, 'x')]);
+    const model = new LogBook();
+    storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
     let closed: Promise<void> | null = null;
     fileSystem.intercept = ({ operation, path }) => {
       if (operation !== 'open' && path.includes(at.folder)) closed ??= storage.close();
     };
-    const snapshot = { ...book.snapshot(at.index), machine: new Uint8Array(3 * FILE_CHUNK_BYTES) };
+    const snapshot = { ...model.snapshot(at.index), machine: new Uint8Array(3 * FILE_CHUNK_BYTES) };
     t.false(await storage.saveSnapshot(snapshot));
     await closed;
     const again = await openTest(DIRECTORY, { fileSystem: fileSystem.reboot() });
@@ -175,8 +176,8 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
   const clock = new ManualClock();
   const logger = new TestLogger();
   const storage = await openTest(DIRECTORY, { fileSystem, clock, logger });
-  const book = new LogBook();
-  const effects = Array.from({ length: 20 }, (_, id) => book.create(id + 1, `log-${id}`));
+  const model = new LogBook();
+  const effects = Array.from({ length: 20 }, (_, id) => model.create(id + 1, `log-${id}`));
   fileSystem.intercept = ({ path }) => {
     // Creating one log uses up all the time that a stop allows.
     if (path.endsWith('.data')) clock.advance(CLOSE_FILES_MS);
@@ -193,7 +194,7 @@ test('close: a stop on a slow disk leaves the record files unfinished, and the n
 test('applyFiles: records do not pile up for the snapshot to sync at once', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { fileSystem });
-  const book = new LogBook();
+  const model = new LogBook();
   let waiting = 0;
   let most = 0;
   fileSystem.intercept = ({ operation, path, bytes }) => {
@@ -201,9 +202,9 @@ test('applyFiles: records do not pile up for the snapshot to sync at once', asyn
     waiting = operation === 'sync' ? 0 : waiting + bytes;
     most = Math.max(most, waiting);
   };
-  storage.applyFiles([book.create(1, 'large')]);
-  for (let turn = 0; turn < 12; turn++) storage.applyFiles([book.append(1, 'x'.repeat(RECORD_BYTES_MAX))]);
-  await save(storage, book, 1);
+  storage.applyFiles([model.create(1, 'large')]);
+  for (let turn = 0; turn < 12; turn++) storage.applyFiles([model.append(1, 'x'.repeat(RECORD_BYTES_MAX))]);
+  await save(storage, model, 1);
   // The batch that goes over the limit may be as large as the limit.
   t.true(most > 0 && most <= 2 * RECORDS_SYNC_BYTES, `${most} bytes`);
   await storage.close();
@@ -215,17 +216,17 @@ test('applyFiles: keeps the records of logs that are created and written during 
   storage.onFatal((error) => t.fail(error.message));
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a')]);
-  for (let count = 0; count < 8; count++) storage.applyFiles([book.append(1, `${count}`.repeat(600_000))]);
-  const saved = storage.saveSnapshot(book.snapshot(1));
-  storage.applyFiles([book.create(2, 'b'), book.append(2, 'during the snapshot')]);
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a')]);
+  for (let count = 0; count < 8; count++) storage.applyFiles([model.append(1, `${count}`.repeat(600_000))]);
+  const saved = storage.saveSnapshot(model.snapshot(1));
+  storage.applyFiles([model.create(2, 'b'), model.append(2, 'during the snapshot')]);
   t.true(await saved);
-  storage.applyFiles([book.trim(1, 5)]);
-  storage.applyFiles([book.create(3, 'c'), book.append(3, 'during the trim'), book.append(1, 'too')]);
-  storage.applyFiles([book.delete(2), book.create(4, 'b'), book.append(4, 'again')]);
+  storage.applyFiles([model.trim(1, 5)]);
+  storage.applyFiles([model.create(3, 'c'), model.append(3, 'during the trim'), model.append(1, 'too')]);
+  storage.applyFiles([model.delete(2), model.create(4, 'b'), model.append(4, 'again')]);
   await storage.filesWritten();
-  await assertRecords(storage, book);
+  await assertRecords(storage, model);
   await storage.close();
   t.is(fileSystem.get(`${DIRECTORY}/files/b`).toString(), 'again');
   t.is(fileSystem.get(`${DIRECTORY}/files/c`).toString(), 'during the trim');
@@ -233,20 +234,20 @@ test('applyFiles: keeps the records of logs that are created and written during 
 
 test('Storage.stage: a log that is staged, deleted and created again keeps its new files when the old ones are removed', async (t) => {
   const storage = await openTest(DIRECTORY, { fileSystem: new FaultyFileSystem() });
-  const book = new LogBook();
+  const model = new LogBook();
   const release = storage.holdRecords();
   storage.stage([
     { type: 'begin', id: 1, name: 'a', start: 0, bytes: 0, chain: 0 },
     { type: 'record', id: 1, data: utf8('x') },
   ]);
-  storage.applyFiles([{ type: 'delete', id: 1, name: 'a' }, book.create(1, 'a'), book.append(1, 'x')]);
+  storage.applyFiles([{ type: 'delete', id: 1, name: 'a' }, model.create(1, 'a'), model.append(1, 'x')]);
   await storage.filesWritten();
   release();
-  storage.applyFiles([book.create(2, 'b'), book.delete(2)]);
+  storage.applyFiles([model.create(2, 'b'), model.delete(2)]);
   await storage.filesWritten();
   const records = await storage.readRecords(1, { from: 0, to: 1, bytesMax: 10 });
   t.deepEqual(records.map(utf8Text), ['x']);
-  await save(storage, book, 1);
+  await save(storage, model, 1);
   await storage.close();
 });
 
@@ -263,37 +264,37 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
   let disk = new FaultyFileSystem();
   const cluster = { version: 4, keep: random.pick([{}, { bytes: 2_000 }]) };
   let storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
-  let book = new LogBook();
+  let model = new LogBook();
   let nextId = 1;
   let index = 0;
   for (let round = 0; round < 12; round++) {
     if (random.chance(0.3)) cluster.version = 5;
     if (random.chance(0.3)) await storage.filesWritten();
     for (let count = random.between(0, 12); count > 0; count--) {
-      const ids = [...book.logs.keys()];
+      const ids = [...model.logs.keys()];
       const kind = random.between(0, 10);
       if (ids.length === 0 || kind === 0) {
-        storage.applyFiles([book.create(nextId, `log-${nextId % 3}-${nextId}`)]);
+        storage.applyFiles([model.create(nextId, `log-${nextId % 3}-${nextId}`)]);
         nextId += 1;
         continue;
       }
       const id = random.pick(ids);
-      const info = book.logs.get(id)?.info ?? { start: 0, count: 0 };
-      if (kind === 1) storage.applyFiles([book.delete(id)]);
-      else if (kind === 2) storage.applyFiles([book.trim(id, random.between(info.start, info.count + 1))]);
-      else storage.applyFiles([book.append(id, random.bytes(random.between(1, 200)))]);
+      const info = model.logs.get(id)?.info ?? { start: 0, count: 0 };
+      if (kind === 1) storage.applyFiles([model.delete(id)]);
+      else if (kind === 2) storage.applyFiles([model.trim(id, random.between(info.start, info.count + 1))]);
+      else storage.applyFiles([model.append(id, random.bytes(random.between(1, 200)))]);
     }
-    for (const [id, { info, records }] of book.logs) {
+    for (const [id, { info, records }] of model.logs) {
       const from = random.between(info.start, info.count + 1);
       const found = await storage.readRecords(id, { from, to: info.count, bytesMax: 1_000_000 });
       t.deepEqual(found.map(Buffer.from), records.slice(from).map(Buffer.from), `seed ${seed}, log ${id}`);
     }
     if (!random.chance(0.4)) continue;
     index += 1;
-    await save(storage, book, index);
+    await save(storage, model, index);
     const copy = new LogBook();
-    for (const [id, log] of book.logs) copy.logs.set(id, { info: log.info, records: [...log.records] });
-    book = copy;
+    for (const [id, log] of model.logs) copy.logs.set(id, { info: log.info, records: [...log.records] });
+    model = copy;
     if (random.chance(0.3)) await storage.close();
     disk = disk.powerCut({ names: 'synced', data: 'synced' });
     storage = await openAt(disk, cluster, { ...TINY, logsCheckedMax });
@@ -302,7 +303,7 @@ async function anySequence(t: ExecutionContext, seed: number, logsCheckedMax = 1
 }
 
 test('onFatal: is called even if the disk hangs after its first error', async (t) => {
-  const { disk, book } = await makeLog(['alpha']);
+  const { disk, model } = await makeLog(['alpha']);
   const storage = await openTest(DIRECTORY, { fileSystem: disk });
   const fatal = new Promise<Error>((resolve) => storage.onFatal(resolve));
   let hasFailed = false;
@@ -312,6 +313,6 @@ test('onFatal: is called even if the disk hangs after its first error', async (t
     hasFailed = true;
     throw fileError('EIO', 'write', path);
   };
-  storage.applyFiles([book.append(1, 'beta')]);
+  storage.applyFiles([model.append(1, 'beta')]);
   t.regex((await fatal).message, /EIO/);
 });

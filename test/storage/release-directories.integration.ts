@@ -7,7 +7,7 @@ import { Prng } from '#core/base/prng.ts';
 import type { StorageOptions } from '#core/storage/disk-storage.ts';
 import { realFileSystem } from '#core/storage/fs/real-file-system.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { EVERY_REMAINS, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { release } from '../support/releases.ts';
 import { scale } from '../support/scale.ts';
 import {
@@ -18,7 +18,7 @@ import {
   temporaryDirectory,
 } from '../support/storage-kit.ts';
 import { assertRecords, DIRECTORY, openAt, TINY } from './record-kit.ts';
-import { bookAfter, recover, run, TRIMS } from './steps.ts';
+import { modelAfter, recover, run, TRIMS } from './steps.ts';
 
 const source = new URL('../core/storage/disk-storage.ts', pathToFileURL((await release('f2b6ee89')).entry));
 const old = (await import(source.href)) as { openStorage(options: StorageOptions): Promise<Storage> };
@@ -37,30 +37,30 @@ function openOld(options: Partial<StorageOptions>): Promise<Storage> {
 }
 
 const released: Open = (fileSystem, logsCheckedMax) => openOld({ fileSystem, logsCheckedMax });
-const unraised: Open = (disk, logsCheckedMax) =>
+const atVersion4: Open = (disk, logsCheckedMax) =>
   openAt(disk, { version: 4, keep: { bytes: 100 } }, { ...TINY, logsCheckedMax });
-const raised: Open = (disk, logsCheckedMax) => openAt(disk, {}, { ...TINY, logsCheckedMax });
-const unraisedAndShort: Open = (disk, logsCheckedMax) => {
+const atVersion5: Open = (disk, logsCheckedMax) => openAt(disk, {}, { ...TINY, logsCheckedMax });
+const atVersion4LowSpace: Open = (disk, logsCheckedMax) => {
   disk.space = async () => ({ freeBytes: 100, totalBytes: 1_000_000 });
-  return unraised(disk, logsCheckedMax);
+  return atVersion4(disk, logsCheckedMax);
 };
 
 /** Replays the write-ahead log, checks the records, and takes a snapshot so that the next start needs the files. */
 async function resume(storage: Storage, durable: number): Promise<void> {
   const { count } = recover(storage);
   if (count < durable) throw new Error(`${durable} steps were durable, ${count} are there`);
-  const book = bookAfter(TRIMS, count);
+  const model = modelAfter(TRIMS, count);
   await storage.filesWritten();
-  await assertRecords(storage, book);
-  if (count > 0 && !(await storage.saveSnapshot(book.snapshot(count)))) throw new Error('no snapshot');
+  await assertRecords(storage, model);
+  if (count > 0 && !(await storage.saveSnapshot(model.snapshot(count)))) throw new Error('no snapshot');
   await storage.close();
 }
 
 for (const [title, first, second, third] of [
-  ['f2b6ee89, then the current storage, then f2b6ee89', released, unraised, released],
-  ['f2b6ee89, then the current storage at cluster version 5', released, raised, raised],
-  ['the current storage, then f2b6ee89', unraised, released, unraised],
-  ['the current storage on a full disk, then f2b6ee89', unraisedAndShort, released, unraised],
+  ['f2b6ee89, then the current storage, then f2b6ee89', released, atVersion4, released],
+  ['f2b6ee89, then the current storage at cluster version 5', released, atVersion5, atVersion5],
+  ['the current storage, then f2b6ee89', atVersion4, released, atVersion4],
+  ['the current storage on a full disk, then f2b6ee89', atVersion4LowSpace, released, atVersion4],
 ] as const) {
   test(`a directory survives a power cut at every call of its trims: ${title}`, async (t) => {
     const whole = new FaultyFileSystem();
@@ -71,7 +71,7 @@ for (const [title, first, second, third] of [
       disk.crashAt = crashAt;
       const progress = { durable: 0 };
       await Promise.race([disk.crashed, first(disk, 100).then((storage) => run(storage, PLAN, progress))]);
-      for (const [at, left] of EVERY_REMAINS.entries()) {
+      for (const [at, left] of CRASH_STATES.entries()) {
         const after = disk.powerCut(left);
         const logsCheckedMax = (crashAt + at) % 2 === 0 ? 100 : 0;
         const both = async (): Promise<void> => {

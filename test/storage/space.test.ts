@@ -145,11 +145,11 @@ test('saveSnapshot: gives up when the disk has no room, and loses nothing', asyn
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1), entry(2)] }));
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a'), book.append(1, 'x')]);
-  t.true(await storage.saveSnapshot(book.snapshot(1)));
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a'), model.append(1, 'x')]);
+  t.true(await storage.saveSnapshot(model.snapshot(1)));
   await leaveFree(fileSystem, 0);
-  const large = { ...book.snapshot(2), machine: new Uint8Array(2 * RESERVE) };
+  const large = { ...model.snapshot(2), machine: new Uint8Array(2 * RESERVE) };
   t.false(await storage.saveSnapshot(large));
   t.is(storage.counters.snapshots, 1);
   t.is(fileSystem.get(`${DIRECTORY}/reserve`).length, RESERVE, 'the reserve is kept for essential writes');
@@ -170,13 +170,13 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  const book = new LogBook();
-  storage.applyFiles([book.create(1, 'a')]);
+  const model = new LogBook();
+  storage.applyFiles([model.create(1, 'a')]);
   await leaveFree(fileSystem, 0);
   const records = Array.from({ length: 6 }, (_, at) => `${at}`.repeat(100_000));
-  storage.applyFiles(records.map((record) => book.append(1, record)));
+  storage.applyFiles(records.map((record) => model.append(1, record)));
   await until('the files wait for room', () => storage.space === 'full');
-  t.false(await storage.saveSnapshot(book.snapshot(1)), 'a snapshot is refused instead of waiting');
+  t.false(await storage.saveSnapshot(model.snapshot(1)), 'a snapshot is refused instead of waiting');
   const found = await storage.readRecords(1, { from: 0, to: 6, bytesMax: 1_000_000 });
   t.deepEqual(
     found.map((bytes) => Buffer.from(bytes).toString()),
@@ -185,25 +185,25 @@ test('applyFiles: records wait in memory while the disk is full, are readable, a
   await leaveFree(fileSystem, 20 * RESERVE);
   await until('there is room', () => storage.space === 'ok');
   await storage.close();
-  t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), book.plain(1));
+  t.deepEqual(fileSystem.get(`${DIRECTORY}/files/a`), model.plain(1));
 });
 
 test('saveSnapshot: a snapshot that is refused because its records wait for room does not delay later work', async (t) => {
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const book = new LogBook();
+  const model = new LogBook();
   await watch.reach(storage.write({ entries: [entry(1)] }));
   await leaveFree(fileSystem, 0);
-  storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'.repeat(2 * RESERVE))]);
-  const saved = storage.saveSnapshot(book.snapshot(1));
-  storage.applyFiles([book.create(2, 'b'), book.append(2, 'y')]);
+  storage.applyFiles([model.create(1, 'a'), model.append(1, 'x'.repeat(2 * RESERVE))]);
+  const saved = storage.saveSnapshot(model.snapshot(1));
+  storage.applyFiles([model.create(2, 'b'), model.append(2, 'y')]);
   t.false(await saved);
   await leaveFree(fileSystem, 10 * RESERVE);
   await storage.filesWritten();
   for (const id of [1, 2]) {
-    const name = book.logs.get(id)?.info.name;
-    t.true(book.plain(id).equals(fileSystem.get(`${DIRECTORY}/files/${name}`)), name);
+    const name = model.logs.get(id)?.info.name;
+    t.true(model.plain(id).equals(fileSystem.get(`${DIRECTORY}/files/${name}`)), name);
   }
   await storage.close();
 });
@@ -233,18 +233,18 @@ for (const what of ['state', 'records']) {
     storage.onFatal((error) => failures.push(error));
     const watch = new DurableWatch(storage);
     await watch.reach(storage.write({ entries: [entry(1)] }));
-    const book = new LogBook();
+    const model = new LogBook();
     const large = 'x'.repeat(2 * RESERVE);
-    book.create(1, 'a');
+    model.create(1, 'a');
     storage.stage([{ type: 'begin', id: 1, name: 'a', start: 0, bytes: 0, chain: 0 }]);
     await storage.filesWritten();
     await leaveFree(fileSystem, 0);
     if (what === 'records') {
-      book.append(1, large);
+      model.append(1, large);
       storage.stage([{ type: 'record', id: 1, data: utf8(large) }]);
     }
     const machine = utf8(what === 'state' ? large : 'small');
-    const saved = storage.saveSnapshot({ ...book.snapshot(50, 9), machine });
+    const saved = storage.saveSnapshot({ ...model.snapshot(50, 9), machine });
     storage.write({ entries: [entry(51, 'behind', 9)] });
     await until('it waits', () => storage.space === 'full');
     await storage.close();
@@ -263,12 +263,12 @@ test('saveSnapshot: a directory that cannot be synced for lack of space is fatal
     const fileSystem = new FaultyFileSystem();
     const storage = await openTest(DIRECTORY, { fileSystem, reserveBytes: 0 });
     const watch = new DurableWatch(storage);
-    const book = new LogBook();
+    const model = new LogBook();
     await watch.reach(storage.write({ entries: [entry(1)] }));
     fileSystem.intercept = ({ operation, path }) => {
       if (operation === 'syncDirectory' && path.endsWith(folder)) throw fileError('ENOSPC', operation, path);
     };
-    await t.throwsAsync(storage.saveSnapshot(book.snapshot(1)), { message: /Cannot make the name/ }, folder);
+    await t.throwsAsync(storage.saveSnapshot(model.snapshot(1)), { message: /Cannot make the name/ }, folder);
     fileSystem.intercept = () => {};
     storage.write({ entries: [entry(2)] });
     await storage.close();
@@ -314,11 +314,16 @@ test('applyFiles: a failing write into a record file is fatal once', async (t) =
   const storage = await open(fileSystem);
   const errors: Error[] = [];
   storage.onFatal((error) => errors.push(error));
-  const book = new LogBook();
+  const model = new LogBook();
   fileSystem.intercept = (call) => {
     if (call.path.endsWith('.data') && call.operation === 'write') throw fileError('EIO', 'write', call.path);
   };
-  storage.applyFiles([book.create(1, 'a'), book.append(1, 'x'), book.create(2, 'b'), book.append(2, 'x')]);
+  storage.applyFiles([
+    model.create(1, 'a'),
+    model.append(1, 'x'),
+    model.create(2, 'b'),
+    model.append(2, 'x'),
+  ]);
   await until('the failure is reported', () => errors.length > 0);
   await storage.close();
   t.is(errors.length, 1);

@@ -7,45 +7,49 @@ import { crc32c } from '#core/base/crc32c.ts';
 import { SCRUB_PAUSE_MS } from '#core/base/limits.ts';
 import type { Clock } from '#core/base/ports.ts';
 import type { Storage } from '#core/storage/interface.ts';
-import { EVERY_REMAINS, FaultyFileSystem } from '../support/faulty-file-system.ts';
+import { CRASH_STATES, FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, DurableWatch, entry, LogBook, openTest } from '../support/storage-kit.ts';
 
 const DIRECTORY = '/data';
 const clock = abandonedClock;
 
-function appendAll(book: LogBook, id: number, texts: readonly string[]) {
-  return texts.map((text) => book.append(id, text));
+function appendAll(model: LogBook, id: number, texts: readonly string[]) {
+  return texts.map((text) => model.append(id, text));
 }
 
-function begin(book: LogBook) {
+function begin(model: LogBook) {
   return [
-    ...[book.create(1, 'a'), book.create(2, 'b'), book.create(3, 'c')],
-    ...[...appendAll(book, 1, ['a0', 'a1', 'a2']), ...appendAll(book, 2, ['b0', 'b1']), book.append(3, 'c0')],
+    ...[model.create(1, 'a'), model.create(2, 'b'), model.create(3, 'c')],
+    ...[
+      ...appendAll(model, 1, ['a0', 'a1', 'a2']),
+      ...appendAll(model, 2, ['b0', 'b1']),
+      model.append(3, 'c0'),
+    ],
   ];
 }
 
 /** The leader's logs: a has grown, b is a new log of that name, c is trimmed past our end, d is new, e is empty. */
-function leaders(): LogBook {
-  const book = new LogBook();
-  begin(book);
-  appendAll(book, 1, ['a3', 'a4']);
-  book.trim(1, 1);
-  book.delete(2);
-  book.create(4, 'b');
-  book.append(4, 'another');
-  appendAll(book, 3, ['c1', 'c2', 'c3', 'c4']);
-  book.trim(3, 3);
-  book.create(5, 'd');
-  book.append(5, 'd0');
-  book.create(6, 'e');
-  return book;
+function leaderLogs(): LogBook {
+  const model = new LogBook();
+  begin(model);
+  appendAll(model, 1, ['a3', 'a4']);
+  model.trim(1, 1);
+  model.delete(2);
+  model.create(4, 'b');
+  model.append(4, 'another');
+  appendAll(model, 3, ['c1', 'c2', 'c3', 'c4']);
+  model.trim(3, 3);
+  model.create(5, 'd');
+  model.append(5, 'd0');
+  model.create(6, 'e');
+  return model;
 }
 
 /** Works like a follower: stores the records, deletes the logs that the manifest lacks, then saves the snapshot. */
 async function receive(storage: Storage): Promise<void> {
-  const book = leaders();
-  for (const { info, records } of book.logs.values()) {
+  const model = leaderLogs();
+  for (const { info, records } of model.logs.values()) {
     const { id, name, start } = info;
     let from = storage.fileState(id)?.count ?? 0;
     if (from < start || storage.fileState(id) === null) {
@@ -56,20 +60,20 @@ async function receive(storage: Storage): Promise<void> {
     storage.stage(records.slice(from).map((data) => ({ type: 'record', id, data }) as const));
   }
   for (const { id, name, start } of storage.fileStates()) {
-    const log = book.logs.get(id)?.info;
+    const log = model.logs.get(id)?.info;
     if (log === undefined) storage.applyFiles([{ type: 'delete', id, name }]);
     else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);
   }
-  await storage.saveSnapshot(book.snapshot(50, 9));
+  await storage.saveSnapshot(model.snapshot(50, 9));
 }
 
 async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Promise<void> {
   const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
   const watch = new DurableWatch(storage);
-  const book = new LogBook();
-  storage.applyFiles(begin(book));
+  const model = new LogBook();
+  storage.applyFiles(begin(model));
   await watch.reach(storage.write({ entries: [entry(1)] }));
-  await storage.saveSnapshot(book.snapshot(1));
+  await storage.saveSnapshot(model.snapshot(1));
   progress.snapshot = 1;
   await receive(storage);
   progress.snapshot = 50;
@@ -77,14 +81,14 @@ async function live(disk: FaultyFileSystem, progress: { snapshot: number }): Pro
 }
 
 interface Expected {
-  readonly book: LogBook;
+  readonly model: LogBook;
   readonly about: string;
   /** With many logs, a start keeps the leftovers of a crash until the next snapshot. */
   readonly mayHaveMore?: boolean;
 }
 
 /** Scrubs without pauses. */
-const hasty: Clock = {
+const fastScrubClock: Clock = {
   ...clock,
   after(delayMs, callback) {
     if (delayMs !== SCRUB_PAUSE_MS) return clock.after(delayMs, callback);
@@ -96,36 +100,36 @@ const hasty: Clock = {
 async function compare(
   t: ExecutionContext,
   found: { readonly storage: Storage; readonly disk: FaultyFileSystem },
-  { book, about, mayHaveMore = false }: Expected,
+  { model, about, mayHaveMore = false }: Expected,
 ): Promise<void> {
   const { storage, disk } = found;
   await storage.filesWritten();
   // Log 1 is trimmed here, which leaves its file as it is.
   const fileOf = (id: number) =>
-    id === 1 ? Buffer.concat(book.logs.get(id)?.records ?? []) : book.plain(id);
+    id === 1 ? Buffer.concat(model.logs.get(id)?.records ?? []) : model.plain(id);
   const isRight = () =>
-    [...book.logs].every(([id, { info }]) => {
+    [...model.logs].every(([id, { info }]) => {
       const plain = disk.contents().get(`${DIRECTORY}/files/${info.name}`);
       return plain?.equals(fileOf(id)) === true;
     });
   for (let turn = 0; turn < 1_000 && !isRight(); turn++) await new Promise((done) => setImmediate(done));
-  for (const [id, { info, records }] of book.logs) {
+  for (const [id, { info, records }] of model.logs) {
     const range = { from: info.start, to: info.count, bytesMax: 10_000 };
     const texts = (await storage.readRecords(id, range)).map(utf8Text);
     t.deepEqual(texts, records.slice(info.start).map(utf8Text), `${about}: log ${id}`);
     t.deepEqual(disk.get(`${DIRECTORY}/files/${info.name}`), fileOf(id), `${about}: ${info.name}`);
   }
   const names = [...disk.contents().keys()].filter((path) => path.includes('/files/')).sort();
-  const wanted = [...book.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
+  const wanted = [...model.logs.values()].map(({ info }) => `${DIRECTORY}/files/${info.name}`).sort();
   if (!mayHaveMore) t.deepEqual(names, wanted, `${about}: names`);
 }
 
 for (const logsCheckedMax of [100, 0]) {
   test(`stage: a power cut at every call leaves the old state or the new one; a start checks ${logsCheckedMax} logs`, (t) =>
-    everyCut(t, logsCheckedMax));
+    checkEveryCrash(t, logsCheckedMax));
 }
 
-async function everyCut(t: ExecutionContext, logsCheckedMax: number): Promise<void> {
+async function checkEveryCrash(t: ExecutionContext, logsCheckedMax: number): Promise<void> {
   const whole = new FaultyFileSystem();
   await live(whole, { snapshot: 0 });
   const stride = scale(10) < 10 ? 3 : 1;
@@ -134,21 +138,21 @@ async function everyCut(t: ExecutionContext, logsCheckedMax: number): Promise<vo
     disk.crashAt = crashAt;
     const progress = { snapshot: 0 };
     await Promise.race([disk.crashed, live(disk, progress)]);
-    for (const left of EVERY_REMAINS) {
+    for (const left of CRASH_STATES) {
       const about = `crash at call ${crashAt}, names ${left.names}, data ${left.data}`;
       const after = disk.powerCut(left);
-      const storage = await openTest(DIRECTORY, { clock: hasty, fileSystem: after, logsCheckedMax });
+      const storage = await openTest(DIRECTORY, { clock: fastScrubClock, fileSystem: after, logsCheckedMax });
       const index = storage.recovered.snapshot?.index ?? 0;
       t.true(index >= progress.snapshot, about);
       const found = { storage, disk: after };
       if (index === 1) {
-        const book = new LogBook();
-        begin(book);
-        await compare(t, found, { book, about, mayHaveMore: logsCheckedMax === 0 });
+        const model = new LogBook();
+        begin(model);
+        await compare(t, found, { model, about, mayHaveMore: logsCheckedMax === 0 });
         await receive(storage);
       }
       const mayHaveMore = logsCheckedMax === 0 && index > 1;
-      if (index > 0) await compare(t, found, { book: leaders(), about, mayHaveMore });
+      if (index > 0) await compare(t, found, { model: leaderLogs(), about, mayHaveMore });
       await storage.close();
     }
   }
@@ -167,7 +171,7 @@ test('stage: a new log takes over the name of an older log, and files/ keeps no 
 test('stage: a link points to the newest log that has it, whichever of them is created, trimmed or deleted', async (t) => {
   const disk = new FaultyFileSystem();
   const storage = await openTest(DIRECTORY, { clock, fileSystem: disk });
-  const book = new LogBook();
+  const model = new LogBook();
   const leadsTo = async (records: string) => {
     await storage.filesWritten();
     t.is(disk.get(`${DIRECTORY}/files/a`).toString(), records);
@@ -177,13 +181,13 @@ test('stage: a link points to the newest log that has it, whichever of them is c
     { type: 'begin', id: 3, name: 'a', start: 0, bytes: 0, chain: 0 },
     { type: 'record', id: 3, data: utf8('3') },
   ]);
-  storage.applyFiles([book.create(1, 'a'), ...appendAll(book, 1, ['1', '1'])]);
+  storage.applyFiles([model.create(1, 'a'), ...appendAll(model, 1, ['1', '1'])]);
   await leadsTo('3');
-  storage.applyFiles([book.trim(1, 1)]);
+  storage.applyFiles([model.trim(1, 1)]);
   await leadsTo('3');
-  storage.applyFiles([book.delete(1)]);
+  storage.applyFiles([model.delete(1)]);
   await leadsTo('3');
-  storage.applyFiles([book.create(2, 'a'), book.append(2, '2'), { type: 'delete', id: 3, name: 'a' }]);
+  storage.applyFiles([model.create(2, 'a'), model.append(2, '2'), { type: 'delete', id: 3, name: 'a' }]);
   await leadsTo('2');
   await storage.close();
 });

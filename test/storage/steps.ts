@@ -17,18 +17,18 @@ export function toEntry(index: number, step: Step): LogEntry {
   return entry(index, JSON.stringify(step));
 }
 
-export function toEffect(book: LogBook, step: Step): FileEffect {
-  if (step.type === 'create') return book.create(step.id, step.name);
-  if (step.type === 'append') return book.append(step.id, step.text);
-  if (step.type === 'trim') return book.trim(step.id, step.before);
-  return book.delete(step.id);
+export function toEffect(model: LogBook, step: Step): FileEffect {
+  if (step.type === 'create') return model.create(step.id, step.name);
+  if (step.type === 'append') return model.append(step.id, step.text);
+  if (step.type === 'trim') return model.trim(step.id, step.before);
+  return model.delete(step.id);
 }
 
 /** The model after the first `count` steps. */
-export function bookAfter(steps: readonly Step[], count: number): LogBook {
-  const book = new LogBook();
-  for (const step of steps.slice(0, count)) toEffect(book, step);
-  return book;
+export function modelAfter(steps: readonly Step[], count: number): LogBook {
+  const model = new LogBook();
+  for (const step of steps.slice(0, count)) toEffect(model, step);
+  return model;
 }
 
 export interface Progress {
@@ -44,21 +44,21 @@ export async function run(
 ): Promise<void> {
   const { steps, snapshotsAfter } = plan;
   const watch = new DurableWatch(storage);
-  const { book, count } = recover(storage);
+  const { model, count } = recover(storage);
   for (let at = count; at < steps.length; at++) {
     const step = steps[at] as Step;
     await watch.reach(storage.write({ entries: [toEntry(at + 1, step)] }));
     progress.durable = at + 1;
-    storage.applyFiles([toEffect(book, step)]);
+    storage.applyFiles([toEffect(model, step)]);
     await storage.filesWritten();
     if (!snapshotsAfter.includes(at + 1)) continue;
-    const saved = storage.saveSnapshot({ ...book.snapshot(at + 1), machine: utf8(String(at + 1)) });
+    const saved = storage.saveSnapshot({ ...model.snapshot(at + 1), machine: utf8(String(at + 1)) });
     // The next steps continue while the snapshot is in flight.
     const next = steps[at + 1];
     if (next !== undefined) {
       await watch.reach(storage.write({ entries: [toEntry(at + 2, next)] }));
       progress.durable = at + 2;
-      storage.applyFiles([toEffect(book, next)]);
+      storage.applyFiles([toEffect(model, next)]);
       at += 1;
     }
     await saved;
@@ -67,14 +67,14 @@ export async function run(
 }
 
 /** Does what a server does at the start: loads the snapshot's logs, then applies every later entry. */
-export function recover(storage: Storage): { book: LogBook; count: number } {
+export function recover(storage: Storage): { model: LogBook; count: number } {
   const { snapshot, entries } = storage.recovered;
-  const book = new LogBook();
+  const model = new LogBook();
   for (const info of snapshot?.logs ?? []) {
-    book.logs.set(info.id, { info, records: [] });
+    model.logs.set(info.id, { info, records: [] });
   }
-  for (const { data } of entries) storage.applyFiles([toEffect(book, JSON.parse(utf8Text(data) ?? ''))]);
-  return { book, count: (snapshot?.index ?? 0) + entries.length };
+  for (const { data } of entries) storage.applyFiles([toEffect(model, JSON.parse(utf8Text(data) ?? ''))]);
+  return { model, count: (snapshot?.index ?? 0) + entries.length };
 }
 
 export const TRIMS: readonly Step[] = [

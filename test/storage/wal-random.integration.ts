@@ -7,7 +7,7 @@ import { FaultyFileSystem } from '../support/faulty-file-system.ts';
 import { scale } from '../support/scale.ts';
 import { abandonedClock, entries, LogBook, openTest } from '../support/storage-kit.ts';
 
-const LIVES = 5;
+const RUNS = 5;
 const STEPS = 40;
 
 test('recoverLog: recovers the entries after the snapshot, whichever entries replaced which', async (t) => {
@@ -16,7 +16,7 @@ test('recoverLog: recovers the entries after the snapshot, whichever entries rep
     let disk = new FaultyFileSystem();
     let log: LogEntry[] = [];
     let [committed, saved] = [0, 0];
-    for (let life = 1; life <= LIVES; life++) {
+    for (let life = 1; life <= RUNS; life++) {
       const segmentBytes = prng.pick([300, 1_000, 10_000]);
       const storage = await openTest('/data', { fileSystem: disk, clock: abandonedClock, segmentBytes });
       const found = storage.recovered.entries.map(({ index, term }) => `${index} of ${term}`);

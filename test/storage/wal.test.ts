@@ -98,7 +98,7 @@ test('recoverLog: a WAL truncated at every byte of its last batch gives exactly 
       t.is(storage.recovered.cutBytes, Math.max(0, tornEnd - durable), `${about} at ${end}`);
       t.false(storage.recovered.sealed);
       t.is(after.get(FIRST).length, durable, 'the tail is gone from the disk too');
-      if (end % 16 === 0) await goesOn(t, after, storage);
+      if (end % 16 === 0) await assertWritable(t, after, storage);
     }
   }
   const storage = await open(withFile(disk, FIRST, whole));
@@ -107,7 +107,7 @@ test('recoverLog: a WAL truncated at every byte of its last batch gives exactly 
 });
 
 /** After a torn tail the log is written and read like any other. */
-async function goesOn(t: ExecutionContext, disk: FaultyFileSystem, storage: Storage): Promise<void> {
+async function assertWritable(t: ExecutionContext, disk: FaultyFileSystem, storage: Storage): Promise<void> {
   const watch = new DurableWatch(storage);
   await watch.reach(storage.write({ entries: [entry(6, 'after', 2)] }));
   const again = await open(disk.reboot());
@@ -275,7 +275,7 @@ test('recoverLog: data that look like a record of the log are not mistaken for o
   const writer = new Writer();
   writeRecord(writer, head.header, {
     type: 'batch',
-    proved,
+    durableUpTo: proved,
     hardState: { term: 99, votedFor: null, commitIndex: 0 },
     entries: [entry(1, 'forged', 99)],
   });
@@ -403,11 +403,11 @@ test('recoverLog: an entry may replace the end of a segment that a snapshot has 
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const book = new LogBook();
+  const model = new LogBook();
   await watch.reach(storage.write({ entries: entries(1, 4) }));
-  t.true(await storage.saveSnapshot(book.snapshot(1)));
+  t.true(await storage.saveSnapshot(model.snapshot(1)));
   await watch.reach(storage.write({ entries: [entry(3, 'of the next leader', 2)] }));
-  t.true(await storage.saveSnapshot(book.snapshot(2)));
+  t.true(await storage.saveSnapshot(model.snapshot(2)));
   t.false([...fileSystem.contents()].some(([path]) => path === FIRST));
   const again = await open(fileSystem.reboot());
   t.deepEqual(again.recovered.entries, [entry(3, 'of the next leader', 2)]);
@@ -417,12 +417,12 @@ test('recoverLog: a later entry may replace even more of a segment that a snapsh
   const fileSystem = new FaultyFileSystem();
   const storage = await open(fileSystem);
   const watch = new DurableWatch(storage);
-  const book = new LogBook();
+  const model = new LogBook();
   await watch.reach(storage.write({ entries: entries(1, 5) }));
-  t.true(await storage.saveSnapshot(book.snapshot(1)));
+  t.true(await storage.saveSnapshot(model.snapshot(1)));
   await watch.reach(storage.write({ entries: [entry(4, 'of the next leader', 2)] }));
   await watch.reach(storage.write({ entries: entries(2, 4, 3) }));
-  t.true(await storage.saveSnapshot(book.snapshot(2, 3)));
+  t.true(await storage.saveSnapshot(model.snapshot(2, 3)));
   t.false([...fileSystem.contents()].some(([path]) => path === FIRST));
   const again = await open(fileSystem.reboot());
   t.deepEqual(again.recovered.entries, entries(3, 4, 3));

@@ -24,12 +24,12 @@ export interface Call {
 /**
  * What a power cut leaves of what was not synced: nothing, or all of it. Real disks do either, and anything between.
  */
-export interface Remains {
+export interface CrashState {
   readonly names: 'synced' | 'all';
   readonly data: 'synced' | 'all' | 'torn';
 }
 
-export const EVERY_REMAINS: readonly Remains[] = [
+export const CRASH_STATES: readonly CrashState[] = [
   { names: 'all', data: 'all' },
   { names: 'all', data: 'synced' },
   { names: 'all', data: 'torn' },
@@ -80,14 +80,14 @@ export class FaultyFileSystem implements FileSystem {
   }
 
   /** The disk as the next boot finds it. */
-  powerCut(remains: Remains): FaultyFileSystem {
+  powerCut(remains: CrashState): FaultyFileSystem {
     const after = new FaultyFileSystem(this.#boot + 1);
     const names = remains.names === 'all' ? this.#names : this.#durableNames;
     const copies = new Map<Node, Node>();
     for (const [path, node] of names) {
       const copy = copies.get(node) ?? {
         ...node,
-        bytes: leave(node, remains.data),
+        bytes: contentsAfterCrash(node, remains.data),
         durable: Buffer.alloc(0),
       };
       copy.durable = copy.bytes;
@@ -325,7 +325,7 @@ export class FaultyFileSystem implements FileSystem {
 }
 
 /** What a power cut leaves of a file. If it is torn, every second unsynced block survives and the others are zero. */
-function leave(node: Node, data: Remains['data']): Buffer {
+function contentsAfterCrash(node: Node, data: CrashState['data']): Buffer {
   if (data === 'all') return Buffer.from(node.bytes);
   if (data === 'synced') return Buffer.from(node.durable);
   const torn = Buffer.from(node.bytes);

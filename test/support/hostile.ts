@@ -21,7 +21,7 @@ import { encodeAckFrame, encodeFragmentFrame, encodeMessageFrame } from './frame
 import { eventually, type TestServer } from './processes.ts';
 
 /** A sender's state after the handshake, if it has the key or the server needs none. */
-interface Knowledge {
+interface HandshakeState {
   readonly keyClass: KeyClass;
   readonly classKey: Uint8Array | null;
   readonly helloAead: Aead | null;
@@ -62,7 +62,7 @@ class Tap implements DatagramSocket {
 
 export interface Captured {
   readonly datagrams: readonly Uint8Array[];
-  readonly knowledge: Knowledge;
+  readonly knowledge: HandshakeState;
 }
 
 /** Makes a few requests as a client does, and records every datagram. */
@@ -105,12 +105,12 @@ export async function capture(server: TestServer): Promise<Captured> {
 
 /** One forged boot: its key and the counter of its datagrams. */
 class Sender {
-  readonly #knowledge: Knowledge;
+  readonly #knowledge: HandshakeState;
   readonly #boot: Uint8Array;
   readonly #aead: Aead | null;
   #counter = 0;
 
-  constructor(knowledge: Knowledge, prng: Prng) {
+  constructor(knowledge: HandshakeState, prng: Prng) {
     const { classKey, clusterId, serverBoot } = knowledge;
     this.#knowledge = knowledge;
     this.#boot = prng.bytes(16);

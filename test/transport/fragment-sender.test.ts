@@ -26,7 +26,7 @@ function sender(): FragmentSender {
 }
 
 function outgoing(parts: number): Outgoing {
-  return { message: new Uint8Array(parts * PART), to: null, onOver: null };
+  return { message: new Uint8Array(parts * PART), to: null, onSettled: null };
 }
 
 function drain(from: FragmentSender, nowMs: number): Fragment[] {
@@ -39,149 +39,153 @@ function drain(from: FragmentSender, nowMs: number): Fragment[] {
 const below = (id: number, base: number) => wholeAcknowledgement(id, base);
 
 test('FragmentSender: the window doubles with each round trip until the first loss, and then grows by one', (t) => {
-  const one = sender();
-  one.add(outgoing(1_000), 0);
-  t.is(drain(one, 0).length, FRAGMENT_WINDOW_START);
+  const subject = sender();
+  subject.add(outgoing(1_000), 0);
+  t.is(drain(subject, 0).length, FRAGMENT_WINDOW_START);
   let acknowledged = FRAGMENT_WINDOW_START;
-  one.acknowledge(below(1, acknowledged), 10);
-  t.is(drain(one, 10).length, 2 * FRAGMENT_WINDOW_START);
+  subject.acknowledge(below(1, acknowledged), 10);
+  t.is(drain(subject, 10).length, 2 * FRAGMENT_WINDOW_START);
   // No acknowledgement comes in time, so the sender treats all fragments in flight as lost.
-  one.expire(one.deadline!);
-  const halved = one.window;
+  subject.expire(subject.deadline!);
+  const halved = subject.window;
   t.is(halved, FRAGMENT_WINDOW_START);
-  drain(one, 1_000);
+  drain(subject, 1_000);
   for (let round = 1; round <= 20; round++) {
-    acknowledged += one.onTheWay;
-    one.acknowledge(below(1, acknowledged), 1_000 + round * 10);
-    t.is(drain(one, 1_000 + round * 10).length, one.window);
-    t.true(Math.abs(one.window - (halved + round)) <= 1);
+    acknowledged += subject.inFlight;
+    subject.acknowledge(below(1, acknowledged), 1_000 + round * 10);
+    t.is(drain(subject, 1_000 + round * 10).length, subject.window);
+    t.true(Math.abs(subject.window - (halved + round)) <= 1);
   }
 });
 
 test('FragmentSender: the window stays within its bounds', (t) => {
-  const one = sender();
-  for (let count = 0; count < 4; count++) one.add(outgoing(1_000), 0);
+  const subject = sender();
+  for (let count = 0; count < 4; count++) subject.add(outgoing(1_000), 0);
   const progress = new Map<number, number>();
-  for (let nowMs = 1; nowMs < 3_000 && !one.idle; nowMs++) {
-    for (const { id, index } of drain(one, nowMs))
+  for (let nowMs = 1; nowMs < 3_000 && !subject.idle; nowMs++) {
+    for (const { id, index } of drain(subject, nowMs))
       progress.set(id, Math.max(progress.get(id) ?? 0, index + 1));
-    for (const [id, base] of progress) one.acknowledge(below(id, base), nowMs);
-    t.true(one.window <= FRAGMENT_WINDOW_MAX);
+    for (const [id, base] of progress) subject.acknowledge(below(id, base), nowMs);
+    t.true(subject.window <= FRAGMENT_WINDOW_MAX);
   }
-  t.true(one.idle);
-  one.add(outgoing(100), 10_000);
+  t.true(subject.idle);
+  subject.add(outgoing(100), 10_000);
   for (let round = 0; round < 10; round++) {
     // The sender abandons a transfer after a while, and another one follows.
-    if (one.idle) one.add(outgoing(100), 30_000);
-    drain(one, one.deadline!);
-    one.expire(one.deadline!);
+    if (subject.idle) subject.add(outgoing(100), 30_000);
+    drain(subject, subject.deadline!);
+    subject.expire(subject.deadline!);
   }
-  t.is(one.window, FRAGMENT_WINDOW_MIN);
+  t.is(subject.window, FRAGMENT_WINDOW_MIN);
 });
 
 test('FragmentSender: a fragment that three later ones overtake counts as lost, is resent first, and halves the window once', (t) => {
-  const one = sender();
+  const subject = sender();
   // A round trip while the path's queues are empty; later ones take longer.
-  one.add(outgoing(2), 0);
-  drain(one, 0);
-  one.acknowledge(below(1, 2), 1);
-  const start = one.window;
-  one.add(outgoing(500), 1);
-  drain(one, 1);
+  subject.add(outgoing(2), 0);
+  drain(subject, 0);
+  subject.acknowledge(below(1, 2), 1);
+  const start = subject.window;
+  subject.add(outgoing(500), 1);
+  drain(subject, 1);
   // Fragments 1, 2 and 3 arrived; 0 did not.
-  one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b011) }, 11);
-  t.is(one.onTheWay, start - 2, 'two later acknowledgements do not indicate loss');
-  one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b111) }, 11);
-  t.is(one.window, Math.floor((start + 2) / 2), 'half of the window after the first two acknowledgements');
-  t.is(one.next(11), null, 'more are in flight than the smaller window allows');
+  subject.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b011) }, 11);
+  t.is(subject.inFlight, start - 2, 'two later acknowledgements do not indicate loss');
+  subject.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b111) }, 11);
+  t.is(
+    subject.window,
+    Math.floor((start + 2) / 2),
+    'half of the window after the first two acknowledgements',
+  );
+  t.is(subject.next(11), null, 'more are in flight than the smaller window allows');
   // Most of the rest arrived; 4 did not, and was sent before the halving.
-  one.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b11110111, 0b01111111) }, 12);
-  t.true(one.window >= start / 2, 'not halved again for the same round');
-  t.is(one.next(12)?.fragment.index, 0);
-  t.is(one.next(12)?.fragment.index, 4);
-  t.is(one.next(12)?.fragment.index, start);
-  t.is(one.resent, 2);
+  subject.acknowledge({ id: 2, base: 0, bitmap: Uint8Array.of(0b11110111, 0b01111111) }, 12);
+  t.true(subject.window >= start / 2, 'not halved again for the same round');
+  t.is(subject.next(12)?.fragment.index, 0);
+  t.is(subject.next(12)?.fragment.index, 4);
+  t.is(subject.next(12)?.fragment.index, start);
+  t.is(subject.resent, 2);
 });
 
 test('FragmentSender: a loss while the path has no queue shrinks the window by a fifth', (t) => {
-  const one = sender();
-  one.add(outgoing(500), 0);
-  drain(one, 0);
-  one.acknowledge({ id: 1, base: 0, bitmap: Uint8Array.of(0b111) }, 10);
-  t.is(one.window, Math.round(FRAGMENT_WINDOW_START * 0.8));
+  const subject = sender();
+  subject.add(outgoing(500), 0);
+  drain(subject, 0);
+  subject.acknowledge({ id: 1, base: 0, bitmap: Uint8Array.of(0b111) }, 10);
+  t.is(subject.window, Math.round(FRAGMENT_WINDOW_START * 0.8));
 });
 
 test('FragmentSender: an acknowledgement for another message marks no fragment as lost', (t) => {
-  const one = sender();
-  for (let count = 0; count < 4; count++) one.add(outgoing(10), 0);
-  const before = one.window;
-  drain(one, 0);
+  const subject = sender();
+  for (let count = 0; count < 4; count++) subject.add(outgoing(10), 0);
+  const before = subject.window;
+  drain(subject, 0);
   // All arrived, and the acknowledgements come one message after the other, the last message's first.
-  for (const id of [4, 3, 2, 1]) one.acknowledge(below(id, 4), 1);
-  drain(one, 1);
-  t.is(one.resent, 0);
-  t.true(one.window >= before);
+  for (const id of [4, 3, 2, 1]) subject.acknowledge(below(id, 4), 1);
+  drain(subject, 1);
+  t.is(subject.resent, 0);
+  t.true(subject.window >= before);
 });
 
 test('FragmentSender: the RTO follows the measured round trip, backs off without acknowledgements, and is bounded', (t) => {
-  const one = sender();
-  t.is(one.resendMs, RESEND_START_MS);
-  one.add(outgoing(500), 0);
-  drain(one, 0);
-  one.acknowledge(below(1, 1), 100);
-  t.is(one.roundTripMs, 100);
-  t.is(one.resendMs, 300);
-  drain(one, 100);
-  let before = one.resendMs;
+  const subject = sender();
+  t.is(subject.resendMs, RESEND_START_MS);
+  subject.add(outgoing(500), 0);
+  drain(subject, 0);
+  subject.acknowledge(below(1, 1), 100);
+  t.is(subject.roundTripMs, 100);
+  t.is(subject.resendMs, 300);
+  drain(subject, 100);
+  let before = subject.resendMs;
   for (let times = 0; times < 10; times++) {
-    one.expire(one.deadline!);
-    drain(one, one.deadline!);
-    t.true(one.resendMs >= before);
-    before = one.resendMs;
+    subject.expire(subject.deadline!);
+    drain(subject, subject.deadline!);
+    t.true(subject.resendMs >= before);
+    before = subject.resendMs;
   }
-  t.is(one.resendMs, RESEND_MAX_MS);
+  t.is(subject.resendMs, RESEND_MAX_MS);
 });
 
 test('FragmentSender: a fragment that was sent twice is not measured (Karn)', (t) => {
-  const one = sender();
-  one.add(outgoing(2), 0);
-  drain(one, 0);
-  one.expire(RESEND_START_MS);
-  drain(one, RESEND_START_MS);
-  one.acknowledge(below(1, 1), RESEND_START_MS + 1);
-  t.is(one.roundTripMs, null);
+  const subject = sender();
+  subject.add(outgoing(2), 0);
+  drain(subject, 0);
+  subject.expire(RESEND_START_MS);
+  drain(subject, RESEND_START_MS);
+  subject.acknowledge(below(1, 1), RESEND_START_MS + 1);
+  t.is(subject.roundTripMs, null);
 });
 
 test('FragmentSender: a transfer times out after TRANSFER_SILENT_MS, although others make progress', (t) => {
-  const one = sender();
-  one.add(outgoing(3), 0);
-  one.add(outgoing(1_000), 0);
+  const subject = sender();
+  subject.add(outgoing(3), 0);
+  subject.add(outgoing(1_000), 0);
   let base = 0;
   let given: readonly Outgoing[] = [];
   for (let nowMs = 0; nowMs <= TRANSFER_SILENT_MS; nowMs += 100) {
-    for (const { id, index } of drain(one, nowMs)) if (id === 2) base = Math.max(base, index + 1);
-    if (nowMs < TRANSFER_SILENT_MS) one.acknowledge(below(2, Math.min(base, nowMs / 100)), nowMs);
-    if (one.deadline !== null && one.deadline <= nowMs) given = [...given, ...one.expire(nowMs)];
+    for (const { id, index } of drain(subject, nowMs)) if (id === 2) base = Math.max(base, index + 1);
+    if (nowMs < TRANSFER_SILENT_MS) subject.acknowledge(below(2, Math.min(base, nowMs / 100)), nowMs);
+    if (subject.deadline !== null && subject.deadline <= nowMs) given = [...given, ...subject.expire(nowMs)];
   }
   t.is(given.length, 1);
   t.is(given[0]!.message.length, 3 * PART);
-  t.is(one.queuedBytes, 1_000 * PART);
+  t.is(subject.queuedBytes, 1_000 * PART);
 });
 
 test('FragmentSender: a message whose fragments are all lost is sent again, although others get through', (t) => {
-  const one = sender();
-  one.add(outgoing(2), 0);
-  drain(one, 0);
+  const subject = sender();
+  subject.add(outgoing(2), 0);
+  drain(subject, 0);
   const sentAgain: number[] = [];
   let timeouts = 0;
   for (let nowMs = 20; nowMs < 2_000; nowMs += 20) {
     // An acknowledgement does not postpone the timers.
-    if (nowMs % RESEND_MIN_MS === 0) t.deepEqual(one.expire(nowMs), []);
-    timeouts = Math.max(timeouts, one.timeouts);
-    one.add(outgoing(2), nowMs);
-    const sent = drain(one, nowMs);
+    if (nowMs % RESEND_MIN_MS === 0) t.deepEqual(subject.expire(nowMs), []);
+    timeouts = Math.max(timeouts, subject.timeouts);
+    subject.add(outgoing(2), nowMs);
+    const sent = drain(subject, nowMs);
     if (sent.some(({ id }) => id === 1)) sentAgain.push(nowMs);
-    for (const { id } of sent) if (id !== 1) one.acknowledge(below(id, 2), nowMs + 5);
+    for (const { id } of sent) if (id !== 1) subject.acknowledge(below(id, 2), nowMs + 5);
   }
   t.true((sentAgain[0] ?? Number.POSITIVE_INFINITY) < 1_000);
   t.true(timeouts >= SHRINK_AFTER_TIMEOUTS, 'its datagrams may be too large');
@@ -190,48 +194,48 @@ test('FragmentSender: a message whose fragments are all lost is sent again, alth
 test('FragmentSender.expire: always finds work at its deadline, even if the times are fractional', (t) => {
   const prng = new Prng(1);
   for (let round = 0; round < 100; round++) {
-    const one = sender();
+    const subject = sender();
     const startMs = (prng.fraction() * 100_000) / 3;
-    one.add(outgoing(3), startMs);
+    subject.add(outgoing(3), startMs);
     let calls = 0;
-    for (; one.deadline !== null && calls < 100; calls++) one.expire(one.deadline);
+    for (; subject.deadline !== null && calls < 100; calls++) subject.expire(subject.deadline);
     t.true(calls < 100, `added after ${startMs} ms, it never times out`);
   }
 });
 
 test('FragmentSender: transfers are served round-robin', (t) => {
-  const one = sender();
-  one.add(outgoing(500), 0);
-  one.add(outgoing(4), 0);
-  const ids = drain(one, 0).map(({ id }) => id);
+  const subject = sender();
+  subject.add(outgoing(500), 0);
+  subject.add(outgoing(4), 0);
+  const ids = drain(subject, 0).map(({ id }) => id);
   t.is(ids.filter((id) => id === 2).length, 4);
   t.deepEqual(ids.slice(0, 4), [1, 2, 1, 2]);
 });
 
 test('FragmentSender: on a slow link, every started transfer gets its turn before it times out, however many wait', (t) => {
-  const one = sender();
-  for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
+  const subject = sender();
+  for (let count = 0; count < 60; count++) subject.add(outgoing(40), 0);
   const bases = new Map<number, number>();
   let givenUp = 0;
   // One fragment in 200 ms.
   for (let nowMs = 0; nowMs <= 60_000; nowMs += 200) {
-    if (one.deadline !== null && one.deadline <= nowMs) givenUp += one.expire(nowMs).length;
-    const next = one.next(nowMs);
+    if (subject.deadline !== null && subject.deadline <= nowMs) givenUp += subject.expire(nowMs).length;
+    const next = subject.next(nowMs);
     if (next === null) continue;
     const { id, index } = next.fragment;
     if (index === (bases.get(id) ?? 0)) bases.set(id, index + 1);
-    one.acknowledge(below(id, bases.get(id) ?? 0), nowMs + 199);
+    subject.acknowledge(below(id, bases.get(id) ?? 0), nowMs + 199);
   }
   t.is(givenUp, 0);
 });
 
 test('FragmentSender: when a remote is dead, the waiting transfers time out together with the active ones', (t) => {
-  const one = sender();
-  for (let count = 0; count < 60; count++) one.add(outgoing(40), 0);
-  drain(one, 0);
-  one.add(outgoing(1), TRANSFER_SILENT_MS - 1);
-  t.is(one.expire(TRANSFER_SILENT_MS).length, 60);
-  t.is(one.queuedBytes, PART, 'the newest may still arrive');
+  const subject = sender();
+  for (let count = 0; count < 60; count++) subject.add(outgoing(40), 0);
+  drain(subject, 0);
+  subject.add(outgoing(1), TRANSFER_SILENT_MS - 1);
+  t.is(subject.expire(TRANSFER_SILENT_MS).length, 60);
+  t.is(subject.queuedBytes, PART, 'the newest may still arrive');
   const slow = sender();
   for (let count = 0; count < 60; count++) slow.add(outgoing(40), 0);
   drain(slow, 0);
@@ -251,7 +255,7 @@ test('FragmentSender: the transfers in flight stay within the limits of a receiv
   t.is(ids.size, Math.floor(REASSEMBLY_BYTES_PER_SENDER / (1_000 * PART)));
   const many = sender();
   for (let count = 0; count < 100; count++) many.add(outgoing(2), 0);
-  const back = many.takeBack(() => true, 0);
+  const back = many.cancel(() => true, 0);
   t.is(back.length, 100);
   t.true(many.idle);
   t.is(many.queuedBytes, 0);
@@ -259,14 +263,14 @@ test('FragmentSender: the transfers in flight stay within the limits of a receiv
 });
 
 test('FragmentSender.acknowledge: ignores an unknown message, fragments that were never sent, and repeats', (t) => {
-  const one = sender();
-  one.add(outgoing(500), 0);
-  drain(one, 0);
-  t.deepEqual(one.acknowledge(below(99, 500), 1), []);
-  t.deepEqual(one.acknowledge(below(1, Number.MAX_SAFE_INTEGER), 1), []);
-  t.is(one.onTheWay, 0, 'only what was sent counts as arrived');
-  const { window } = one;
-  t.deepEqual(one.acknowledge(below(1, 16), 2), []);
-  t.is(one.window, window);
-  t.is(one.next(3)?.fragment.index, 16);
+  const subject = sender();
+  subject.add(outgoing(500), 0);
+  drain(subject, 0);
+  t.deepEqual(subject.acknowledge(below(99, 500), 1), []);
+  t.deepEqual(subject.acknowledge(below(1, Number.MAX_SAFE_INTEGER), 1), []);
+  t.is(subject.inFlight, 0, 'only what was sent counts as arrived');
+  const { window } = subject;
+  t.deepEqual(subject.acknowledge(below(1, 16), 2), []);
+  t.is(subject.window, window);
+  t.is(subject.next(3)?.fragment.index, 16);
 });

@@ -2,17 +2,17 @@
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
-import { Gaps, Links } from '#core/transport/links.ts';
+import { Links, LossDetector } from '#core/transport/links.ts';
 import { ReplayWindow } from '#core/wire/replay-window.ts';
 
 /** How many are found lost when these numbers arrive in this order. */
 function lostAmong(counters: Iterable<number>): number {
   const seen = new ReplayWindow();
-  const gaps = new Gaps();
+  const gaps = new LossDetector();
   let lost = 0;
   for (const counter of counters) {
     if (!seen.fresh(counter)) continue;
-    lost += gaps.lostBy(counter, seen);
+    lost += gaps.countLost(counter, seen);
     seen.mark(counter);
   }
   return lost;
@@ -47,10 +47,10 @@ test('Gaps: an outage longer than the window is counted in full', (t) => {
 
 test('Links: only watched addresses have counters, and their number is limited', (t) => {
   const links = new Links();
-  t.is(links.of('10.0.0.2:7700'), undefined);
+  t.is(links.get('10.0.0.2:7700'), undefined);
   const counters = links.watch('10.0.0.2:7700');
-  t.is(links.of('10.0.0.2:7700'), counters);
+  t.is(links.get('10.0.0.2:7700'), counters);
   t.is(links.watch('10.0.0.2:7700'), counters);
   for (let at = 0; at < 1_000; at++) links.watch(`10.0.1.${at}:7700`);
-  t.is(links.of('10.0.1.999:7700'), undefined);
+  t.is(links.get('10.0.1.999:7700'), undefined);
 });

@@ -14,7 +14,7 @@ const VICTIM = '10.0.0.66:53';
 const CHECK_BYTES = 42;
 
 /** An insecure server that responds to each message with 52 kB, and handcrafted datagrams for it. */
-function talkative(seed: number) {
+function verboseServer(seed: number) {
   const all = pair({ seed, insecure: true, delayMs: [1, 1] });
   const { server, clock, network } = all;
   server.endpoint.onMessage((from) => server.endpoint.reply(from, new Uint8Array(52_000)));
@@ -32,7 +32,7 @@ function talkative(seed: number) {
 }
 
 test('Endpoint.reply: insecure: an address that acknowledges nothing gets one datagram for each of its own', (t) => {
-  const { say, sent } = talkative(1);
+  const { say, sent } = verboseServer(1);
   const boot = new Uint8Array(16).fill(1);
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   t.is(sent().length, 1);
@@ -44,7 +44,7 @@ test('Endpoint.reply: insecure: an address that acknowledges nothing gets one da
 });
 
 test('Endpoint.reply: insecure: a forged path report earns one large datagram and one check', (t) => {
-  const { say, sent, sizes } = talkative(4);
+  const { say, sent, sizes } = verboseServer(4);
   const boot = new Uint8Array(16).fill(1);
   say(boot, encodeMessageFrame(Uint8Array.of(1)));
   const report = encodePathFrame({ type: 'report', sentBytes: DATAGRAM_BYTES_MAX, receivedBytes: 0 });
@@ -54,7 +54,7 @@ test('Endpoint.reply: insecure: a forged path report earns one large datagram an
 });
 
 test('Endpoint.reply: insecure: a client gets its whole response; one that pretends to have moved does not', (t) => {
-  const { clock, client, say, sent } = talkative(2);
+  const { clock, client, say, sent } = verboseServer(2);
   const boot = unhex(client.endpoint.boot) as Uint8Array;
   client.endpoint.send(SERVER_ADDRESS, Uint8Array.of(1));
   clock.advance(100);

@@ -28,7 +28,7 @@ const LOCK_NAME = 'lock';
 const KERNEL_LOCK_NAME = 'locked';
 const DATE_NAME = 'lock-0';
 /** Each attempt takes the lock, finds a live owner, or removes one stale link. */
-const TRIES_MAX = 8;
+const ATTEMPTS_MAX = 8;
 
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError';
@@ -51,7 +51,7 @@ interface Owner {
   readonly start: string;
 }
 
-function isDated({ start }: Owner): boolean {
+function hasStartDate({ start }: Owner): boolean {
   return start.startsWith(`${START_UNKNOWN} `);
 }
 
@@ -66,8 +66,8 @@ async function readOwner(fileSystem: FileSystem, name: string): Promise<Owner | 
 /** Throws EEXIST if the directory has an owner. */
 async function writeOwner(fileSystem: FileSystem, owner: Owner): Promise<void> {
   const { processId, start } = owner;
-  await fileSystem.symbolicLink(`${processId} ${isDated(owner) ? START_UNKNOWN : start}`, LOCK_NAME);
-  if (!isDated(owner)) return;
+  await fileSystem.symbolicLink(`${processId} ${hasStartDate(owner) ? START_UNKNOWN : start}`, LOCK_NAME);
+  if (!hasStartDate(owner)) return;
   // Best effort: without the date, a later start at worst needs the operator's help.
   await fileSystem.remove(DATE_NAME).catch(() => {});
   await fileSystem.symbolicLink(`${processId} ${start}`, DATE_NAME).catch(() => {});
@@ -87,7 +87,7 @@ async function readLink(fileSystem: FileSystem, name: string): Promise<Owner | n
 }
 
 /** 'hidden': a process with that pid is running, but it is unknown whether it is the owner. */
-async function stateOf(fileSystem: FileSystem, owner: Owner): Promise<'living' | 'hidden' | 'gone'> {
+async function ownerState(fileSystem: FileSystem, owner: Owner): Promise<'living' | 'hidden' | 'gone'> {
   const start = await fileSystem.processStart(owner.processId);
   if (start !== null && [start, owner.start].includes(START_UNKNOWN)) return 'hidden';
   if (start === owner.start) return 'living';
@@ -99,7 +99,7 @@ export interface DirectoryLock {
   release(): Promise<void>;
 }
 
-interface Place {
+interface LockContext {
   readonly fileSystem: FileSystem;
   /** Used only in messages. */
   readonly directory: string;
@@ -107,19 +107,19 @@ interface Place {
 }
 
 /** Locks the directory for this process. Throws a DirectoryInUseError if another process holds the lock. */
-export async function lockDirectory(place: Place): Promise<DirectoryLock> {
-  const { fileSystem, directory, logger } = place;
+export async function lockDirectory(context: LockContext): Promise<DirectoryLock> {
+  const { fileSystem, directory, logger } = context;
   // The link is checked before anything is created: an older server that holds only the link may have the directory
   // open.
   const owner = await readOwner(fileSystem, LOCK_NAME);
-  await refuseLiving(place, owner);
+  await assertNoLiveOwner(context, owner);
   const { processId } = fileSystem;
   const self = { processId, start: (await fileSystem.processStart(processId)) ?? '' };
   const kernel = await fileSystem.lock(KERNEL_LOCK_NAME);
   if (kernel.type === 'taken') throw new DirectoryInUseError(directory, null);
   const release = async (): Promise<void> => (kernel.type === 'held' ? kernel.release() : undefined);
   try {
-    await putLink(place, self);
+    await createLink(context, self);
   } catch (error) {
     await release();
     throw error;
@@ -132,15 +132,15 @@ export async function lockDirectory(place: Place): Promise<DirectoryLock> {
   return {
     release: async () => {
       await fileSystem.remove(LOCK_NAME).catch(() => {});
-      if (isDated(self)) await fileSystem.remove(DATE_NAME).catch(() => {});
+      if (hasStartDate(self)) await fileSystem.remove(DATE_NAME).catch(() => {});
       await release();
     },
   };
 }
 
-async function refuseLiving({ fileSystem, directory }: Place, owner: Owner | null): Promise<void> {
+async function assertNoLiveOwner({ fileSystem, directory }: LockContext, owner: Owner | null): Promise<void> {
   if (owner === null) return;
-  const state = await stateOf(fileSystem, owner);
+  const state = await ownerState(fileSystem, owner);
   if (state === 'gone') return;
   const { processId } = owner;
   const advice = ` If process ${processId} is neither a server nor an agent, remove ${directory}/${LOCK_NAME}.`;
@@ -148,33 +148,35 @@ async function refuseLiving({ fileSystem, directory }: Place, owner: Owner | nul
 }
 
 /** Creates the link, replacing a stale one. */
-async function putLink(place: Place, self: Owner): Promise<void> {
-  const { fileSystem, directory, logger } = place;
-  const aside = `${LOCK_NAME}-${self.processId}`;
-  for (let count = 0; count < TRIES_MAX; count++) {
+async function createLink(context: LockContext, self: Owner): Promise<void> {
+  const { fileSystem, directory, logger } = context;
+  const renamedLink = `${LOCK_NAME}-${self.processId}`;
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     try {
       return await writeOwner(fileSystem, self);
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error;
     }
-    await refuseLiving(place, await readOwner(fileSystem, LOCK_NAME));
+    await assertNoLiveOwner(context, await readOwner(fileSystem, LOCK_NAME));
     // Another process may have replaced the stale link since it was read, so rename the link and read it again.
     try {
-      await fileSystem.rename(LOCK_NAME, aside);
+      await fileSystem.rename(LOCK_NAME, renamedLink);
     } catch (error) {
       if (isMissing(error)) continue;
       throw error;
     }
-    const moved = await readOwner(fileSystem, aside);
-    if (moved !== null && (await stateOf(fileSystem, moved)) !== 'gone') {
-      await writeOwner(fileSystem, moved).catch(() => {});
-      await fileSystem.remove(aside);
-      throw new DirectoryInUseError(directory, moved.processId);
+    const movedOwner = await readOwner(fileSystem, renamedLink);
+    if (movedOwner !== null && (await ownerState(fileSystem, movedOwner)) !== 'gone') {
+      await writeOwner(fileSystem, movedOwner).catch(() => {});
+      await fileSystem.remove(renamedLink);
+      throw new DirectoryInUseError(directory, movedOwner.processId);
     }
-    await fileSystem.remove(aside);
-    logger.log('took over a stale directory lock', 'took over the directory of a process that is gone', {
-      processId: moved?.processId ?? 0,
+    await fileSystem.remove(renamedLink);
+    logger.log('info', 'took over a stale directory lock', {
+      processId: movedOwner?.processId ?? 0,
     });
   }
-  throw new Error(`Cannot open ${directory}: the owner of its lock changed ${TRIES_MAX} times. Try again.`);
+  throw new Error(
+    `Cannot open ${directory}: the owner of its lock changed ${ATTEMPTS_MAX} times. Try again.`,
+  );
 }

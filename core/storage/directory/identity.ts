@@ -19,10 +19,10 @@ import { decodeSegmentHeader, segmentName, WAL_DIRECTORY } from '../wal/format.t
 import { createSegment } from '../wal/segments.ts';
 
 export const IDENTITY_NAME = 'identity';
-export const IDENTITY_START = 'bramble storage ';
+export const IDENTITY_PREFIX = 'bramble storage ';
 
 function encodeIdentity(storageId: string): Uint8Array {
-  return utf8(`${IDENTITY_START}1 ${storageId} ${crc32c(utf8(storageId)).toString(16).padStart(8, '0')}\n`);
+  return utf8(`${IDENTITY_PREFIX}1 ${storageId} ${crc32c(utf8(storageId)).toString(16).padStart(8, '0')}\n`);
 }
 
 function decodeIdentity(bytes: Uint8Array): string {
@@ -63,8 +63,8 @@ async function create(fileSystem: FileSystem, entropy: Entropy): Promise<string>
     previousSize: 0,
     hardState: { term: 0, votedFor: null, commitIndex: 0 },
   });
-  const place = { directory: '.', name: IDENTITY_NAME };
-  await writeAtomically(fileSystem, place, (file) => file.write(encodeIdentity(storageId), 0));
+  const target = { directory: '.', name: IDENTITY_NAME };
+  await writeAtomically(fileSystem, target, (file) => file.write(encodeIdentity(storageId), 0));
   return storageId;
 }
 

@@ -10,54 +10,54 @@ import { type FileSystem, readWhole } from '../fs/file-system.ts';
 import { FILES_DIRECTORY, STORE_DIRECTORY } from '../records/format.ts';
 import { SNAPSHOT_DIRECTORY } from '../snapshot-file.ts';
 import { WAL_DIRECTORY } from '../wal/format.ts';
-import { IDENTITY_NAME, IDENTITY_START } from './identity.ts';
+import { IDENTITY_NAME, IDENTITY_PREFIX } from './identity.ts';
 
 /**
  * File names that a user is unlikely to choose, by subdirectory. Names in FILES_DIRECTORY prove nothing, because they
  * are log names.
  */
-const PARTS = [
+const FILE_PATTERNS = [
   [WAL_DIRECTORY, /^[0-9]{16}\.wal(\.new)?$/],
   [SNAPSHOT_DIRECTORY, /^[0-9]{16}\.snapshot(\.new)?$/],
   [STORE_DIRECTORY, /^[0-9]+(-[0-9]+){1,2}\.(data|index)(\.link)?$/],
 ] as const;
-const FOLDERS: readonly string[] = [FILES_DIRECTORY, ...PARTS.map(([name]) => name)];
+const FOLDERS: readonly string[] = [FILES_DIRECTORY, ...FILE_PATTERNS.map(([name]) => name)];
 /**
  * Files left by a server that stopped, quarantined corrupt data or never finished starting, and the directory that mkfs
  * creates at the root of a file system.
  */
 const LEFTOVERS =
   /^(lock|locked|lock-[0-9]+|identity\.new|reserve|restoring|bramble\.pid|damaged-[0-9]+|doctor-[0-9]+\.tmp|lost\+found)$/;
-const NAMED_MAX = 3;
+const LISTED_NAMES_MAX = 3;
 
 export class OtherThingsError extends Error {
   override readonly name = 'OtherThingsError';
   constructor(directory: string, names: readonly string[]) {
-    const named = names.slice(0, NAMED_MAX).join(', ');
-    const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+    const named = names.slice(0, LISTED_NAMES_MAX).join(', ');
+    const more = names.length > LISTED_NAMES_MAX ? ` and ${names.length - LISTED_NAMES_MAX} more` : '';
     super(`${directory} contains unrelated files (${named}${more})`);
   }
 }
 
 /** Throws a ForeignFilesError if the directory is not empty and is not a server's. Read-only. */
 export async function refuseOtherThings(fileSystem: FileSystem, directory: string): Promise<void> {
-  if ((await fileSystem.status('.')) === null || (await isOwn(fileSystem))) return;
-  const others: string[] = [];
+  if ((await fileSystem.status('.')) === null || (await isDataDirectory(fileSystem))) return;
+  const foreignNames: string[] = [];
   for (const name of await fileSystem.list('.')) {
     const isEmptyFolder = FOLDERS.includes(name) && (await namesIn(fileSystem, name))?.length === 0;
-    if (!isEmptyFolder && !LEFTOVERS.test(name)) others.push(name);
+    if (!isEmptyFolder && !LEFTOVERS.test(name)) foreignNames.push(name);
   }
-  if (others.length > 0) throw new OtherThingsError(directory, others);
+  if (foreignNames.length > 0) throw new OtherThingsError(directory, foreignNames);
 }
 
-async function isOwn(fileSystem: FileSystem): Promise<boolean> {
+async function isDataDirectory(fileSystem: FileSystem): Promise<boolean> {
   const identity = await fileSystem.status(IDENTITY_NAME);
   if (identity?.type === 'file') {
-    const size = utf8(IDENTITY_START).length;
+    const size = utf8(IDENTITY_PREFIX).length;
     const text = utf8Text((await readWhole(fileSystem, IDENTITY_NAME)).subarray(0, size));
-    if (text === IDENTITY_START) return true;
+    if (text === IDENTITY_PREFIX) return true;
   }
-  for (const [folder, pattern] of PARTS) {
+  for (const [folder, pattern] of FILE_PATTERNS) {
     if ((await namesIn(fileSystem, folder))?.some((name) => pattern.test(name))) return true;
   }
   return false;

@@ -14,7 +14,7 @@ import { SNAPSHOT_DIRECTORY } from '../snapshot-file.ts';
 import { WAL_DIRECTORY } from '../wal/format.ts';
 import { IDENTITY_NAME } from './identity.ts';
 
-const MOVED = [IDENTITY_NAME, FILES_DIRECTORY, STORE_DIRECTORY, SNAPSHOT_DIRECTORY, WAL_DIRECTORY];
+const MOVE_ORDER = [IDENTITY_NAME, FILES_DIRECTORY, STORE_DIRECTORY, SNAPSHOT_DIRECTORY, WAL_DIRECTORY];
 const FOLDER_PATTERN = /^damaged-[1-9][0-9]*$/;
 /** The server removes these directories once it can vote again. A disk that accumulates this many is failing. */
 const FOLDERS_MAX = 5;
@@ -27,13 +27,13 @@ export function isSetAside(name: string): boolean {
  * Moves everything except the lock and the reserve file into a new quarantine directory. Returns its name, or null if
  * there are already too many.
  */
-export async function setAside(fileSystem: FileSystem): Promise<string | null> {
-  const taken = (await fileSystem.list('.')).filter(isSetAside);
-  if (taken.length >= FOLDERS_MAX) return null;
-  const numbers = taken.map((name) => Number(name.slice('damaged-'.length)));
+export async function quarantine(fileSystem: FileSystem): Promise<string | null> {
+  const existing = (await fileSystem.list('.')).filter(isSetAside);
+  if (existing.length >= FOLDERS_MAX) return null;
+  const numbers = existing.map((name) => Number(name.slice('damaged-'.length)));
   const folder = `damaged-${Math.max(0, ...numbers) + 1}`;
   await fileSystem.makeDirectory(folder);
-  for (const name of MOVED) {
+  for (const name of MOVE_ORDER) {
     if ((await fileSystem.status(name)) === null) continue;
     await fileSystem.rename(name, `${folder}/${name}`);
     await fileSystem.syncDirectory('.');

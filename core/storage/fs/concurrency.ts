@@ -3,14 +3,14 @@
  * call spends most of its time queued in the thread pool. After a failure no further item is started, and the first
  * error is thrown once the running calls have finished.
  */
-export async function sideBySide<T>(
+export async function forEachConcurrently<T>(
   items: Iterable<T>,
-  atOnce: number,
+  concurrency: number,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
   const failures: unknown[] = [];
   const iterator = items[Symbol.iterator]();
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     for (let next = iterator.next(); next.done !== true; next = iterator.next()) {
       try {
         await work(next.value);
@@ -20,6 +20,6 @@ export async function sideBySide<T>(
       if (failures.length > 0) return;
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, lane));
+  await Promise.all(Array.from({ length: concurrency }, worker));
   if (failures.length > 0) throw failures[0];
 }

@@ -5,19 +5,19 @@
 
 import fs from 'node:fs';
 
-type Done<T> = (error: Error | null, value?: T) => void;
+type Callback<T> = (error: Error | null, value?: T) => void;
 
 /** Turns a `node:fs` call that ends with a callback into a promise. */
-export function later<T = void>(begin: (done: Done<T>) => void): Promise<T> {
+export function fromCallback<T = void>(begin: (done: Callback<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     begin((error, value) => (error === null ? resolve(value as T) : reject(error)));
   });
 }
 
 export function openDescriptor(path: string, flags: string | number, mode?: number): Promise<number> {
-  return later<number>((done) => fs.open(path, flags, mode, done));
+  return fromCallback<number>((done) => fs.open(path, flags, mode, done));
 }
 
 export function closeDescriptor(descriptor: number): Promise<void> {
-  return later((done) => fs.close(descriptor, done));
+  return fromCallback((done) => fs.close(descriptor, done));
 }

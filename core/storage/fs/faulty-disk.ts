@@ -24,7 +24,7 @@ export class FaultyDisk {
   readonly #clock: Clock;
   #condition: DiskCondition = { delayMs: 0, full: false };
   /** How many bytes can still be written during a full-disk fault. */
-  #roomBytes = 0;
+  #freeBytes = 0;
   readonly #hits: Record<DiskFaultKind, number> = { 'slow-disk': 0, 'full-disk': 0 };
 
   constructor(real: FileSystem, clock: Clock) {
@@ -36,7 +36,7 @@ export class FaultyDisk {
       status: (path) => real.status(path),
       makeDirectory: (path) => real.makeDirectory(path),
       syncDirectory: async (path) => {
-        await this.#drag();
+        await this.#delaySync();
         return real.syncDirectory(path);
       },
       link: (from, to) => real.link(from, to),
@@ -46,7 +46,7 @@ export class FaultyDisk {
       remove: (path) => this.#remove(path),
       space: async (path) => {
         const space = await real.space(path);
-        return this.#condition.full ? { ...space, freeBytes: this.#roomBytes } : space;
+        return this.#condition.full ? { ...space, freeBytes: this.#freeBytes } : space;
       },
       lock: (path) => real.lock(path),
       processId: real.processId,
@@ -56,7 +56,7 @@ export class FaultyDisk {
 
   /** Sets the disk's condition from now on. */
   set(condition: DiskCondition): void {
-    if (condition.full && !this.#condition.full) this.#roomBytes = 0;
+    if (condition.full && !this.#condition.full) this.#freeBytes = 0;
     if (!condition.full) this.#hits['full-disk'] = 0;
     if (condition.delayMs === 0) this.#hits['slow-disk'] = 0;
     this.#condition = condition;
@@ -67,7 +67,7 @@ export class FaultyDisk {
     return this.#hits[kind];
   }
 
-  async #drag(): Promise<void> {
+  async #delaySync(): Promise<void> {
     const { delayMs } = this.#condition;
     if (delayMs === 0) return;
     this.#hits['slow-disk']++;
@@ -75,17 +75,18 @@ export class FaultyDisk {
   }
 
   async #remove(path: string): Promise<void> {
-    if (this.#condition.full) this.#roomBytes += (await this.#real.status(path))?.size ?? 0;
+    if (this.#condition.full) this.#freeBytes += (await this.#real.status(path))?.size ?? 0;
     return this.#real.remove(path);
   }
 
   async #open(path: string, mode: OpenMode): Promise<OpenFile> {
-    const before = mode === 'read' || mode === 'create' ? 0 : ((await this.#real.status(path))?.size ?? 0);
+    const initialSize =
+      mode === 'read' || mode === 'create' ? 0 : ((await this.#real.status(path))?.size ?? 0);
     const file = await this.#real.open(path, mode);
-    if (mode === 'replace' && this.#condition.full) this.#roomBytes += before;
-    let size = mode === 'write' ? before : 0;
+    if (mode === 'replace' && this.#condition.full) this.#freeBytes += initialSize;
+    let size = mode === 'write' ? initialSize : 0;
     const grow = async (end: number, write: () => Promise<void>): Promise<void> => {
-      this.#take(Math.max(0, end - size));
+      this.#allocate(Math.max(0, end - size));
       await write();
       size = Math.max(size, end);
     };
@@ -94,16 +95,16 @@ export class FaultyDisk {
       write: (bytes, position) => grow(position + bytes.length, () => file.write(bytes, position)),
       writeDurably: (bytes, position, zerosUntil) =>
         grow(position + bytes.length, async () => {
-          await this.#drag();
+          await this.#delaySync();
           return file.writeDurably(bytes, position, zerosUntil);
         }),
       sync: async () => {
-        await this.#drag();
+        await this.#delaySync();
         return file.sync();
       },
       truncate: async (to) => {
         await file.truncate(to);
-        if (this.#condition.full) this.#roomBytes += Math.max(0, size - to);
+        if (this.#condition.full) this.#freeBytes += Math.max(0, size - to);
         size = to;
       },
       close: () => file.close(),
@@ -111,12 +112,12 @@ export class FaultyDisk {
   }
 
   /** Allocates `bytes`, or throws ENOSPC as the kernel would. */
-  #take(bytes: number): void {
+  #allocate(bytes: number): void {
     if (!this.#condition.full || bytes === 0) return;
-    if (bytes > this.#roomBytes) {
+    if (bytes > this.#freeBytes) {
       this.#hits['full-disk']++;
       throw Object.assign(new Error('ENOSPC: no space left on device (injected)'), { code: 'ENOSPC' });
     }
-    this.#roomBytes -= bytes;
+    this.#freeBytes -= bytes;
   }
 }

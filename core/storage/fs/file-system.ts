@@ -103,20 +103,20 @@ export function asError(error: unknown): Error {
 export function rootedFileSystem(
   fileSystem: FileSystem,
   directory: string,
-  written: (bytes: number) => void,
+  onWrite: (bytes: number) => void,
 ): FileSystem {
-  const at = (path: string) => (path === '.' ? directory : `${directory}/${path}`);
+  const resolvePath = (path: string) => (path === '.' ? directory : `${directory}/${path}`);
   return {
     async open(path, mode) {
-      const file = await fileSystem.open(at(path), mode);
+      const file = await fileSystem.open(resolvePath(path), mode);
       return {
         read: (target, position) => file.read(target, position),
         write: (bytes, position) => {
-          written(bytes.length);
+          onWrite(bytes.length);
           return file.write(bytes, position);
         },
         writeDurably: (bytes, position, zerosUntil) => {
-          written(bytes.length);
+          onWrite(bytes.length);
           return file.writeDurably(bytes, position, zerosUntil);
         },
         sync: () => file.sync(),
@@ -124,17 +124,17 @@ export function rootedFileSystem(
         close: () => file.close(),
       };
     },
-    list: (path) => fileSystem.list(at(path)),
-    status: (path) => fileSystem.status(at(path)),
-    makeDirectory: (path) => fileSystem.makeDirectory(at(path)),
-    syncDirectory: (path) => fileSystem.syncDirectory(at(path)),
-    link: (from, to) => fileSystem.link(at(from), at(to)),
-    symbolicLink: (target, path) => fileSystem.symbolicLink(target, at(path)),
-    readLink: (path) => fileSystem.readLink(at(path)),
-    rename: (from, to) => fileSystem.rename(at(from), at(to)),
-    remove: (path) => fileSystem.remove(at(path)),
-    space: (path) => fileSystem.space(at(path)),
-    lock: (path) => fileSystem.lock(at(path)),
+    list: (path) => fileSystem.list(resolvePath(path)),
+    status: (path) => fileSystem.status(resolvePath(path)),
+    makeDirectory: (path) => fileSystem.makeDirectory(resolvePath(path)),
+    syncDirectory: (path) => fileSystem.syncDirectory(resolvePath(path)),
+    link: (from, to) => fileSystem.link(resolvePath(from), resolvePath(to)),
+    symbolicLink: (target, path) => fileSystem.symbolicLink(target, resolvePath(path)),
+    readLink: (path) => fileSystem.readLink(resolvePath(path)),
+    rename: (from, to) => fileSystem.rename(resolvePath(from), resolvePath(to)),
+    remove: (path) => fileSystem.remove(resolvePath(path)),
+    space: (path) => fileSystem.space(resolvePath(path)),
+    lock: (path) => fileSystem.lock(resolvePath(path)),
     processId: fileSystem.processId,
     processStart: (processId) => fileSystem.processStart(processId),
   };
@@ -161,10 +161,10 @@ export async function readWhole(fileSystem: FileSystem, path: string): Promise<U
  */
 export async function writeAtomically(
   fileSystem: FileSystem,
-  place: { readonly directory: string; readonly name: string },
+  target: { readonly directory: string; readonly name: string },
   fill: (file: OpenFile) => Promise<void>,
 ): Promise<void> {
-  const path = place.directory === '.' ? place.name : `${place.directory}/${place.name}`;
+  const path = target.directory === '.' ? target.name : `${target.directory}/${target.name}`;
   const temporary = `${path}${TEMPORARY_SUFFIX}`;
   const file = await fileSystem.open(temporary, 'replace');
   try {
@@ -181,7 +181,7 @@ export async function writeAtomically(
     throw error;
   }
   try {
-    await fileSystem.syncDirectory(place.directory);
+    await fileSystem.syncDirectory(target.directory);
   } catch (error) {
     // Wrap the error so that it does not look like "no space": the caller would assume that nothing has changed, but
     // the file is already renamed.

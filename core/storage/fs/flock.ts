@@ -12,7 +12,7 @@
 
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { closeDescriptor, later, openDescriptor } from './descriptors.ts';
+import { closeDescriptor, fromCallback, openDescriptor } from './descriptors.ts';
 import { asError, errorCode, isMissing, type KernelLock } from './file-system.ts';
 
 const { O_CREAT, O_RDONLY, O_RDWR, O_NONBLOCK } = fs.constants;
@@ -20,13 +20,13 @@ const { O_CREAT, O_RDONLY, O_RDWR, O_NONBLOCK } = fs.constants;
 const O_EXLOCK = 0x20;
 const LOCKS_AT_OPEN = process.platform === 'darwin';
 /** The descriptor's number in the child process. */
-const INHERITED = 3;
+const CHILD_DESCRIPTOR = 3;
 /** When another process starts or ends, it may replace the file after this process has opened it. */
-const TRIES_MAX = 8;
+const ATTEMPTS_MAX = 8;
 
 /** Locks the file for this process and creates it if it is missing. Never waits. */
 export async function lockFile(path: string): Promise<KernelLock> {
-  for (let count = 0; count < TRIES_MAX; count++) {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     let descriptor: number;
     try {
       descriptor = await openLocking(path);
@@ -35,7 +35,7 @@ export async function lockFile(path: string): Promise<KernelLock> {
       return { type: 'impossible', problem: asError(error).message };
     }
     const refusal = LOCKS_AT_OPEN ? null : await lockOpen(descriptor);
-    if (refusal === null && (await isStill(descriptor, path))) {
+    if (refusal === null && (await isSameFile(descriptor, path))) {
       return { type: 'held', release: () => release(descriptor, path) };
     }
     await closeDescriptor(descriptor);
@@ -65,10 +65,10 @@ async function openLocking(path: string): Promise<number> {
 function lockOpen(descriptor: number): Promise<Exclude<KernelLock, { type: 'held' }> | null> {
   return new Promise((resolve) => {
     const stdio = ['ignore', 'ignore', 'pipe', descriptor] as const;
-    const command = spawn('flock', ['-x', '-n', String(INHERITED)], { stdio: [...stdio] });
-    let complaint = '';
+    const command = spawn('flock', ['-x', '-n', String(CHILD_DESCRIPTOR)], { stdio: [...stdio] });
+    let stderr = '';
     command.stderr?.on('data', (part) => {
-      complaint += part;
+      stderr += part;
     });
     command.on('error', (error) => {
       const isAbsent = errorCode(error) === 'ENOENT';
@@ -77,14 +77,14 @@ function lockOpen(descriptor: number): Promise<Exclude<KernelLock, { type: 'held
     });
     command.on('close', (code, signal) => {
       if (code === 0) resolve(null);
-      else if (code === 1 && complaint === '') resolve({ type: 'taken' });
-      else resolve({ type: 'impossible', problem: complaint.trim() || `flock ended with ${code ?? signal}` });
+      else if (code === 1 && stderr === '') resolve({ type: 'taken' });
+      else resolve({ type: 'impossible', problem: stderr.trim() || `flock ended with ${code ?? signal}` });
     });
   });
 }
 
-async function isStill(descriptor: number, path: string): Promise<boolean> {
-  const opened = await later<fs.BigIntStats>((done) => fs.fstat(descriptor, { bigint: true }, done));
+async function isSameFile(descriptor: number, path: string): Promise<boolean> {
+  const opened = await fromCallback<fs.BigIntStats>((done) => fs.fstat(descriptor, { bigint: true }, done));
   try {
     const named = await fs.promises.lstat(path, { bigint: true });
     return opened.dev === named.dev && opened.ino === named.ino;

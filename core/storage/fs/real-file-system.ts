@@ -11,7 +11,7 @@ import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { processStart } from '../directory/process-start.ts';
 import { SectorWriter } from '../wal/sector-writer.ts';
-import { closeDescriptor, later, openDescriptor } from './descriptors.ts';
+import { closeDescriptor, fromCallback, openDescriptor } from './descriptors.ts';
 import { errorCode, type FileSystem, isMissing, type OpenFile } from './file-system.ts';
 import { lockFile } from './flock.ts';
 
@@ -21,7 +21,7 @@ async function writeAll(descriptor: number, bytes: Uint8Array, position: number)
   let done = 0;
   while (done < bytes.length) {
     const at = done;
-    done += await later<number>((end) =>
+    done += await fromCallback<number>((end) =>
       fs.write(descriptor, bytes, at, bytes.length - at, position + at, end),
     );
   }
@@ -44,7 +44,7 @@ class RealFile implements OpenFile {
     let done = 0;
     while (done < target.length) {
       const at = done;
-      const bytesRead = await later<number>((end) =>
+      const bytesRead = await fromCallback<number>((end) =>
         fs.read(this.#descriptor, target, at, target.length - at, position + at, end),
       );
       if (bytesRead === 0) break;
@@ -71,19 +71,19 @@ class RealFile implements OpenFile {
 
   async #writeSectors(
     bytes: Uint8Array,
-    place: { readonly position: number; readonly zerosUntil: number },
+    range: { readonly position: number; readonly zerosUntil: number },
   ): Promise<boolean> {
     if (this.#sectors === undefined) this.#sectors = await SectorWriter.open(this.#path);
     if (this.#sectors === null) return false;
-    return this.#sectors.write(bytes, place, (target, position) => this.read(target, position));
+    return this.#sectors.write(bytes, range, (target, position) => this.read(target, position));
   }
 
   sync(): Promise<void> {
-    return later((done) => fs.fdatasync(this.#descriptor, done));
+    return fromCallback((done) => fs.fdatasync(this.#descriptor, done));
   }
 
   truncate(size: number): Promise<void> {
-    return later((done) => fs.ftruncate(this.#descriptor, size, done));
+    return fromCallback((done) => fs.ftruncate(this.#descriptor, size, done));
   }
 
   async close(): Promise<void> {
@@ -97,7 +97,7 @@ class RealFile implements OpenFile {
 async function syncDirectory(path: string): Promise<void> {
   const descriptor = await openDescriptor(path, 'r');
   try {
-    await later((done) => fs.fsync(descriptor, done));
+    await fromCallback((done) => fs.fsync(descriptor, done));
   } finally {
     await closeDescriptor(descriptor);
   }

@@ -20,7 +20,7 @@ export function isFileName(name: string): boolean {
   return NAME_PATTERN.test(name.replace(/\+[0-9a-f]{1,16}$/, ''));
 }
 
-function nameWithCapitals(log: string): string {
+function caseSafeName(log: string): string {
   let capitals = 0n;
   for (const [index, letter] of [...log].entries()) {
     if (letter !== letter.toLowerCase()) capitals |= 1n << BigInt(index);
@@ -34,5 +34,5 @@ export async function fileNames(fileSystem: FileSystem): Promise<FileNames> {
     await fileSystem.status(FILES_DIRECTORY),
     await fileSystem.status(FILES_DIRECTORY.toUpperCase()),
   ];
-  return other !== null && other.identity === folder?.identity ? nameWithCapitals : plainName;
+  return other !== null && other.identity === folder?.identity ? caseSafeName : plainName;
 }

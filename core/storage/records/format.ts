@@ -139,8 +139,8 @@ export async function readHeader(handles: HandleCache, segment: SegmentName): Pr
       reader.fail('the header does not match its checksum');
     }
     if (version !== VERSION) reader.fail(`format version ${version} is not supported by this release`);
-    const own = stem({ id, generation, first: segment.first === 0 ? 0 : base.ordinal });
-    if (own !== stem(segment)) reader.fail(`it is the index of segment ${own}`);
+    const headerStem = stem({ id, generation, first: segment.first === 0 ? 0 : base.ordinal });
+    if (headerStem !== stem(segment)) reader.fail(`it is the index of segment ${headerStem}`);
     reader.raw(reader.remaining);
     return base;
   });
@@ -148,14 +148,14 @@ export async function readHeader(handles: HandleCache, segment: SegmentName): Pr
   return decoded.value;
 }
 
-export async function baseOf(handles: HandleCache, segment: Segment): Promise<Position> {
+export async function loadBase(handles: HandleCache, segment: Segment): Promise<Position> {
   segment.base ??= await readHeader(handles, segment);
   return segment.base;
 }
 
 /** Creates the segment's files, or empties them. An inherited segment with the right header keeps its contents. */
 export async function createSegment(handles: HandleCache, segment: Segment): Promise<void> {
-  const header = encodeHeader(segment, await baseOf(handles, segment));
+  const header = encodeHeader(segment, await loadBase(handles, segment));
   if (segment.isInherited) {
     try {
       await handles.use(dataPath(segment), async () => {});
@@ -201,7 +201,7 @@ export async function readIndex(
   segment: Segment,
   { from, to }: { readonly from: number; readonly to: number },
 ): Promise<[Position, ...Position[]]> {
-  const base = await baseOf(handles, segment);
+  const base = await loadBase(handles, segment);
   const path = indexPath(segment);
   if (from < base.ordinal)
     throw new DamageError(`it begins with record ${base.ordinal}, not ${from}`, path, 0);
@@ -213,9 +213,13 @@ export async function readIndex(
   const positions = low < from ? [] : [base];
   for (let at = 0, ordinal = low + 1; ordinal <= to; at += INDEX_ENTRY_BYTES, ordinal++) {
     const bytes = view.getUint32(at, true) + view.getUint32(at + 4, true) * 0x1_0000_0000;
-    const before = (positions.at(-1) ?? base).bytes;
-    if (!Number.isSafeInteger(bytes) || bytes <= before) {
-      throw new DamageError(`a record ends at byte ${bytes}, the one before at ${before}`, path, offset + at);
+    const previous = (positions.at(-1) ?? base).bytes;
+    if (!Number.isSafeInteger(bytes) || bytes <= previous) {
+      throw new DamageError(
+        `a record ends at byte ${bytes}, the one before at ${previous}`,
+        path,
+        offset + at,
+      );
     }
     positions.push({ ordinal, bytes, chain: view.getUint32(at + 8, true) });
   }
@@ -231,31 +235,34 @@ export async function readSegment(
   segment: Segment,
   range: { readonly from: number; readonly to: number; readonly bytesMax: number },
 ): Promise<Uint8Array[]> {
-  const base = await baseOf(handles, segment);
+  const base = await loadBase(handles, segment);
   const path = dataPath(segment);
   const records: Uint8Array[] = [];
-  for (let { from, bytesMax: room } = range; from < range.to && (room > 0 || records.length === 0); ) {
+  for (
+    let { from, bytesMax: remainingBytes } = range;
+    from < range.to && (remainingBytes > 0 || records.length === 0);
+  ) {
     const [start, ...ends] = await readIndex(handles, segment, {
       from,
       to: Math.min(range.to, from + INDEX_CHUNK),
     });
-    if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > room) break;
+    if (records.length > 0 && (ends[0] as Position).bytes - start.bytes > remainingBytes) break;
     // Read in chunks, so that no single read or checksum pass blocks the event loop for long.
-    const limit = start.bytes + Math.min(room, FILE_CHUNK_BYTES);
+    const limit = start.bytes + Math.min(remainingBytes, FILE_CHUNK_BYTES);
     const step = ends.filter(({ bytes }, at) => at === 0 || bytes <= limit);
     const size = (step.at(-1) as Position).bytes - start.bytes;
     const bytes = await readExactly(handles, path, start.bytes - base.bytes, size);
-    let before = start;
+    let previous = start;
     for (const end of step) {
-      const record = bytes.subarray(before.bytes - start.bytes, end.bytes - start.bytes);
-      if (crc32c(record, before.chain) !== end.chain) {
-        const problem = `record ${before.ordinal} does not match its checksum`;
-        throw new DamageError(problem, path, before.bytes - base.bytes);
+      const record = bytes.subarray(previous.bytes - start.bytes, end.bytes - start.bytes);
+      if (crc32c(record, previous.chain) !== end.chain) {
+        const problem = `record ${previous.ordinal} does not match its checksum`;
+        throw new DamageError(problem, path, previous.bytes - base.bytes);
       }
       records.push(record);
-      before = end;
+      previous = end;
     }
-    room -= size;
+    remainingBytes -= size;
     from += step.length;
   }
   return records;
@@ -277,7 +284,7 @@ export async function writeRecords(
 ): Promise<void> {
   const { batch, from, writer } = write;
   if (batch.length === 0) return;
-  const base = await baseOf(handles, segment);
+  const base = await loadBase(handles, segment);
   const [dataAt, indexAt] = [from.bytes - base.bytes, indexOffset(base, from.ordinal)];
   const entries = encodeIndexEntries(batch);
   segment.isSynced = false;
@@ -311,7 +318,7 @@ async function compare(
 }
 
 async function sizesAt(handles: HandleCache, segment: Segment, end: Position): Promise<[string, number][]> {
-  const base = await baseOf(handles, segment);
+  const base = await loadBase(handles, segment);
   return [
     [dataPath(segment), end.bytes - base.bytes],
     [indexPath(segment), indexOffset(base, end.ordinal)],
@@ -351,7 +358,7 @@ export async function copySegment(
   { fileSystem, handles }: Files,
   { source, piece, end }: { readonly source: Segment; readonly piece: Segment; readonly end: Position },
 ): Promise<void> {
-  const [base, from] = [await baseOf(handles, source), await baseOf(handles, piece)];
+  const [base, from] = [await loadBase(handles, source), await loadBase(handles, piece)];
   const copy = async (path: string, range: readonly [number, number], target: OpenFile, offset: number) => {
     for (let at = range[0]; at < range[1]; at += FILE_CHUNK_BYTES) {
       const bytes = await readExactly(handles, path, at, Math.min(FILE_CHUNK_BYTES, range[1] - at));
@@ -381,7 +388,7 @@ export async function copySegment(
  * retried on a full disk. A failed sync must not be retried: the kernel has dropped the data, and the next sync would
  * succeed without it.
  */
-export async function syncIfMany(handles: HandleCache, segment: Segment): Promise<void> {
+export async function syncIfDue(handles: HandleCache, segment: Segment): Promise<void> {
   if (segment.unsyncedBytes < RECORDS_SYNC_BYTES) return;
   segment.unsyncedBytes = 0;
   await handles.use(dataPath(segment), (file) => file.sync());

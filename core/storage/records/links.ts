@@ -7,13 +7,13 @@ import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { FILE_CHUNK_BYTES, FILES_AT_ONCE } from '../../base/limits.ts';
 import type { Logger } from '../../base/ports.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import { errorCode, type FileStatus, type FileSystem } from '../fs/file-system.ts';
 import { type FileNames, isFileName } from './file-names.ts';
 import { FILES_DIRECTORY } from './format.ts';
 
 /** Whether the file under `name`, with this inode identity, is one of the server's data files. */
-export type IsOurs = (identity: string, name: string) => Promise<boolean>;
+export type IsDataFile = (identity: string, name: string) => Promise<boolean>;
 
 /** The paths of the logs' data files, by their names in files/. */
 export interface NamedFiles {
@@ -35,18 +35,18 @@ export function namedFiles(
   return { wanted, former };
 }
 
-function namePath(name: string): string {
+function linkPath(name: string): string {
   return `${FILES_DIRECTORY}/${name}`;
 }
 
 /** Atomically links files/`name` to the file at `path`. If the name exists, changes nothing and returns false. */
-export async function addName(
+export async function createLink(
   fileSystem: FileSystem,
   { name, path }: { readonly name: string; readonly path: string },
 ): Promise<boolean> {
   assert(isFileName(name), () => `${JSON.stringify(name)} is not a valid log file name`);
   try {
-    await fileSystem.link(path, namePath(name));
+    await fileSystem.link(path, linkPath(name));
     return true;
   } catch (error) {
     if (errorCode(error) === 'EEXIST') return false;
@@ -58,26 +58,26 @@ export async function addName(
  * Links files/`name` to the file at `path`. If the name exists and `isDataFile` identifies it as one of the server's
  * own files, it is replaced atomically.
  */
-export async function setName(
+export async function replaceLink(
   fileSystem: FileSystem,
   options: {
     readonly name: string;
     readonly path: string;
-    readonly isOurs: IsOurs;
+    readonly isDataFile: IsDataFile;
     readonly logger: Logger;
   },
 ): Promise<void> {
-  const { name, path, isOurs, logger } = options;
+  const { name, path, isDataFile, logger } = options;
   assert(isFileName(name), () => `${JSON.stringify(name)} is not a valid log file name`);
-  const target = namePath(name);
-  const [wanted, present] = [await fileSystem.status(path), await fileSystem.status(target)];
+  const target = linkPath(name);
+  const [wanted, existing] = [await fileSystem.status(path), await fileSystem.status(target)];
   if (wanted === null) throw new Error(`Cannot link ${target}: ${path} does not exist`);
-  if (present?.identity === wanted.identity) return;
-  const mayGo =
-    present === null ||
-    (await isOurs(present.identity, name)) ||
-    (await isCopy(fileSystem, { ...present, path: target }, path));
-  if (!mayGo) await displace(fileSystem, name, logger);
+  if (existing?.identity === wanted.identity) return;
+  const isReplaceable =
+    existing === null ||
+    (await isDataFile(existing.identity, name)) ||
+    (await isCopy(fileSystem, { ...existing, path: target }, path));
+  if (!isReplaceable) await displace(fileSystem, name, logger);
   const temporary = `${path}.link`;
   if ((await fileSystem.status(temporary)) !== null) await fileSystem.remove(temporary);
   await fileSystem.link(path, temporary);
@@ -113,23 +113,23 @@ async function isCopy(
 /** Renames a foreign file. Log names cannot start with a dot, so the new name never collides with one. */
 async function displace(fileSystem: FileSystem, name: string, logger: Logger): Promise<void> {
   for (let count = 1; ; count++) {
-    const aside = namePath(`.displaced-${name}-${count}`);
-    if ((await fileSystem.status(aside)) !== null) continue;
-    await fileSystem.rename(namePath(name), aside);
-    logger.log('warn', 'renamed a foreign file that had the name of a log', { name, movedTo: aside });
+    const displacedPath = linkPath(`.displaced-${name}-${count}`);
+    if ((await fileSystem.status(displacedPath)) !== null) continue;
+    await fileSystem.rename(linkPath(name), displacedPath);
+    logger.log('warn', 'renamed a foreign file that had the name of a log', { name, movedTo: displacedPath });
     return;
   }
 }
 
 /** Removes files/`name` if it is a link to one of the server's own files. */
-export async function removeName(
+export async function removeLink(
   fileSystem: FileSystem,
-  options: { readonly name: string; readonly isOurs: IsOurs; readonly logger: Logger },
+  options: { readonly name: string; readonly isDataFile: IsDataFile; readonly logger: Logger },
 ): Promise<void> {
-  const present = await fileSystem.status(namePath(options.name));
-  if (present === null) return;
-  if (await options.isOurs(present.identity, options.name)) {
-    await fileSystem.remove(namePath(options.name));
+  const existing = await fileSystem.status(linkPath(options.name));
+  if (existing === null) return;
+  if (await options.isDataFile(existing.identity, options.name)) {
+    await fileSystem.remove(linkPath(options.name));
     return;
   }
   options.logger.log('warn', 'kept a foreign file that has the name of a deleted log', {
@@ -142,24 +142,24 @@ export async function removeName(
  * recognizes all data files in the store, including those about to be removed. A copy of a log under a `former` name is
  * removed.
  */
-export async function reconcileNames(
+export async function reconcileLinks(
   fileSystem: FileSystem,
-  options: NamedFiles & { readonly isOurs: IsOurs; readonly logger: Logger },
+  options: NamedFiles & { readonly isDataFile: IsDataFile; readonly logger: Logger },
 ): Promise<void> {
-  const { wanted, former, isOurs, logger } = options;
+  const { wanted, former, isDataFile, logger } = options;
   const names = (await fileSystem.list(FILES_DIRECTORY)).filter((name) => !wanted.has(name));
-  await sideBySide(names, FILES_AT_ONCE, async (name) => {
-    const status = await fileSystem.status(namePath(name));
+  await forEachConcurrently(names, FILES_AT_ONCE, async (name) => {
+    const status = await fileSystem.status(linkPath(name));
     if (status === null) return;
     const original = former.get(name);
     const isOld =
-      original !== undefined && (await isCopy(fileSystem, { ...status, path: namePath(name) }, original));
-    if (isOld || (await isOurs(status.identity, name))) await fileSystem.remove(namePath(name));
+      original !== undefined && (await isCopy(fileSystem, { ...status, path: linkPath(name) }, original));
+    if (isOld || (await isDataFile(status.identity, name))) await fileSystem.remove(linkPath(name));
     else if (!name.startsWith('.')) {
       logger.log('warn', 'kept a foreign file in files/', { name });
     }
   });
-  await sideBySide(wanted, FILES_AT_ONCE, ([name, path]) =>
-    setName(fileSystem, { name, path, isOurs, logger }),
+  await forEachConcurrently(wanted, FILES_AT_ONCE, ([name, path]) =>
+    replaceLink(fileSystem, { name, path, isDataFile, logger }),
   );
 }

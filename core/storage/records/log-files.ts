@@ -11,7 +11,7 @@
 
 import { FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { StorageCounters } from '../interface.ts';
 import { DOWNGRADE_GUARD } from '../snapshot-file.ts';
 import type { Space } from '../space.ts';
@@ -30,7 +30,7 @@ import {
   syncSegment,
 } from './format.ts';
 import type { Layout } from './layout.ts';
-import { addName, type IsOurs, namedFiles, reconcileNames, removeName, setName } from './links.ts';
+import { createLink, type IsDataFile, namedFiles, reconcileLinks, removeLink, replaceLink } from './links.ts';
 import { type Log, lastSegment, neededFrom, type Reads, segmentAt } from './log.ts';
 import type { RecoveredRecords } from './recovery.ts';
 
@@ -57,7 +57,7 @@ export class LogFiles {
   /** The data file that this process has linked each name to. */
   readonly #linked = new Map<string, string>();
   /** The segments that the links pointed to when files/ was last synced. */
-  #durablyNamed = new Set<Segment>();
+  #durablyLinked = new Set<Segment>();
   #areDirectoriesSynced = false;
   #durable: Pins = new Map();
   #inFlight: Pins = new Map();
@@ -72,7 +72,7 @@ export class LogFiles {
   readonly #found: readonly string[];
   readonly #leftovers: Set<string>;
   #identities: Promise<ReadonlyMap<string, string>> | null = null;
-  #isGuarded = false;
+  #hasDowngradeGuard = false;
   #generation: number;
 
   constructor(parts: RecordParts, { logs, found, leftovers, generationMax }: RecoveredRecords) {
@@ -82,7 +82,7 @@ export class LogFiles {
     this.#leftovers = new Set(leftovers);
     for (const log of logs) {
       this.add(log);
-      this.#durablyNamed.add(lastSegment(log));
+      this.#durablyLinked.add(lastSegment(log));
       for (const segment of log.segments) this.#durable.set(segment, log.start);
     }
   }
@@ -95,11 +95,11 @@ export class LogFiles {
   async delete(log: Log): Promise<Log | null> {
     const { fileSystem, fileName, logger } = this.#parts;
     this.#byName.get(log.name)?.delete(log);
-    const heir = this.#owner(log.name);
-    if (heir !== null) return heir;
+    const successor = this.#owner(log.name);
+    if (successor !== null) return successor;
     this.#byName.delete(log.name);
     const name = fileName(log.name);
-    await removeName(fileSystem, { name, isOurs: this.#isOurs, logger });
+    await removeLink(fileSystem, { name, isDataFile: this.#isDataFile, logger });
     this.#linked.delete(name);
     this.#areDirectoriesSynced = false;
     return null;
@@ -126,9 +126,9 @@ export class LogFiles {
 
   /** Prepares the creation of a segment's files. Leftovers under their names belong to the segment from now on. */
   async claim(segment: Segment): Promise<void> {
-    if (segment.first > 0 && !this.#isGuarded) {
+    if (segment.first > 0 && !this.#hasDowngradeGuard) {
       await this.#parts.fileSystem.makeDirectory(DOWNGRADE_GUARD);
-      this.#isGuarded = true;
+      this.#hasDowngradeGuard = true;
     }
     if (this.#leftovers.delete(dataPath(segment))) segment.isInherited = true;
     this.#leftovers.delete(indexPath(segment));
@@ -146,15 +146,15 @@ export class LogFiles {
     const [name, path] = [fileName(log.name), dataPath(lastSegment(log))];
     if (this.#linked.get(name) === path || this.#owner(log.name) !== log) return;
     const isNew = log.staged === null && !this.#linked.has(name);
-    if (!isNew || !(await addName(fileSystem, { name, path }))) {
-      await setName(fileSystem, { name, path, isOurs: this.#isOurs, logger });
+    if (!isNew || !(await createLink(fileSystem, { name, path }))) {
+      await replaceLink(fileSystem, { name, path, isDataFile: this.#isDataFile, logger });
     }
     this.#linked.set(name, path);
     this.#areDirectoriesSynced = false;
   }
 
   /** Whether the file of this identity, found under `name` in files/, is a data file and not an operator's own. */
-  readonly #isOurs: IsOurs = async (identity, name) => {
+  readonly #isDataFile: IsDataFile = async (identity, name) => {
     const has = async (path: string | undefined): Promise<boolean> =>
       path !== undefined && (await this.#parts.fileSystem.status(path))?.identity === identity;
     if (await has(this.#linked.get(name))) return true;
@@ -165,7 +165,7 @@ export class LogFiles {
 
   async #identify(): Promise<ReadonlyMap<string, string>> {
     const paths = new Map<string, string>();
-    await sideBySide(this.#found, FILES_AT_ONCE, async (path) => {
+    await forEachConcurrently(this.#found, FILES_AT_ONCE, async (path) => {
       const status = path.endsWith('.index') ? null : await this.#parts.fileSystem.status(path);
       if (status !== null) paths.set(status.identity, path);
     });
@@ -174,8 +174,8 @@ export class LogFiles {
 
   /** Detaches the segments that a log no longer needs. */
   retire(log: Log): void {
-    const isGone = log.isDeleted && Math.min(log.heldFrom, log.syncFrom) === Number.POSITIVE_INFINITY;
-    const count = isGone ? log.segments.length : segmentAt(log, neededFrom(log));
+    const isUnreferenced = log.isDeleted && Math.min(log.heldFrom, log.syncFrom) === Number.POSITIVE_INFINITY;
+    const count = isUnreferenced ? log.segments.length : segmentAt(log, neededFrom(log));
     for (const segment of log.segments.slice(0, count)) this.#retired.set(segment, log.name);
     if (count > 0) log.segments = log.segments.slice(count);
   }
@@ -186,7 +186,7 @@ export class LogFiles {
     const retired = [...this.#retired];
     this.#retired.clear();
     const unneeded: Segment[] = [];
-    await sideBySide(retired, FILES_AT_ONCE, async ([segment, name]) => {
+    await forEachConcurrently(retired, FILES_AT_ONCE, async ([segment, name]) => {
       const data = await fileSystem.status(dataPath(segment));
       if (this.#durable.has(segment) || this.#inFlight.has(segment)) {
         const index = await fileSystem.status(indexPath(segment));
@@ -201,10 +201,10 @@ export class LogFiles {
       this.#areDirectoriesSynced = false;
     });
     if (unneeded.length === 0) return false;
-    if (unneeded.some((segment) => this.#durablyNamed.has(segment))) await this.#syncDirectories();
+    if (unneeded.some((segment) => this.#durablyLinked.has(segment))) await this.#syncDirectories();
     await reads.drain();
     const paths = unneeded.flatMap((segment) => [indexPath(segment), dataPath(segment)]);
-    await sideBySide(paths, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    await forEachConcurrently(paths, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
     return true;
   }
 
@@ -227,13 +227,17 @@ export class LogFiles {
     const { fileSystem, fileName, logger } = this.#parts;
     const logs = this.#owners().filter((log) => lastSegment(log).exists);
     const named = logs.map((log) => ({ name: log.name, path: dataPath(lastSegment(log)) }));
-    await reconcileNames(fileSystem, { ...namedFiles(named, fileName), isOurs: this.#isOurs, logger });
+    await reconcileLinks(fileSystem, {
+      ...namedFiles(named, fileName),
+      isDataFile: this.#isDataFile,
+      logger,
+    });
     this.#linked.clear();
     for (const { name, path } of named) this.#linked.set(fileName(name), path);
     this.#areDirectoriesSynced = false;
     if (!this.hasLeftovers) return;
     await this.#syncDirectories();
-    await sideBySide(this.#leftovers, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
+    await forEachConcurrently(this.#leftovers, FILES_AT_ONCE, (path) => removeFile(this.#parts, path));
     this.#leftovers.clear();
     this.#areDirectoriesSynced = false;
   }
@@ -248,7 +252,7 @@ export class LogFiles {
       await this.#parts.fileSystem.syncDirectory(FILES_DIRECTORY);
     }
     this.#areDirectoriesSynced = true;
-    this.#durablyNamed = new Set(this.#owners().map(lastSegment));
+    this.#durablyLinked = new Set(this.#owners().map(lastSegment));
   }
 
   /** Makes the segments of a manifest's logs durable and pins them. Returns false if the server stops meanwhile. */
@@ -257,7 +261,7 @@ export class LogFiles {
     for (const log of logs) {
       for (const segment of log.segments.slice(segmentAt(log, log.syncFrom))) pins.set(segment, log.syncFrom);
     }
-    await sideBySide(pins.keys(), WRITTEN_AT_ONCE, async (segment) => {
+    await forEachConcurrently(pins.keys(), WRITTEN_AT_ONCE, async (segment) => {
       if (!isClosing()) await syncSegment(this.#parts.handles, segment);
     });
     if (isClosing()) return false;

@@ -113,22 +113,26 @@ export async function readLog(handles: HandleCache, log: Log, range: Range): Pro
   const { segments } = log;
   const written = log.written.ordinal;
   const to = Math.min(range.to, log.end.ordinal);
-  const late = log.pending.slice(Math.max(0, range.from - written), Math.max(0, to - written));
+  const unwritten = log.pending.slice(Math.max(0, range.from - written), Math.max(0, to - written));
   const records: Uint8Array[] = [];
-  let room = range.bytesMax;
+  let remainingBytes = range.bytesMax;
   const take = (record: Uint8Array): boolean => {
-    room -= record.length;
-    if (room < 0 && records.length > 0) return false;
+    remainingBytes -= record.length;
+    if (remainingBytes < 0 && records.length > 0) return false;
     records.push(record);
     return true;
   };
   for (let { from } = range, at = segmentAt(log, from); from < Math.min(to, written); at++) {
     const end = Math.min(to, written, segments[at + 1]?.first ?? to);
-    const found = await readSegment(handles, segments[at] as Segment, { from, to: end, bytesMax: room });
-    if (!found.every(take) || found.length < end - from || room <= 0) return records;
+    const found = await readSegment(handles, segments[at] as Segment, {
+      from,
+      to: end,
+      bytesMax: remainingBytes,
+    });
+    if (!found.every(take) || found.length < end - from || remainingBytes <= 0) return records;
     from = end;
   }
-  late.every(({ data }) => take(data));
+  unwritten.every(({ data }) => take(data));
   return records;
 }
 

@@ -8,15 +8,15 @@
 
 import { FILE_CHUNK_BYTES, FILES_AT_ONCE, VERIFY_AT_OPEN_BYTES } from '../../base/limits.ts';
 import type { LogInfo } from '../../state-machine/commands.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { HandleCache } from '../fs/handle-cache.ts';
 import { DamageError } from '../interface.ts';
 import {
-  baseOf,
   cutSegment,
   dataPath,
   type Files,
   indexPath,
+  loadBase,
   newSegment,
   ORIGIN,
   type Position,
@@ -28,7 +28,7 @@ import {
   STORE_DIRECTORY,
 } from './format.ts';
 import { type Log, newLog, readLog, segmentAt, tailStart } from './log.ts';
-import { isDistrusted } from './verify-marker.ts';
+import { hasVerifyMarker } from './verify-marker.ts';
 
 /** Records [from, to) that were not verified at startup. */
 export interface Unverified {
@@ -43,7 +43,7 @@ export interface RecoveredRecords {
   readonly logs: readonly Log[];
   readonly unverified: readonly Unverified[];
   /** True if there are too many files to check and repair them at start. */
-  readonly isBehind: boolean;
+  readonly isRepairDeferred: boolean;
   /** The paths of all files in the store, and of those that the manifest does not need. */
   readonly found: readonly string[];
   readonly leftovers: readonly string[];
@@ -57,7 +57,7 @@ export async function recoverRecords(
   limits: { readonly verifyBytesMax?: number; readonly logsMax?: number },
 ): Promise<RecoveredRecords> {
   const names = await fileSystem.list(STORE_DIRECTORY);
-  const isTrusted = !isDistrusted(names);
+  const isTrusted = !hasVerifyMarker(names);
   const found = names.map((name) => `${STORE_DIRECTORY}/${name}`);
   const unused = new Set(found);
   const indexes = new Map<number, SegmentName[]>();
@@ -68,10 +68,12 @@ export async function recoverRecords(
     generationMax = Math.max(generationMax, name.generation);
   }
   const logs = manifest.logs.map((info): Log => {
-    const own = { id: info.id, generation: manifest.generations.get(info.id) ?? 0, first: 0 };
-    const candidates = (indexes.get(info.id) ?? []).filter(({ generation }) => generation === own.generation);
+    const firstSegment = { id: info.id, generation: manifest.generations.get(info.id) ?? 0, first: 0 };
+    const candidates = (indexes.get(info.id) ?? []).filter(
+      ({ generation }) => generation === firstSegment.generation,
+    );
     const end = { ordinal: info.count, bytes: info.bytes, chain: info.chain };
-    const segments = neededSegments(info, [own, ...candidates.filter(({ first }) => first > 0)]).map(
+    const segments = neededSegments(info, [firstSegment, ...candidates.filter(({ first }) => first > 0)]).map(
       (name) => {
         const missing = [dataPath(name), indexPath(name)].filter((path) => !unused.delete(path));
         // An empty segment may be torn, but its header can be rebuilt from the manifest.
@@ -86,11 +88,11 @@ export async function recoverRecords(
     return { ...newLog(info, segments, end), staged: info.count };
   });
   // A log has at least two files.
-  const isBehind = isTrusted && names.length > 2 * (limits.logsMax ?? Number.POSITIVE_INFINITY);
-  const unverified = isBehind
+  const isRepairDeferred = isTrusted && names.length > 2 * (limits.logsMax ?? Number.POSITIVE_INFINITY);
+  const unverified = isRepairDeferred
     ? logs.map((log) => ({ log, from: log.start, to: log.end.ordinal, end: log.end }))
     : await verify(handles, logs, limits.verifyBytesMax ?? VERIFY_AT_OPEN_BYTES);
-  return { logs, unverified, isBehind, found, leftovers: [...unused], generationMax };
+  return { logs, unverified, isRepairDeferred, found, leftovers: [...unused], generationMax };
 }
 
 function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]): SegmentName[] {
@@ -103,13 +105,13 @@ function neededSegments({ start, count }: LogInfo, names: readonly SegmentName[]
 /** Verifies whole logs until `bytesMax` is used up, and only the tails of the rest. Returns the unverified ranges. */
 async function verify(handles: HandleCache, logs: readonly Log[], bytesMax: number): Promise<Unverified[]> {
   const unverified: Unverified[] = [];
-  let room = bytesMax;
-  await sideBySide(logs, FILES_AT_ONCE, async (log) => {
+  let remainingBytes = bytesMax;
+  await forEachConcurrently(logs, FILES_AT_ONCE, async (log) => {
     const { start, end } = log;
     await checkSegments(handles, log, end);
     const bytes = end.bytes - ((log.segments[0] as Segment).base as Position).bytes;
     let from = start;
-    if (bytes <= room) room -= bytes;
+    if (bytes <= remainingBytes) remainingBytes -= bytes;
     else from = (await tailStart(handles, log, { from, end, bytesMax: FILE_CHUNK_BYTES })).ordinal;
     if (from > start) unverified.push({ log, from: start, to: from });
     while (from < end.ordinal) {
@@ -147,6 +149,6 @@ export async function cutInherited(files: Files, log: Log): Promise<void> {
     const next = log.segments[at + 1];
     // If records are pending, the writer compares them with the existing contents.
     if (!segment.isInherited || (next === undefined && log.pending.length > 0)) continue;
-    await cutSegment(files, segment, next === undefined ? log.written : await baseOf(files.handles, next));
+    await cutSegment(files, segment, next === undefined ? log.written : await loadBase(files.handles, next));
   }
 }

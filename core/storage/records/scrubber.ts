@@ -16,7 +16,7 @@ export interface ScrubListener {
   onDamage(): Promise<void>;
 }
 
-export class Scrub {
+export class Scrubber {
   readonly #parts: RecordParts;
   readonly #listener: ScrubListener;
   /** What is left to verify; the last one is next. */
@@ -41,12 +41,12 @@ export class Scrub {
 
   async #verifySome(): Promise<void> {
     const { logger, reads } = this.#parts;
-    let room = FILE_CHUNK_BYTES;
-    for (let count = 0; count < LOGS_SCRUBBED_AT_ONCE && room > 0 && !this.#isClosed; count++) {
+    let remainingBytes = FILE_CHUNK_BYTES;
+    for (let count = 0; count < LOGS_SCRUBBED_AT_ONCE && remainingBytes > 0 && !this.#isClosed; count++) {
       const range = this.#ranges.pop();
       if (range === undefined) return;
       try {
-        room -= await reads.track(this.#verify(range, room));
+        remainingBytes -= await reads.track(this.#verify(range, remainingBytes));
       } catch (error) {
         const problem = asError(error).message;
         logger.log('error', 'a record file does not match its index; reads of it are refused', { problem });

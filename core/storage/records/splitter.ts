@@ -15,11 +15,11 @@ import { FILE_CHUNK_BYTES } from '../../base/limits.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import {
-  baseOf,
   copySegment,
   cutSegment,
   dataPath,
   diskBytes,
+  loadBase,
   type Position,
   readSegment,
   removeFile,
@@ -64,17 +64,17 @@ export class RecordSplitter {
   #isWorthwhile(log: Log, waste: Waste): boolean {
     const { layout, space } = this.#parts;
     if (log.isDeleted) return false;
-    const keptBytes = diskBytes(waste.end, log.end);
+    const retainedBytes = diskBytes(waste.end, log.end);
     const isSegmented = layout.isSegmented(log);
     if (!space.isShort && waste.bytes < space.freeBytes) {
-      const logBytes = keptBytes === 0 ? 0 : layout.logBytes(log, keptBytes);
+      const logBytes = retainedBytes === 0 ? 0 : layout.logBytes(log, retainedBytes);
       return isSegmented && waste.bytes >= Math.max(layout.segmentBytesMin, logBytes);
     }
-    if (keptBytes === 0) return waste.bytes >= layout.segmentBytesMin / 4;
+    if (retainedBytes === 0) return waste.bytes >= layout.segmentBytesMin / 4;
     if (isSegmented) return waste.bytes >= this.#pieceBytes(log, waste) / 4;
-    const lentBytes = Math.min(FILE_CHUNK_BYTES, space.ballastBytes);
-    const fits = keptBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + lentBytes);
-    return fits && waste.bytes >= Math.max(layout.segmentBytesMin, keptBytes) / 4;
+    const borrowedBytes = Math.min(FILE_CHUNK_BYTES, space.reserveFileBytes);
+    const fits = retainedBytes <= Math.min(REMAINDER_BYTES_MAX, space.freeBytes + borrowedBytes);
+    return fits && waste.bytes >= Math.max(layout.segmentBytesMin, retainedBytes) / 4;
   }
 
   #pieceBytes(log: Log, waste: Waste): number {
@@ -92,7 +92,7 @@ export class RecordSplitter {
     if (log.isDeleted || source === undefined || from === source.first) return;
     const { handles, layout, logger } = this.#parts;
     try {
-      const base = await baseOf(handles, source);
+      const base = await loadBase(handles, source);
       if (diskBytes(base, log.end) < layout.segmentBytesMin / 4) return;
       const end = await positionAt(handles, log, from);
       const waste = { bytes: diskBytes(base, end), end };
@@ -111,7 +111,7 @@ export class RecordSplitter {
     const { handles, layout, reads, space } = this.#parts;
     const at = log.segments.indexOf(source) + 1;
     const next = log.segments[at];
-    const end = next === undefined ? log.written : await baseOf(handles, next);
+    const end = next === undefined ? log.written : await loadBase(handles, next);
     const from = layout.isSegmented(log) ? await this.#pieceStart(log, waste, end) : waste.end;
     // The source is truncated at this position, so its index entry must be right.
     await readSegment(handles, source, { from: from.ordinal, to: end.ordinal, bytesMax: 1 });

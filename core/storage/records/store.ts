@@ -10,7 +10,7 @@ import { assert, unreachable } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { FILES_AT_ONCE } from '../../base/limits.ts';
 import type { FileEffect, LogInfo } from '../../state-machine/commands.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import type { RecordsState, RetentionSource, Storage } from '../interface.ts';
 import { newSegment, ORIGIN, type Position, STORE_DIRECTORY } from './format.ts';
 import { Layout } from './layout.ts';
@@ -26,8 +26,8 @@ import {
 } from './log.ts';
 import type { RecordParts } from './log-files.ts';
 import { cutInherited, type RecoveredRecords } from './recovery.ts';
-import { Scrub } from './scrubber.ts';
-import { distrustFiles } from './verify-marker.ts';
+import { Scrubber } from './scrubber.ts';
+import { markForVerification } from './verify-marker.ts';
 import { RecordWorker } from './worker.ts';
 
 export type StagedEffect = Parameters<Storage['stage']>[0][number];
@@ -39,7 +39,7 @@ export interface RecordStoreOptions extends Omit<RecordParts, 'layout' | 'reads'
   readonly setsDamageAside: boolean;
 }
 
-function stateOf({ id, name, start, end }: Log): RecordsState {
+function toRecordsState({ id, name, start, end }: Log): RecordsState {
   return { id, name, start, count: end.ordinal, bytes: end.bytes, chain: end.chain };
 }
 
@@ -49,7 +49,7 @@ export class RecordStore {
   readonly #setsDamageAside: boolean;
   readonly #logs: Map<number, Log>;
   readonly #worker: RecordWorker;
-  #scrub: Scrub | null = null;
+  #scrubber: Scrubber | null = null;
   #holds = 0;
 
   private constructor(options: RecordStoreOptions, recovered: RecoveredRecords) {
@@ -67,8 +67,8 @@ export class RecordStore {
     if (recovered.logs.some((log) => lastSegment(log).first > 0)) {
       await options.fileSystem.syncDirectory(STORE_DIRECTORY);
     }
-    if (!recovered.isBehind) {
-      await sideBySide(recovered.logs, FILES_AT_ONCE, (log) => cutInherited(options, log));
+    if (!recovered.isRepairDeferred) {
+      await forEachConcurrently(recovered.logs, FILES_AT_ONCE, (log) => cutInherited(options, log));
       await store.#worker.files.sweep();
     }
     return store;
@@ -77,17 +77,17 @@ export class RecordStore {
   /** Starts the background work. `onFatal` is called if the disk fails. */
   start(onFatal: (error: unknown) => void): void {
     const { clock, fileSystem } = this.#parts;
-    const { logs, unverified, isBehind } = this.#recovered;
+    const { logs, unverified, isRepairDeferred } = this.#recovered;
     const worker = this.#worker;
     worker.onFatal = onFatal;
     for (const log of logs) {
-      if (!lastSegment(log).exists || (log.start > 0 && !isBehind)) worker.files.changed.add(log);
+      if (!lastSegment(log).exists || (log.start > 0 && !isRepairDeferred)) worker.files.changed.add(log);
     }
     worker.startSoon();
-    this.#scrub = new Scrub(this.#parts, unverified, {
-      onChecked: (log) => worker.settle(log),
+    this.#scrubber = new Scrubber(this.#parts, unverified, {
+      onChecked: (log) => worker.repair(log),
       onDamage: async () => {
-        if (this.#setsDamageAside) await distrustFiles(fileSystem, clock);
+        if (this.#setsDamageAside) await markForVerification(fileSystem, clock);
       },
     });
   }
@@ -97,8 +97,8 @@ export class RecordStore {
   }
 
   /** True if the repair of the files was deferred at startup. */
-  get isBehind(): boolean {
-    return this.#recovered.isBehind;
+  get isRepairDeferred(): boolean {
+    return this.#recovered.isRepairDeferred;
   }
 
   /** Bytes that were applied and are not yet written into the files. */
@@ -113,12 +113,12 @@ export class RecordStore {
 
   /** The state of every log, including records that are not written yet. */
   states(): RecordsState[] {
-    return Array.from(this.#logs.values(), stateOf);
+    return Array.from(this.#logs.values(), toRecordsState);
   }
 
   state(id: number): RecordsState | null {
     const log = this.#logs.get(id);
-    return log === undefined ? null : stateOf(log);
+    return log === undefined ? null : toRecordsState(log);
   }
 
   /**
@@ -198,10 +198,10 @@ export class RecordStore {
     return log;
   }
 
-  apply(effects: readonly FileEffect[], options: { readonly isNews: boolean }): void {
+  apply(effects: readonly FileEffect[], options: { readonly isNewEntry: boolean }): void {
     for (const effect of effects) {
       const log = this.#apply(effect);
-      log.isChanged ||= options.isNews;
+      log.isChanged ||= options.isNewEntry;
     }
     this.#worker.startSoon();
   }
@@ -260,7 +260,7 @@ export class RecordStore {
    */
   sync(
     manifest: readonly LogInfo[],
-    { patient }: { readonly patient: boolean },
+    { waitsForSpace }: { readonly waitsForSpace: boolean },
   ): Promise<Map<number, number> | null> {
     const logs = new Map<Log, number>();
     for (const { id, start, count, bytes, chain } of manifest) {
@@ -276,7 +276,11 @@ export class RecordStore {
     const generations = () =>
       new Map(Array.from(logs.keys(), (log) => [log.id, lastSegment(log).generation]));
     return new Promise((resolve) => {
-      this.#worker.sync({ logs, patient, done: (isDurable) => resolve(isDurable ? generations() : null) });
+      this.#worker.sync({
+        logs,
+        waitsForSpace,
+        done: (isDurable) => resolve(isDurable ? generations() : null),
+      });
     });
   }
 
@@ -295,7 +299,7 @@ export class RecordStore {
     const { files, writer } = this.#worker;
     // Skip logs that this process has not changed: their files are as the previous process left them, and the next
     // start continues the repair.
-    for (const log of this.isBehind ? [...files.changed, ...writer.dirty] : []) {
+    for (const log of this.isRepairDeferred ? [...files.changed, ...writer.dirty] : []) {
       if (log.isChanged) continue;
       files.changed.delete(log);
       writer.drop(log);
@@ -305,7 +309,7 @@ export class RecordStore {
 
   /** Writes the remaining records, within the shutdown deadline. The next start replays the rest from the WAL. */
   async close(): Promise<void> {
-    await this.#scrub?.close();
+    await this.#scrubber?.close();
     await this.#worker.close();
   }
 

@@ -15,17 +15,17 @@ import type { Clock } from '../../base/ports.ts';
 import type { FileSystem } from '../fs/file-system.ts';
 import { STORE_DIRECTORY } from './format.ts';
 
-const MARK = 'doubted';
+const MARKER_NAME = 'doubted';
 
 /** A disk that has just failed may hang forever, and the server must still exit. */
 const WAIT_MS = 1_000;
 
 /** Writes the marker, if the disk still accepts writes. */
-export async function distrustFiles(fileSystem: FileSystem, clock: Clock): Promise<void> {
+export async function markForVerification(fileSystem: FileSystem, clock: Clock): Promise<void> {
   await new Promise<void>((resolve) => {
     const timer = clock.after(WAIT_MS, resolve);
     // A disk that cannot create a file was made read-only. The server can write again only after a remount.
-    void leaveMark(fileSystem)
+    void writeMarker(fileSystem)
       .catch(() => {})
       .then(() => {
         timer.cancel();
@@ -34,12 +34,12 @@ export async function distrustFiles(fileSystem: FileSystem, clock: Clock): Promi
   });
 }
 
-async function leaveMark(fileSystem: FileSystem): Promise<void> {
-  const file = await fileSystem.open(`${STORE_DIRECTORY}/${MARK}`, 'replace');
+async function writeMarker(fileSystem: FileSystem): Promise<void> {
+  const file = await fileSystem.open(`${STORE_DIRECTORY}/${MARKER_NAME}`, 'replace');
   await file.close();
 }
 
 /** Whether the store's file names include the marker. */
-export function isDistrusted(present: readonly string[]): boolean {
-  return present.includes(MARK);
+export function hasVerifyMarker(names: readonly string[]): boolean {
+  return names.includes(MARKER_NAME);
 }

@@ -10,7 +10,7 @@
 
 import { CLOSE_FILES_MS, FILE_CHUNK_BYTES, FILES_AT_ONCE, SPACE_CHECK_MS } from '../../base/limits.ts';
 import type { Timer } from '../../base/ports.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import { DamageError } from '../interface.ts';
 import { ClosingError } from '../space.ts';
@@ -18,7 +18,7 @@ import { type Log, lastSegment } from './log.ts';
 import { LogFiles, type RecordParts } from './log-files.ts';
 import { cutInherited, type RecoveredRecords } from './recovery.ts';
 import { RecordSplitter } from './splitter.ts';
-import { distrustFiles } from './verify-marker.ts';
+import { markForVerification } from './verify-marker.ts';
 import { RecordWriter } from './writer.ts';
 
 /**
@@ -26,14 +26,14 @@ import { RecordWriter } from './writer.ts';
  * already has them. After an idle period a record is written immediately, so that a client that appends one and then
  * reads the file finds it.
  */
-const GATHER_MS = 50;
-const GATHER_BYTES = FILE_CHUNK_BYTES;
+const LINGER_MS = 50;
+const LINGER_BYTES = FILE_CHUNK_BYTES;
 
 export interface SyncRequest {
   /** The manifest's logs, each with its count. */
   readonly logs: ReadonlyMap<Log, number>;
   /** True: the request waits for space. False: it is refused if its records cannot be written. */
-  readonly patient: boolean;
+  readonly waitsForSpace: boolean;
   readonly done: (isDurable: boolean) => void;
 }
 
@@ -46,14 +46,14 @@ export class RecordWorker {
   readonly #parts: RecordParts;
   readonly #splitter: RecordSplitter;
   /** Recovered logs whose files are still to be repaired. */
-  readonly #unsettled = new Set<Log>();
+  readonly #unrepaired = new Set<Log>();
   #sync: SyncRequest | null = null;
   readonly #manifestEnds: { readonly isDurable: boolean; readonly done: () => void }[] = [];
   #isWriteDue = false;
   #running: Promise<void> | null = null;
   #waitingForRoom: Promise<void> | null = null;
-  #gathering: Timer | null = null;
-  #reviewing: Timer | null = null;
+  #lingerTimer: Timer | null = null;
+  #reviewTimer: Timer | null = null;
   #closingTimer: Timer | null = null;
   #wroteAt = Number.NEGATIVE_INFINITY;
   #isStopped = false;
@@ -67,8 +67,8 @@ export class RecordWorker {
   }
 
   start(): void {
-    this.#gathering?.cancel();
-    this.#gathering = null;
+    this.#lingerTimer?.cancel();
+    this.#lingerTimer = null;
     if (this.#isStopped) return;
     this.#isWriteDue = true;
     this.#running ??= Promise.resolve().then(() => this.#run());
@@ -77,17 +77,17 @@ export class RecordWorker {
   /** Starts now if a log has changed or much data is pending, and otherwise after the batching delay. */
   startSoon(): void {
     const { clock } = this.#parts;
-    if (this.files.changed.size > 0 || this.writer.bufferedBytes >= GATHER_BYTES) return this.start();
+    if (this.files.changed.size > 0 || this.writer.bufferedBytes >= LINGER_BYTES) return this.start();
     if (this.writer.dirty.size === 0 || this.writer.blockedBytes !== null) return;
-    if (this.#gathering !== null || this.#isStopped) return;
-    const waitMs = this.#wroteAt + GATHER_MS - clock.now();
+    if (this.#lingerTimer !== null || this.#isStopped) return;
+    const waitMs = this.#wroteAt + LINGER_MS - clock.now();
     if (waitMs <= 0) this.start();
-    else this.#gathering = clock.after(waitMs, () => this.start());
+    else this.#lingerTimer = clock.after(waitMs, () => this.start());
   }
 
   /** Repairs the files and the name of a recovered log. */
-  settle(log: Log): void {
-    this.#unsettled.add(log);
+  repair(log: Log): void {
+    this.#unrepaired.add(log);
     this.start();
   }
 
@@ -130,7 +130,7 @@ export class RecordWorker {
       while (!this.#isStopped && this.#hasWork());
     } catch (error) {
       this.#stop();
-      await distrustFiles(this.#parts.fileSystem, this.#parts.clock);
+      await markForVerification(this.#parts.fileSystem, this.#parts.clock);
       this.onFatal(error);
     } finally {
       // This runs in the same event loop turn as the last check for work, so no work can be missed.
@@ -168,18 +168,18 @@ export class RecordWorker {
     for (const { isDurable } of ends) files.endManifest(isDurable);
     const isShort = () => writer.blockedBytes !== null || this.#parts.space.isShort;
     if (this.held.size > 0 && isShort()) this.releaseHeld();
-    await this.#settleAll();
-    const hasChanges = await this.#admit();
+    await this.#repairAll();
+    const hasChanges = await this.#processChanges();
     const isRemoved = await files.removeRetired();
     for (const { done } of this.#manifestEnds.splice(0, ends.length)) done();
     const isSwept = files.hasLeftovers && isShort() && (await this.#sweep());
     return hasChanges || isRemoved || isSwept;
   }
 
-  async #settleAll(): Promise<void> {
-    const logs = this.#isClosing ? [] : [...this.#unsettled].filter((log) => !log.isDeleted);
-    this.#unsettled.clear();
-    await sideBySide(logs, FILES_AT_ONCE, async (log) => {
+  async #repairAll(): Promise<void> {
+    const logs = this.#isClosing ? [] : [...this.#unrepaired].filter((log) => !log.isDeleted);
+    this.#unrepaired.clear();
+    await forEachConcurrently(logs, FILES_AT_ONCE, async (log) => {
       await cutInherited(this.#parts, log).catch((error) => {
         // The scrubber has already reported the corruption.
         if (!(error instanceof DamageError)) throw error;
@@ -189,7 +189,7 @@ export class RecordWorker {
   }
 
   /** Processes created, trimmed and deleted logs. Returns true if there were any. */
-  async #admit(): Promise<boolean> {
+  async #processChanges(): Promise<boolean> {
     const { files, writer } = this;
     const hasChanges = files.changed.size > 0;
     for (const log of files.changed) {
@@ -200,8 +200,8 @@ export class RecordWorker {
         writer.dirty.add(log);
       } else {
         writer.drop(log);
-        const heir = await files.delete(log);
-        if (heir !== null) writer.dirty.add(heir);
+        const successor = await files.delete(log);
+        if (successor !== null) writer.dirty.add(successor);
       }
       files.retire(log);
       if (log.start > 0) this.#splitter.due.add(log);
@@ -232,7 +232,7 @@ export class RecordWorker {
     if (isWritten && (!files.hasLeftovers || (await this.#sweep()))) {
       this.#endSync(await files.sync(request.logs.keys(), isClosing));
     } else if (writer.blockedBytes === null) this.#isWriteDue = true;
-    else if (!request.patient) this.#endSync(false);
+    else if (!request.waitsForSpace) this.#endSync(false);
   }
 
   async #waitForRoom(): Promise<void> {
@@ -255,10 +255,10 @@ export class RecordWorker {
   #schedule(): void {
     const { clock, space } = this.#parts;
     if (this.writer.blockedBytes === null) this.startSoon();
-    if (this.#reviewing !== null || this.#isClosing) return;
+    if (this.#reviewTimer !== null || this.#isClosing) return;
     if (this.held.size === 0 && this.#splitter.waiting.size === 0) return;
-    this.#reviewing = clock.after(SPACE_CHECK_MS, () => {
-      this.#reviewing = null;
+    this.#reviewTimer = clock.after(SPACE_CHECK_MS, () => {
+      this.#reviewTimer = null;
       this.#splitter.review();
       if (this.#splitter.due.size > 0 || space.isShort) this.start();
       else this.#schedule();
@@ -272,7 +272,7 @@ export class RecordWorker {
   closing(): void {
     const { clock, logger } = this.#parts;
     this.#isClosing = true;
-    this.#reviewing?.cancel();
+    this.#reviewTimer?.cancel();
     this.start();
     this.#closingTimer = clock.after(CLOSE_FILES_MS, () => {
       logger.log('info', 'the record files lag behind the WAL; the next start updates them');
@@ -283,9 +283,9 @@ export class RecordWorker {
   /** Stops the worker after its current step. */
   #stop(): void {
     this.#isStopped = true;
-    this.#gathering?.cancel();
-    this.#gathering = null;
-    this.#reviewing?.cancel();
+    this.#lingerTimer?.cancel();
+    this.#lingerTimer = null;
+    this.#reviewTimer?.cancel();
     if (this.#running === null) this.#endRequests();
   }
 
@@ -303,8 +303,8 @@ export class RecordWorker {
   /** Resolves when no work is left, or when the worker has stopped. */
   async idle(): Promise<void> {
     const isBlocked = () => this.writer.blockedBytes !== null && this.#waitingForRoom !== null;
-    while (this.#running !== null || this.#gathering !== null || isBlocked()) {
-      if (this.#gathering !== null) this.start();
+    while (this.#running !== null || this.#lingerTimer !== null || isBlocked()) {
+      if (this.#lingerTimer !== null) this.start();
       await (this.#running ?? this.#waitingForRoom);
     }
   }

@@ -7,15 +7,15 @@
 
 import { Writer } from '../../base/bytes.ts';
 import { FILE_CHUNK_BYTES, FILES_AT_ONCE, WRITTEN_AT_ONCE } from '../../base/limits.ts';
-import { sideBySide } from '../fs/concurrency.ts';
+import { forEachConcurrently } from '../fs/concurrency.ts';
 import { isNoSpace } from '../fs/file-system.ts';
 import {
-  baseOf,
   cutSegment,
   diskBytes,
+  loadBase,
   type PendingRecord,
   type Position,
-  syncIfMany,
+  syncIfDue,
   writeRecords,
 } from './format.ts';
 import { type Log, lastSegment, neededFrom, positionAt } from './log.ts';
@@ -54,17 +54,17 @@ export class RecordWriter {
     };
     const fresh = [...this.dirty].filter((log) => !lastSegment(log).exists);
     const others = [...this.dirty].filter((log) => lastSegment(log).exists);
-    await sideBySide(fresh, FILES_AT_ONCE, write);
-    await sideBySide(others, WRITTEN_AT_ONCE, write);
+    await forEachConcurrently(fresh, FILES_AT_ONCE, write);
+    await forEachConcurrently(others, WRITTEN_AT_ONCE, write);
     return hasMore;
   }
 
   async #write(log: Log): Promise<void> {
     const { handles } = this.#parts;
-    const room = await this.#roll(log);
+    const remainingBytes = await this.#roll(log);
     const segment = lastSegment(log);
     const from = log.written;
-    const batch = nextBatch(log, Math.min(room, FILE_CHUNK_BYTES));
+    const batch = nextBatch(log, Math.min(remainingBytes, FILE_CHUNK_BYTES));
     const end = batch.at(-1) ?? from;
     const writer = this.#buffers.pop() ?? new Writer();
     const isWritten = await this.#attempt(diskBytes(from, end), async () => {
@@ -80,7 +80,7 @@ export class RecordWriter {
     }
     this.#advance(log, end);
     if (log.pending.length === 0) this.dirty.delete(log);
-    await syncIfMany(handles, segment);
+    await syncIfDue(handles, segment);
   }
 
   #advance(log: Log, { ordinal, bytes, chain }: Position): void {
@@ -97,7 +97,7 @@ export class RecordWriter {
     const { handles, layout, space } = this.#parts;
     if (log.pending.length === 0) return Number.POSITIVE_INFINITY;
     const last = lastSegment(log);
-    const base = await baseOf(handles, last);
+    const base = await loadBase(handles, last);
     const logBytes = diskBytes(log.segments[0]?.base ?? base, log.written);
     const size = layout.isSegmented(log) ? layout.segmentBytes(log, logBytes) : Number.POSITIVE_INFINITY;
     const next = await positionAt(handles, log, Math.max(neededFrom(log), log.written.ordinal));

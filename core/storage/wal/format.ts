@@ -87,7 +87,7 @@ export interface SegmentHeader {
 }
 
 /** A position in the WAL. Everything before it is durable. */
-export interface Place {
+export interface WalPosition {
   readonly segment: number;
   readonly offset: number;
 }
@@ -95,11 +95,11 @@ export interface Place {
 export type WalRecord =
   | {
       readonly type: 'batch';
-      readonly proved: Place;
+      readonly durableUpTo: WalPosition;
       readonly hardState: HardState | null;
       readonly entries: readonly LogEntry[];
     }
-  | { readonly type: 'seal'; readonly proved: Place };
+  | { readonly type: 'seal'; readonly durableUpTo: WalPosition };
 
 function writeHardState(writer: Writer, state: HardState): void {
   writer.varint(state.term).optional(state.votedFor, (vote) => writer.text(vote));
@@ -167,17 +167,17 @@ export function decodeSegmentHeader(
   return { ok: true, header: decoded.value, size: HEADER_PREFIX_BYTES + size };
 }
 
-function checksumOf(
+function recordChecksum(
   header: SegmentHeader,
-  place: { readonly offset: number; readonly payload: Uint8Array },
+  location: { readonly offset: number; readonly payload: Uint8Array },
 ): number {
   const prefix = new Writer(64)
     .raw(header.salt)
     .u64(header.number)
-    .u64(place.offset)
-    .u32(place.payload.length)
+    .u64(location.offset)
+    .u32(location.payload.length)
     .finish();
-  return crc32c(place.payload, crc32c(prefix));
+  return crc32c(location.payload, crc32c(prefix));
 }
 
 /** Estimates how many bytes an entry takes in a record. The estimate is never too low. */
@@ -190,8 +190,8 @@ export function writeRecord(writer: Writer, header: SegmentHeader, record: WalRe
   writer.raw(header.marker).u32(0).u32(0);
   writer
     .u8(record.type === 'batch' ? 1 : 2)
-    .u64(record.proved.segment)
-    .u64(record.proved.offset);
+    .u64(record.durableUpTo.segment)
+    .u64(record.durableUpTo.offset);
   writer.optional(record.type === 'batch' ? record.hardState : null, (state) =>
     writeHardState(writer, state),
   );
@@ -205,7 +205,7 @@ export function stampRecord(header: SegmentHeader, offset: number, record: Uint8
   const payload = record.subarray(RECORD_PREFIX_BYTES);
   const view = new DataView(record.buffer, record.byteOffset, RECORD_PREFIX_BYTES);
   view.setUint32(MARKER_BYTES, payload.length, true);
-  view.setUint32(MARKER_BYTES + 4, checksumOf(header, { offset, payload }), true);
+  view.setUint32(MARKER_BYTES + 4, recordChecksum(header, { offset, payload }), true);
 }
 
 /**
@@ -226,7 +226,7 @@ export function decodeRecord(
   const start = offset + RECORD_PREFIX_BYTES;
   if (size < PAYLOAD_BYTES_MIN || size > segment.length - start) return null;
   const payload = segment.subarray(start, start + size);
-  if (checksumOf(header, { offset, payload }) !== checksum) return null;
+  if (recordChecksum(header, { offset, payload }) !== checksum) return null;
   const decoded = decode(payload, readRecord);
   if (!decoded.ok) throw new Error(decoded.problem);
   return { record: decoded.value, end: start + size };
@@ -234,7 +234,7 @@ export function decodeRecord(
 
 function readRecord(reader: Reader): WalRecord {
   const type = reader.u8();
-  const proved = { segment: reader.u64(), offset: reader.u64() };
+  const durableUpTo = { segment: reader.u64(), offset: reader.u64() };
   const hardState = reader.optional(() => readHardState(reader));
   const entries = reader.list(ENTRIES_PER_RECORD_MAX, (): LogEntry => {
     const index = reader.varint();
@@ -244,9 +244,9 @@ function readRecord(reader: Reader): WalRecord {
     // Copied, so that one small entry does not keep its whole segment in memory.
     return { index, term, type: kind, data: reader.bytes(0x7fff_ffff).slice() };
   });
-  if (type === 1) return { type: 'batch', proved, hardState, entries };
+  if (type === 1) return { type: 'batch', durableUpTo, hardState, entries };
   if (type !== 2) reader.fail(`record of unknown type ${type}`);
-  return { type: 'seal', proved };
+  return { type: 'seal', durableUpTo };
 }
 
 /**
@@ -256,14 +256,14 @@ function readRecord(reader: Reader): WalRecord {
 export function findRecord(header: SegmentHeader, segment: Uint8Array, offset: number): number | null {
   const { marker } = header;
   // Search for a nonzero byte of the marker, because the space after the last record is full of zeros.
-  const ahead = Math.max(
+  const anchorIndex = Math.max(
     0,
     marker.findIndex((byte) => byte !== 0),
   );
-  const sought = marker[ahead] as number;
-  const next = (from: number): number => segment.indexOf(sought, from + ahead) - ahead;
+  const anchorByte = marker[anchorIndex] as number;
+  const next = (from: number): number => segment.indexOf(anchorByte, from + anchorIndex) - anchorIndex;
   for (let at = next(offset); at >= 0; at = next(at + 1)) {
-    const isMarked = marker.every((byte, place) => segment[at + place] === byte);
+    const isMarked = marker.every((byte, location) => segment[at + location] === byte);
     if (isMarked && decodeRecord(header, segment, at) !== null) return at;
   }
   return null;

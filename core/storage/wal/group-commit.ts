@@ -11,22 +11,22 @@
 import type { Clock } from '../../base/ports.ts';
 
 /** The fraction of a sync's duration for which the next batch may wait. */
-const SHARE = 1 / 5;
+const WAIT_FRACTION = 1 / 5;
 /** Timers have millisecond resolution, and a response and the next request take about that long. */
 const WAIT_MS_MIN = 1;
 const WAIT_MS_MAX = 10;
 /** The wait counts as useful if this fraction of the expected entries has arrived. */
-const ENOUGH = 0.8;
-const PAUSE_MAX = 64;
+const USEFUL_FRACTION = 0.8;
+const BACKOFF_BATCHES_MAX = 64;
 
-export class Gathering {
+export class GroupCommit {
   readonly #clock: Clock;
   /** The expected number of entries, and the deadline for waiting for them. */
   #expected = 0;
-  #until = 0;
+  #deadline = 0;
   /** How many more batches start immediately, because waiting did not pay off. */
-  #pausing = 0;
-  #pause = 1;
+  #batchesToSkip = 0;
+  #backoffBatches = 1;
   #wake: (() => void) | null = null;
 
   constructor(clock: Clock) {
@@ -35,39 +35,39 @@ export class Gathering {
 
   /** Records that a batch of `written` entries became durable after `syncMs`, while `waiting` more were queued. */
   synced({ written, waiting, syncMs }: { written: number; waiting: number; syncMs: number }): void {
-    const waitMs = Math.min(syncMs * SHARE, WAIT_MS_MAX);
-    this.#until = 0;
+    const waitMs = Math.min(syncMs * WAIT_FRACTION, WAIT_MS_MAX);
+    this.#deadline = 0;
     if (waitMs < WAIT_MS_MIN) return;
-    if (this.#pausing > 0) {
-      this.#pausing--;
+    if (this.#batchesToSkip > 0) {
+      this.#batchesToSkip--;
       return;
     }
     this.#expected = written + waiting;
-    this.#until = this.#clock.now() + waitMs;
+    this.#deadline = this.#clock.now() + waitMs;
   }
 
   /** Returns true if a batch of the `waiting` entries should begin now. */
   isComplete(waiting: number): boolean {
-    if (this.#until === 0) return true;
-    if (waiting < this.#expected && this.#clock.now() < this.#until) return false;
-    this.#judge(waiting);
-    this.#until = 0;
+    if (this.#deadline === 0) return true;
+    if (waiting < this.#expected && this.#clock.now() < this.#deadline) return false;
+    this.#updateBackoff(waiting);
+    this.#deadline = 0;
     return true;
   }
 
   /** On a busy machine the requests arrive too late. The next batches then skip the wait, with exponential backoff. */
-  #judge(waiting: number): void {
-    if (waiting >= this.#expected * ENOUGH) this.#pause = 1;
+  #updateBackoff(waiting: number): void {
+    if (waiting >= this.#expected * USEFUL_FRACTION) this.#backoffBatches = 1;
     else {
-      this.#pausing = this.#pause;
-      this.#pause = Math.min(PAUSE_MAX, 2 * this.#pause);
+      this.#batchesToSkip = this.#backoffBatches;
+      this.#backoffBatches = Math.min(BACKOFF_BATCHES_MAX, 2 * this.#backoffBatches);
     }
   }
 
   /** Resolves when the batch should start, or when `notify` is called. */
   async wait(): Promise<void> {
     await new Promise<void>((resolve) => {
-      const timer = this.#clock.after(Math.max(0, this.#until - this.#clock.now()), resolve);
+      const timer = this.#clock.after(Math.max(0, this.#deadline - this.#clock.now()), resolve);
       this.#wake = () => {
         timer.cancel();
         resolve();
@@ -77,7 +77,7 @@ export class Gathering {
   }
 
   /** Wakes `wait`, because a new queue item may complete the batch. */
-  look(): void {
+  notify(): void {
     this.#wake?.();
   }
 }

@@ -177,20 +177,20 @@ function recordAt(
   }: { readonly path: string; readonly header: SegmentHeader; readonly bytes: Uint8Array },
   at: number,
 ): ReturnType<typeof decodeRecord> {
-  let behind: number | null;
+  let nextValidOffset: number | null;
   try {
     const next = decodeRecord(header, bytes, at);
     if (next !== null) return next;
-    behind = at < bytes.length ? findRecord(header, bytes, at + 1) : null;
+    nextValidOffset = at < bytes.length ? findRecord(header, bytes, at + 1) : null;
   } catch (error) {
     throw new DamageError((error as Error).message, path, at);
   }
   // Batches are written sequentially, so a later valid record proves that the invalid one was once durable.
-  if (behind === null) return null;
-  throw new DamageError(`an invalid record, followed by a valid one at offset ${behind}`, path, at);
+  if (nextValidOffset === null) return null;
+  throw new DamageError(`an invalid record, followed by a valid one at offset ${nextValidOffset}`, path, at);
 }
 
-function tornEndOf(bytes: Uint8Array, end: number): number {
+function findTornEnd(bytes: Uint8Array, end: number): number {
   let tornEnd = bytes.length;
   while (tornEnd > end && bytes[tornEnd - 1] === 0) tornEnd -= 1;
   return tornEnd;
@@ -273,14 +273,14 @@ function enterSegment(
 function putEntries(
   view: LogView,
   entries: readonly LogEntry[],
-  place: { readonly path: string; readonly offset: number; readonly snapshot: SnapshotPosition | null },
+  source: { readonly path: string; readonly offset: number; readonly snapshot: SnapshotPosition | null },
 ): void {
   for (const entry of entries) {
-    if (!view.put(entry, place.snapshot)) {
+    if (!view.put(entry, source.snapshot)) {
       throw new DamageError(
         `entry ${entry.index} does not follow entry ${view.lastIndex}`,
-        place.path,
-        place.offset,
+        source.path,
+        source.offset,
       );
     }
   }
@@ -333,20 +333,20 @@ export async function recoverLog(fileSystem: FileSystem, options: RecoveryOption
       if (record.hardState !== null) hardState = record.hardState;
       putEntries(view, record.entries, { path, offset: last.offset, snapshot });
       const first = record.entries[0];
-      if (first !== undefined) for (const before of segments) lower(before, first.index - 1);
+      if (first !== undefined) for (const before of segments) capLastIndex(before, first.index - 1);
       if (onSkipped !== undefined && view.hasGrown)
         await onSkipped(view.skip(Math.min(hardState.commitIndex, skipsTo), covered, keptBytes));
     }
     segments.push({ number, size: end, lastIndex: view.lastIndex });
-    previous = { header, last, end, tornEnd: tornEndOf(bytes, end), size: bytes.length };
+    previous = { header, last, end, tornEnd: findTornEnd(bytes, end), size: bytes.length };
     // The entries are copies.
     discard(bytes);
   }
   if (view === null || previous === null) throw new DamageError('the segment is missing', segmentPath(1), 0);
-  const reach = afterSnapshot(view, { snapshot, first: numbers[0] ?? 1 });
+  const tail = afterSnapshot(view, { snapshot, first: numbers[0] ?? 1 });
   return {
     hardState,
-    entries: reach.entries,
+    entries: tail.entries,
     skipped: view.skipped,
     segments,
     header: previous.header,
@@ -354,12 +354,12 @@ export async function recoverLog(fileSystem: FileSystem, options: RecoveryOption
     lastRecordAt: previous.last?.offset ?? previous.end,
     cutBytes: previous.tornEnd - previous.end,
     hasTail: previous.size > previous.end,
-    restart: reach.restart,
+    restart: tail.restart,
     leftovers,
   };
 }
 
-function lower(segment: SegmentState, index: number): void {
+function capLastIndex(segment: SegmentState, index: number): void {
   segment.lastIndex = Math.min(segment.lastIndex, index);
 }
 

@@ -11,13 +11,13 @@ import type { RecoveredLog } from './recovery.ts';
  * writes nothing and succeeds (Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
  * Earlier records need no second write, since each was durable before the next one was written.
  */
-export async function settleLog(fileSystem: FileSystem, log: RecoveredLog): Promise<void> {
-  const present = log.segments.at(-1);
-  assert(present !== undefined, 'a log has at least one segment');
-  const file = await fileSystem.open(`${WAL_DIRECTORY}/${segmentName(present.number)}`, 'write');
+export async function repairWal(fileSystem: FileSystem, log: RecoveredLog): Promise<void> {
+  const current = log.segments.at(-1);
+  assert(current !== undefined, 'a log has at least one segment');
+  const file = await fileSystem.open(`${WAL_DIRECTORY}/${segmentName(current.number)}`, 'write');
   try {
-    if (log.hasTail) await file.truncate(present.size);
-    const record = new Uint8Array(log.sealed ? 0 : present.size - log.lastRecordAt);
+    if (log.hasTail) await file.truncate(current.size);
+    const record = new Uint8Array(log.sealed ? 0 : current.size - log.lastRecordAt);
     if (record.length > 0) {
       const size = await file.read(record, log.lastRecordAt);
       assert(size === record.length, () => `the last record has ${size} of its ${record.length} bytes`);

@@ -9,7 +9,7 @@
  */
 
 import fs from 'node:fs';
-import { closeDescriptor, later, openDescriptor } from '../fs/descriptors.ts';
+import { closeDescriptor, fromCallback, openDescriptor } from '../fs/descriptors.ts';
 import { errorCode } from '../fs/file-system.ts';
 
 /** The unit of SD cards, and of most disks. A disk with larger sectors refuses such writes. */
@@ -18,7 +18,7 @@ const SECTOR_BYTES = 512;
 const MEMORY_BYTES = 65_536;
 
 /** Node's types do not declare WebAssembly. */
-interface Assembly {
+interface WebAssemblyApi {
   readonly Memory: new (pages: {
     readonly initial: number;
     readonly maximum: number;
@@ -29,16 +29,16 @@ interface Assembly {
  * Buffers of closed writers, for reuse. Each reserves 10 GB of address space until it is garbage collected, and a
  * process on a Raspberry Pi may have only 512 GB.
  */
-const spare: Uint8Array[] = [];
+const freeBuffers: Uint8Array[] = [];
 
 /**
  * O_DIRECT needs a sector-aligned buffer, and in Node only WebAssembly memory is always aligned. Returns null if
  * WebAssembly is unavailable or the address space is exhausted.
  */
 function alignedMemory(): Uint8Array | null {
-  const given = spare.pop();
-  if (given !== undefined) return given;
-  const { WebAssembly } = globalThis as unknown as { WebAssembly?: Assembly };
+  const reused = freeBuffers.pop();
+  if (reused !== undefined) return reused;
+  const { WebAssembly } = globalThis as unknown as { WebAssembly?: WebAssemblyApi };
   if (WebAssembly === undefined) return null;
   try {
     return new Uint8Array(new WebAssembly.Memory({ initial: 1, maximum: 1 }).buffer);
@@ -53,7 +53,7 @@ export class SectorWriter {
   readonly #memory: Uint8Array;
   /** The end of the last record, whose last sector is still at the start of the buffer. Null if it is not. */
   #end: number | null = null;
-  #isRefused = false;
+  #isUnsupported = false;
 
   private constructor(descriptor: number, memory: Uint8Array) {
     this.#descriptor = descriptor;
@@ -69,7 +69,7 @@ export class SectorWriter {
       return new SectorWriter(await openDescriptor(path, O_RDWR | O_DSYNC | O_DIRECT), memory);
     } catch {
       // Fall back to buffered writes. If the error is not specific to direct I/O, it will recur there.
-      spare.push(memory);
+      freeBuffers.push(memory);
       return null;
     }
   }
@@ -83,16 +83,16 @@ export class SectorWriter {
     { position, zerosUntil }: { readonly position: number; readonly zerosUntil: number },
     read: (target: Uint8Array, position: number) => Promise<number>,
   ): Promise<boolean> {
-    const inFront = position % SECTOR_BYTES;
-    const start = position - inFront;
-    const size = Math.ceil((inFront + record.length) / SECTOR_BYTES) * SECTOR_BYTES;
-    if (this.#isRefused || size > MEMORY_BYTES || start + size > zerosUntil) return false;
+    const prefixBytes = position % SECTOR_BYTES;
+    const start = position - prefixBytes;
+    const size = Math.ceil((prefixBytes + record.length) / SECTOR_BYTES) * SECTOR_BYTES;
+    if (this.#isUnsupported || size > MEMORY_BYTES || start + size > zerosUntil) return false;
     const memory = this.#memory;
-    const isAtFront = this.#end === position;
+    const isPrefixCached = this.#end === position;
     this.#end = null;
-    if (!isAtFront && (await read(memory.subarray(0, inFront), start)) < inFront) return false;
-    memory.set(record, inFront);
-    memory.fill(0, inFront + record.length, size);
+    if (!isPrefixCached && (await read(memory.subarray(0, prefixBytes), start)) < prefixBytes) return false;
+    memory.set(record, prefixBytes);
+    memory.fill(0, prefixBytes + record.length, size);
     if (!(await this.#writeSectors(start, size))) return false;
     const end = position + record.length;
     const last = end - (end % SECTOR_BYTES) - start;
@@ -106,13 +106,13 @@ export class SectorWriter {
     while (done < size) {
       const at = done;
       try {
-        done += await later<number>((end) =>
+        done += await fromCallback<number>((end) =>
           fs.write(this.#descriptor, this.#memory, at, size - at, start + at, end),
         );
       } catch (error) {
         // The disk has larger sectors, or a short write ended within a sector.
         if (errorCode(error) !== 'EINVAL') throw error;
-        this.#isRefused = true;
+        this.#isUnsupported = true;
         return false;
       }
     }
@@ -121,6 +121,6 @@ export class SectorWriter {
 
   async close(): Promise<void> {
     await closeDescriptor(this.#descriptor);
-    spare.push(this.#memory);
+    freeBuffers.push(this.#memory);
   }
 }

@@ -20,12 +20,12 @@ import { type FileSystem, isNoSpace, type OpenFile, writeAtomically } from '../f
 import type { StorageCounters } from '../interface.ts';
 import {
   encodeSegmentHeader,
-  type Place,
   SALT_BYTES,
   type SegmentHeader,
   segmentName,
   stampRecord,
   WAL_DIRECTORY,
+  type WalPosition,
   writeRecord,
 } from './format.ts';
 import type { RecoveredLog, SegmentState } from './recovery.ts';
@@ -58,11 +58,11 @@ export async function createSegment(
   entropy: Entropy,
   header: Omit<SegmentHeader, 'salt' | 'marker'>,
 ): Promise<{ readonly header: SegmentHeader; readonly size: number }> {
-  const whole = { ...header, salt: entropy.bytes(SALT_BYTES), marker: entropy.bytes(8) };
-  const bytes = encodeSegmentHeader(whole);
+  const fullHeader = { ...header, salt: entropy.bytes(SALT_BYTES), marker: entropy.bytes(8) };
+  const bytes = encodeSegmentHeader(fullHeader);
   const name = segmentName(header.number);
   await writeAtomically(fileSystem, { directory: WAL_DIRECTORY, name }, (file) => file.write(bytes, 0));
-  return { header: whole, size: bytes.length };
+  return { header: fullHeader, size: bytes.length };
 }
 
 export class WalSegments {
@@ -81,8 +81,8 @@ export class WalSegments {
   /** Where the file ends. Between `size` and here there are only zeros. */
   #fileEnd: number;
   /** False after the disk was full, until the next segment begins. */
-  #withRunway = true;
-  #proved: Place;
+  #preallocates = true;
+  #durableUpTo: WalPosition;
   #sealed: boolean;
   #operationSince: number | null = null;
   /** How long the last record took to become durable. */
@@ -103,14 +103,14 @@ export class WalSegments {
     this.#header = options.log.header;
     this.#headerBytes = encodeSegmentHeader(this.#header).length;
     this.#sealed = options.log.sealed;
-    this.#proved = { segment: this.number, offset: this.size };
+    this.#durableUpTo = { segment: this.number, offset: this.size };
     this.#fileEnd = this.size;
   }
 
-  get #present(): SegmentState {
-    const present = this.#segments.at(-1);
-    assert(present !== undefined, 'a log has at least one segment');
-    return present;
+  get #current(): SegmentState {
+    const current = this.#segments.at(-1);
+    assert(current !== undefined, 'a log has at least one segment');
+    return current;
   }
 
   /** The number of the segment that is being written. */
@@ -120,7 +120,7 @@ export class WalSegments {
 
   /** The durable size of the segment that is being written. */
   get size(): number {
-    return this.#present.size;
+    return this.#current.size;
   }
 
   /** The size of all segments. */
@@ -157,28 +157,28 @@ export class WalSegments {
     this.#file ??= await this.#fileSystem.open(`${WAL_DIRECTORY}/${segmentName(this.number)}`, 'write');
     const file = this.#file;
     const offset = this.size;
-    writeRecord(this.#writer, this.#header, { ...body, proved: this.#proved });
+    writeRecord(this.#writer, this.#header, { ...body, durableUpTo: this.#durableUpTo });
     const { size } = this.#writer;
     await this.#writer.lend(async (record) => {
       stampRecord(this.#header, offset, record);
-      if (offset + size > this.#fileEnd) await this.#layRunway(file, size);
+      if (offset + size > this.#fileEnd) await this.#preallocate(file, size);
       this.#countSync(await this.#timed(() => file.writeDurably(record, offset, this.#fileEnd)));
       this.#fileEnd = Math.max(this.#fileEnd, offset + size);
     });
     this.#counters.writes += 1;
     this.#sealed = body.type === 'seal';
-    this.#present.size = offset + size;
-    this.#proved = { segment: this.number, offset: this.size };
+    this.#current.size = offset + size;
+    this.#durableUpTo = { segment: this.number, offset: this.size };
   }
 
   /**
    * Preallocates zeros after the WAL's end, unless the next record is too large to benefit. Writes one page at a time:
    * if a single write creates many pages, Linux counts all of them as rewritten whenever any part changes.
    */
-  async #layRunway(file: OpenFile, recordBytes: number): Promise<void> {
-    if (!this.#withRunway || recordBytes > RUNWAY_RECORD_BYTES_MAX) return;
-    const reach = this.size + RUNWAY_BYTES;
-    const end = reach - (reach % PAGE_BYTES);
+  async #preallocate(file: OpenFile, recordBytes: number): Promise<void> {
+    if (!this.#preallocates || recordBytes > RUNWAY_RECORD_BYTES_MAX) return;
+    const target = this.size + RUNWAY_BYTES;
+    const end = target - (target % PAGE_BYTES);
     try {
       await this.#timed(async () => {
         for (let at = this.size; at < end; ) {
@@ -191,7 +191,7 @@ export class WalSegments {
       this.#fileEnd = end;
     } catch (error) {
       if (!isNoSpace(error)) throw error;
-      await this.cutBack();
+      await this.rollBack();
     }
   }
 
@@ -218,8 +218,8 @@ export class WalSegments {
   }
 
   /** Truncates a partial write after the disk turned out to be full. */
-  async cutBack(): Promise<void> {
-    this.#withRunway = false;
+  async rollBack(): Promise<void> {
+    this.#preallocates = false;
     if (this.#file !== null) await this.#file.truncate(this.size);
     this.#fileEnd = this.size;
   }
@@ -249,26 +249,26 @@ export class WalSegments {
         lastTerm: last.term,
       }));
     });
-    const before = this.#file;
+    const previousFile = this.#file;
     this.#file = null;
     this.#header = header;
     this.#headerBytes = size;
     this.#fileEnd = size;
-    this.#withRunway = true;
+    this.#preallocates = true;
     this.#sealed = false;
     this.#segments.push({ number, size, lastIndex: last.index });
-    this.#proved = { segment: number, offset: size };
-    await before?.close();
+    this.#durableUpTo = { segment: number, offset: size };
+    await previousFile?.close();
   }
 
   /** Records that the current segment now holds entries that replace the log from index `lowest` and end at `last`. */
-  note(lowest: number, last: number): void {
-    this.coverTo(lowest - 1);
-    this.#present.lastIndex = last;
+  recordEntries(lowest: number, last: number): void {
+    this.capLastIndex(lowest - 1);
+    this.#current.lastIndex = last;
   }
 
   /** Records that no segment holds live entries above `index`. */
-  coverTo(index: number): void {
+  capLastIndex(index: number): void {
     for (const segment of this.#segments) segment.lastIndex = Math.min(segment.lastIndex, index);
   }
 

@@ -18,7 +18,7 @@ import type { Durable, StorageCounters, WriteNumber } from '../interface.ts';
 import { ClosingError, type Space } from '../space.ts';
 import { WalIndex } from './entry-index.ts';
 import { entryBytes, RECORD_PREFIX_BYTES } from './format.ts';
-import { Gathering } from './group-commit.ts';
+import { GroupCommit } from './group-commit.ts';
 import type { RecoveredLog } from './recovery.ts';
 import { type Position, WalSegments } from './segments.ts';
 
@@ -46,7 +46,7 @@ export class Wal {
   readonly #space: Space;
   readonly #counters: StorageCounters;
   readonly #segmentBytes: number;
-  readonly #gathering: Gathering;
+  readonly #groupCommit: GroupCommit;
   readonly #onDurable: (durable: Durable) => void;
   readonly #onFatal: (error: unknown) => void;
   #hardState: HardState;
@@ -65,7 +65,7 @@ export class Wal {
    * Writes that wait for a snapshot to become durable: the first one with entries, and all after it. Null if no write
    * has to wait for a snapshot.
    */
-  #behind: QueuedWrite[] | null = null;
+  #blockedWrites: QueuedWrite[] | null = null;
   #failed = false;
 
   constructor(options: {
@@ -84,7 +84,7 @@ export class Wal {
     this.#space = options.space;
     this.#counters = options.counters;
     this.#segmentBytes = options.segmentBytes;
-    this.#gathering = new Gathering(options.clock);
+    this.#groupCommit = new GroupCommit(options.clock);
     this.#onDurable = options.onDurable;
     this.#onFatal = options.onFatal;
     const { log, snapshot } = options;
@@ -92,7 +92,7 @@ export class Wal {
     this.#restart = log.restart;
     const start = log.skipped?.last ?? snapshot;
     this.#index = new WalIndex(start, log.skipped?.bytes);
-    for (const entry of log.entries) this.#remember(entry);
+    for (const entry of log.entries) this.#indexEntry(entry);
     const last = log.entries.at(-1);
     this.#last = last === undefined ? start : { index: last.index, term: last.term };
     this.#durableLast = this.#last;
@@ -124,7 +124,7 @@ export class Wal {
     return this.#segments.stalledMs;
   }
 
-  #remember(entry: LogEntry): void {
+  #indexEntry(entry: LogEntry): void {
     this.#index.put(entry, entryBytes(entry));
     this.#last = { index: entry.index, term: entry.term };
   }
@@ -137,15 +137,16 @@ export class Wal {
   write(change: Change): WriteNumber {
     let bytes = RECORD_PREFIX_BYTES + 32;
     for (const entry of change.entries ?? []) {
-      this.#remember(entry);
+      this.#indexEntry(entry);
       bytes += entryBytes(entry);
     }
     this.#writeNumber += 1;
     this.#unpersisted += bytes;
     const durable = { write: this.#writeNumber, index: this.#last.index, term: this.#last.term };
     const item = { type: 'write', change, bytes, durable } as const;
-    const stands = this.#behind !== null && (this.#behind.length > 0 || (change.entries ?? []).length > 0);
-    if (stands) this.#behind?.push(item);
+    const isBlocked =
+      this.#blockedWrites !== null && (this.#blockedWrites.length > 0 || (change.entries ?? []).length > 0);
+    if (isBlocked) this.#blockedWrites?.push(item);
     else this.#enqueue(item);
     return this.#writeNumber;
   }
@@ -163,14 +164,14 @@ export class Wal {
 
   #enqueue(item: QueuedWrite | QueuedTask): void {
     if (this.#failed) {
-      if (item.type === 'the disk has already failed') item.cancel(new Error('the disk has failed before'));
+      if (item.type === 'task') item.cancel(new Error('the disk has already failed'));
       return;
     }
     this.#queue.push(item);
     // Start immediately, so that the disk works while the caller continues. Waiting would gain nothing, because the
     // caller passes all pending data in one write.
     this.#running ??= this.#run();
-    this.#gathering.look();
+    this.#groupCommit.notify();
   }
 
   #fail(error: unknown): void {
@@ -205,7 +206,7 @@ export class Wal {
       this.#queue.shift();
       return first.run();
     }
-    while (!this.#isGathered()) await this.#gathering.wait();
+    while (!this.#isBatchReady()) await this.#groupCommit.wait();
     if (this.#failed) return;
     let count = 0;
     let bytes = 0;
@@ -218,16 +219,18 @@ export class Wal {
     if (this.#failed) return;
     const written = this.#queue.splice(0, count);
     const { lastSyncMs } = this.#segments;
-    const waiting = entriesIn(this.#queue);
-    this.#gathering.synced({ written: entriesIn(written), waiting, syncMs: lastSyncMs });
+    const waiting = countEntries(this.#queue);
+    this.#groupCommit.synced({ written: countEntries(written), waiting, syncMs: lastSyncMs });
     this.#unpersisted -= bytes;
     this.#onDurable({ write: first.durable.write + count - 1, ...this.#durableLast });
   }
 
   /** A term or a vote alone never waits: an election depends on it. Neither does a task. */
-  #isGathered(): boolean {
-    const isUrgent = (item: QueuedWrite | QueuedTask): boolean => entriesIn([item]) === 0;
-    return this.#failed || this.#gathering.isComplete(entriesIn(this.#queue)) || this.#queue.some(isUrgent);
+  #isBatchReady(): boolean {
+    const isUrgent = (item: QueuedWrite | QueuedTask): boolean => countEntries([item]) === 0;
+    return (
+      this.#failed || this.#groupCommit.isComplete(countEntries(this.#queue)) || this.#queue.some(isUrgent)
+    );
   }
 
   async #commit(batch: readonly QueuedWrite[], bytes: number): Promise<void> {
@@ -237,7 +240,7 @@ export class Wal {
       if (change.hardState !== undefined) hardState = change.hardState;
       if (change.entries !== undefined) for (const entry of change.entries) entries.push(entry);
     }
-    await this.#withRoom(bytes, async () => {
+    await this.#retryWhileFull(bytes, async () => {
       // Check on every attempt: an earlier one may have created the new segment and then failed on a full disk.
       const isFull = !this.#segments.isEmpty && this.#segments.size + bytes > this.#segmentBytes;
       if (this.#restart || isFull) await this.#nextSegment();
@@ -249,12 +252,12 @@ export class Wal {
     this.#durableLast = { index: last.index, term: last.term };
     let lowest = Infinity;
     for (const entry of entries) lowest = Math.min(lowest, entry.index);
-    if (entries.length > 0) this.#segments.note(lowest, last.index);
+    if (entries.length > 0) this.#segments.recordEntries(lowest, last.index);
     this.#space.refresh();
   }
 
   /** Retries `work` while the disk is full. Shrinks the reserve file first, then waits for free space. */
-  async #withRoom(bytes: number, work: () => Promise<void>): Promise<void> {
+  async #retryWhileFull(bytes: number, work: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
         await work();
@@ -263,7 +266,7 @@ export class Wal {
         if (!isNoSpace(error)) throw error;
         this.#counters.noSpace += 1;
         // Truncate the partly written batch first.
-        await this.#segments.cutBack();
+        await this.#segments.rollBack();
         if (!(await this.#space.makeRoom(bytes))) await this.#space.waitForRoom(bytes);
       }
     }
@@ -306,8 +309,8 @@ export class Wal {
    */
   async restartAfter(position: Position, durable: Promise<void>): Promise<void> {
     this.#index = new WalIndex(position);
-    const behind: QueuedWrite[] = [];
-    this.#behind = behind;
+    const blockedWrites: QueuedWrite[] = [];
+    this.#blockedWrites = blockedWrites;
     try {
       await durable;
     } catch (error) {
@@ -315,14 +318,14 @@ export class Wal {
       this.stop();
       throw error;
     }
-    if (behind.length === 0) this.#last = position;
+    if (blockedWrites.length === 0) this.#last = position;
     const restarted = this.#task(async () => {
       this.#durableLast = position;
-      await this.#withRoom(0, () => this.#nextSegment());
-      this.#segments.coverTo(position.index);
+      await this.#retryWhileFull(0, () => this.#nextSegment());
+      this.#segments.capLastIndex(position.index);
     });
-    this.#behind = null;
-    for (const item of behind) this.#enqueue(item);
+    this.#blockedWrites = null;
+    for (const item of blockedWrites) this.#enqueue(item);
     return restarted;
   }
 
@@ -359,7 +362,7 @@ export class Wal {
         return await this.#segments.trim();
       } catch (error) {
         if (!isNoSpace(error)) throw error;
-        await this.#segments.cutBack();
+        await this.#segments.rollBack();
         // The seal is optional: without it, the next start just cannot tell that the shutdown was clean.
         if (!(await this.#space.makeRoom(0))) return;
       }
@@ -367,7 +370,7 @@ export class Wal {
   }
 }
 
-function entriesIn(items: readonly (QueuedWrite | QueuedTask)[]): number {
+function countEntries(items: readonly (QueuedWrite | QueuedTask)[]): number {
   let count = 0;
   for (const item of items) if (item.type === 'write') count += item.change.entries?.length ?? 0;
   return count;
