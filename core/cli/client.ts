@@ -1,4 +1,4 @@
-/** Opens a client of the library from a command's flags, and closes it however the command ends. */
+/** Creates a client from a command's flags, and closes it however the command ends. */
 
 import type { Logger } from '../base/ports.ts';
 import type { Client } from '../index.ts';
@@ -9,21 +9,21 @@ import { CommandError, EXIT } from './process/exit.ts';
 import { onInterrupt } from './process/interrupt.ts';
 import { readInsecure } from './server/server-config.ts';
 
-/** The exit codes that every command with requests to servers can end with. */
+/** The exit codes shared by all commands that send requests to servers. */
 export const CONNECTION_EXITS: readonly number[] = [EXIT.unknown, EXIT.refused, EXIT.unreachable];
 
 /** How long a client may take to close. A session that is not closed by then expires by itself. */
 const CLOSE_MS_MAX = 1_000;
 
-/** If there is no answer after this time, a person at a terminal is told which servers the command waits for. */
+/** After this long without a response, the terminal shows which servers the command is waiting for. */
 const PATIENCE_MS = 1_000;
 
 /**
- * Calls `use` with a client. If a signal ends the command (Ctrl-C), the client is closed first: its session would
- * otherwise keep its place in the queues of locks until it expires.
+ * Calls `use` with a client. If a signal ends the command (Ctrl-C), the client is closed first. Otherwise its session
+ * would stay in lock queues until it expires.
  *
- * `endless`: the command waits by design, so the terminal shows no "Waiting for an answer". `handlesSignals`: the
- * command has a use for signals of its own. `name`: who holds the locks that the command takes.
+ * `endless`: the command blocks by design, so no progress line is shown. `handlesSignals`: the command installs its own
+ * signal handlers. `name`: the client name shown for the locks that the command acquires.
  */
 export async function withClient(
   context: Context,
@@ -35,11 +35,11 @@ export async function withClient(
   const interruptible = options.handlesSignals === true ? null : onInterrupt(() => close(client));
   const impatient = setTimeout(() => {
     if (options.endless === true) return;
-    context.output.progress(`Waiting for an answer from ${readServers(context).join(', ')}`);
+    context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);
   }, PATIENCE_MS);
   try {
     return await use(client).finally(async () => {
-      // The calls under way end because the client is being closed. The signal is about to end the process.
+      // In-flight calls fail because the client is closing. Do not report that: the signal is about to end the process.
       if (interruptible?.isInterrupted === true) await new Promise<never>(() => {});
     });
   } finally {
@@ -51,9 +51,9 @@ export async function withClient(
   }
 }
 
-/** The message about an outage that does not end the command. */
+/** Formats the notice for an outage that the command waits out. */
 export function stillTrying({ message }: Error): string {
-  return message.endsWith('?') ? `${message} Still trying` : `${message}; still trying`;
+  return message.endsWith('?') ? `${message} Retrying` : `${message}; retrying`;
 }
 
 async function close(client: Client): Promise<void> {
@@ -66,14 +66,14 @@ async function openClient(context: Context, name: string): Promise<Client> {
   if (timeoutMs < 1) throw wrongValue(context, 'timeout', '--timeout must be at least 1ms');
   const servers = readServers(context);
   const insecure = readInsecure(settings);
-  // Only warnings from the opening of the client are shown. Later, its errors say what is wrong.
+  // Show only the warnings logged while connecting. Later problems surface as errors.
   let isMade = false;
   const logger: Logger = {
     log(_level, message) {
       if (!isMade) context.output.message(message);
     },
   };
-  // Loaded only here, so that commands without a client start faster.
+  // Imported lazily, so that commands without a client start faster.
   const { connect } = await import('../index.ts');
   const security = insecure
     ? { insecure }
@@ -91,12 +91,12 @@ export function readServers(context: Pick<Context, 'settings'>): string[] {
     throw wrongValue(
       context,
       'servers',
-      `--servers has ${JSON.stringify(server)}; each must be ${ADDRESS_FORM}`,
+      `Invalid address ${JSON.stringify(server)} in --servers: expected ${ADDRESS_FORM}`,
     );
   });
 }
 
-/** A wrong value is wrong usage on the command line, and bad configuration elsewhere. */
+/** An invalid value is a usage error on the command line, and a configuration error elsewhere. */
 function wrongValue(context: Pick<Context, 'settings'>, flag: string, message: string): CommandError {
   const exit = context.settings.source(flag) === 'flag' ? EXIT.usage : EXIT.configuration;
   return new CommandError(message, exit);

@@ -1,21 +1,20 @@
 /**
- * Runs one command line. `main` finds the command in the command table, reads its flags, runs it, and returns the exit
- * code for the process.
+ * Runs one command line: finds the command in the command table, reads its flags, runs it, and returns the exit code.
  *
- * Invariant: every outcome is an exit code of the table in exit.ts. Only a fault of the program itself (a failed
- * assertion, an unexpected exception) leaves `main` as an exception.
+ * Invariant: every outcome maps to an exit code in exit.ts. `main` throws only for a bug (a failed assertion, an
+ * unexpected exception).
  */
 
 import { findCommand, flagsLast, parseArguments, unknownCommand } from './parsing/arguments.ts';
 import type { Context, Surroundings } from './parsing/command.ts';
 import { commandHelp, groupOverview, overview } from './parsing/help.ts';
 import { readTextFile } from './parsing/paths.ts';
-import { readSettings } from './parsing/settings.ts';
+import { readSettings } from './parsing/read-settings.ts';
 import { EXIT, ending, wrongUsage } from './process/exit.ts';
 import { refuseOnWindows } from './process/windows.ts';
 
 interface State {
-  /** What to do when stdout is closed; null: the command ends. */
+  /** Called when stdout closes. If null, the command ends instead. */
   onStdoutClosed: (() => void) | null;
   /** True if stdout could not be written. */
   failed: boolean;
@@ -25,8 +24,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
   const cleanups: (() => Promise<void> | void)[] = [];
   const { output } = surroundings;
   const state: State = { onStdoutClosed: null, failed: false };
-  // If the reader closes stdout, it has seen enough. The command ends as if it had written everything, but closes its
-  // session first.
+  // A reader that closes stdout (`| head`) is not an error. The command closes its session and exits successfully.
   const closed = new Promise<number>((resolve) => {
     output.onClosed((failed) => {
       if (state.onStdoutClosed !== null) return state.onStdoutClosed();
@@ -36,7 +34,7 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
   });
   try {
     const exit = await Promise.race([run(argv, surroundings, cleanups, state), closed]);
-    // If the answer could not be written (a full disk), the caller does not know it.
+    // If the result could not be written (a full disk), the outcome is unknown to the caller.
     return exit === EXIT.fine && state.failed ? EXIT.unknown : exit;
   } catch (error) {
     const end = ending(error);
@@ -123,11 +121,11 @@ async function help(words: readonly string[], surroundings: Surroundings): Promi
     await output.line(groupOverview(commands, first));
     return EXIT.fine;
   }
-  if (command !== null) throw wrongUsage(`bramble help: there is no command "${words.join(' ')}"`);
+  if (command !== null) throw wrongUsage(`bramble help: unknown command "${words.join(' ')}"`);
   throw unknownCommand(commands, words);
 }
 
-/** Runs each cleanup once, the last registered first. If one fails, the others still run. */
+/** Runs each cleanup once, in reverse order of registration. A failure does not stop the others. */
 async function endAll(cleanups: (() => Promise<void> | void)[]): Promise<void> {
   for (let cleanup = cleanups.pop(); cleanup !== undefined; cleanup = cleanups.pop()) {
     try {

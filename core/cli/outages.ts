@@ -1,4 +1,4 @@
-/** Retries a write for as long as an outage lasts, without losing the doubt about earlier attempts. */
+/** Retries a write until an outage ends, and remembers whether an earlier attempt had an indefinite outcome. */
 
 import { UnknownOutcomeError, UnreachableError } from '../base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../base/limits.ts';
@@ -13,12 +13,12 @@ export interface OutageOptions {
   readonly onOutage: (error: Error) => void;
 }
 
-/** The clocks of client and leader differ slightly, so a key counts as expired a little early. */
+/** Allows for clock drift between client and leader by treating an idempotency key as expired slightly early. */
 const KEY_KNOWN_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
 
 /**
- * Calls `write` until a server responds. `mayBeDuplicate`: an attempt had an unknown outcome so long ago that the
- * servers may have forgotten its idempotency key.
+ * Calls `write` until a server responds. `mayBeDuplicate` is true if an attempt had an unknown outcome so long ago that
+ * its idempotency key may have expired.
  */
 export function throughOutages<T>(
   write: () => Promise<T>,

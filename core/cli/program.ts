@@ -1,5 +1,6 @@
 /**
- * The edge of the program: it collects what `main` has to know about the process, and ends the process with the result.
+ * The boundary between the process and `main`: collects the arguments, environment and streams, and exits with the
+ * result.
  */
 
 import process from 'node:process';
@@ -17,15 +18,14 @@ export interface Program {
   readonly commands: readonly Command[];
   readonly entry: string | null;
   readonly version: string;
-  /** The commit that a single binary was built from; null in a checkout, where git's files tell it. */
+  /** The commit that a single binary was built from; null in a checkout, where it is read from .git. */
   readonly commit: string | null;
   readonly checkout: string | null;
 }
 
-/** Never returns. When all output is written, the process ends with the command's exit code. */
+/** Never returns: flushes the output and exits with the command's exit code. */
 export async function runProgram(program: Program): Promise<never> {
-  // By default Node opens its debugger on this signal. Every user of this machine could then do whatever this process
-  // can.
+  // By default Node opens its debugger on this signal, which would give every local user this process's privileges.
   process.on('SIGUSR1', () => {});
   const environment = process.env;
   const link = linkToWrapper(program.argv);

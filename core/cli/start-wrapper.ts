@@ -1,7 +1,7 @@
 /**
- * The public entry `bramble/wrapper`. It turns this process into the wrapper of `lock NAME -- CMD`, if that is the
- * command line. CMD waits until two processes have started, this one and its watcher. So the program calls this
- * function first, before it loads the rest.
+ * The public entry `bramble/wrapper`. Turns this process into the wrapper if the command line is `lock NAME -- CMD`.
+ * CMD cannot start until both the wrapper and its watcher have, so the program calls this before it loads anything
+ * else.
  */
 
 import process from 'node:process';
@@ -25,7 +25,7 @@ export async function startWrapper(program: {
   const command = commandToWrap(COMMANDS, argv);
   if (command === null) return;
   const environment = process.env;
-  // This comes before the first output, for which Node opens the terminal again under another descriptor.
+  // This must precede the first output, which makes Node reopen the terminal under another descriptor.
   const descriptors = inheritedDescriptors(environment);
   const output = streamOutput(process.stdout, process.stderr, environment);
   const folder = startFolder(environment, checkout);

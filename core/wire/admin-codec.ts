@@ -1,11 +1,11 @@
-/** The part of client-codec.ts for administrators: changes of the members and the cluster version, and backups. */
+/** Encodes administrative requests: membership changes, cluster version changes and backups. See client-codec.ts. */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
 import type { ClusterChange } from '../state-machine/commands.ts';
 import type { RequestBody } from './client-messages.ts';
 
-/** An operation holds a change in the same form: tag u8, then the change's fields. */
+/** An `administer` operation encodes a change the same way: tag u8, then the change's fields. */
 export const CHANGE_TAGS = {
   'member-add': 13,
   'member-remove': 14,
@@ -37,7 +37,7 @@ export function encodeAdmin(writer: Writer, body: AdminBody): void {
   }
 }
 
-/** Null if the tag is none of these. */
+/** Returns null if the tag is not a cluster change. */
 export function decodeChange(reader: Reader, tag: number): ClusterChange | null {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
@@ -54,7 +54,7 @@ export function decodeChange(reader: Reader, tag: number): ClusterChange | null 
   }
 }
 
-/** Null if the tag is none of these. */
+/** Returns null if the tag is not an administrative request. */
 export function decodeAdmin(reader: Reader, tag: number): AdminBody | null {
   switch (tag) {
     case ADMIN_TAGS.backup:

@@ -1,14 +1,14 @@
 /**
- * The bytes of the messages between clients and servers (wire/client-messages.ts).
+ * The wire format of messages between clients and servers (wire/client-messages.ts).
  *
  *   request  := family u8 (1), request varint, attempt varint, session varint, sequence varint, answeredBelow varint,
  *               tag u8, the body's fields in the order of the type's declaration
  *   response := family u8 (2), request varint, attempt varint, tag u8, the body's fields
  *
- * Decoders are total: they return a message or a problem for any bytes. Their time and memory grow only with the input.
+ * Decoders are total: for any input they return a message or an error, in time and memory bounded by the input's size.
  *
- * Decoders limit sizes only to protect memory. The server itself checks names, keys and ranges, so that the client gets
- * a reason. If only the body of a request is malformed, the decoder still returns the head. So the server can answer
+ * Decoders limit sizes only to protect memory. The server validates names, keys and ranges, so that it can give the
+ * client a reason. If only a request's body is malformed, the decoder still returns the header, and the server responds
  * with code 4.
  *
  * Invariants:

@@ -1,11 +1,11 @@
 /**
- * The messages between clients and servers. This file has only types; wire/client-codec.ts has the bytes.
+ * The types of messages between clients and servers. wire/client-codec.ts defines their encoding.
  *
- * A request that changes something has a number within its session (`sequence` ≥ 1) and is executed at most once. Other
- * requests have `sequence` 0 and may be executed repeatedly.
+ * A mutating request has a sequence number within its session (`sequence` ≥ 1) and is executed at most once. Other
+ * requests have `sequence` 0 and may be executed more than once.
  *
- * `request` numbers the client's exchanges within its boot, so that each answer finds its caller. `attempt` counts the
- * transmissions of one request, from 1, and the response repeats it.
+ * `request` identifies an exchange within the client's boot, and matches responses to callers. `attempt` counts the
+ * transmissions of a request from 1, and the response echoes it.
  */
 
 import type { Code, Reason } from '../base/codes.ts';
@@ -23,7 +23,7 @@ import type {
 } from '../state-machine/commands.ts';
 import type { RaftNotes } from './raft-trace.ts';
 
-/** What the holder of a lock calls itself: one owner of a session, or with owner 0 the whole session. */
+/** A lock holder's self-reported name. It applies to one owner in a session or, with owner 0, to the whole session. */
 export interface ClientName {
   readonly owner: number;
   readonly name: string;
@@ -36,8 +36,8 @@ export interface ClientRequest {
   readonly session: number;
   readonly sequence: number;
   /**
-   * In a session with a window, the client has the answers of all requests below this number. With open-session, 0 asks
-   * for a table of open requests; servers without such tables ignore that. For a session with a table, see
+   * In a session with a window, the client has received the responses to all requests below this sequence number. With
+   * open-session, 0 requests a table of open requests; older servers ignore that. For a session with a table, see
    * deferred-release.ts.
    */
   readonly answeredBelow: number;
@@ -45,8 +45,8 @@ export interface ClientRequest {
 }
 
 /**
- * The client's number for one listing, the same in the requests for all its pages. The server then answers them from one
- * moment (server/service/listings.ts). Without it, each page shows the present state.
+ * A client-chosen id shared by all page requests of one listing, so that the server serves them from one snapshot
+ * (server/service/listings.ts). Without it, each page shows the current state.
  */
 type ListingNumber = number;
 
@@ -55,32 +55,32 @@ export type ListBody = Extract<RequestBody, { type: 'kv-list' | 'lock-list' | 'l
 export type RequestBody =
   | { readonly type: 'ping' }
   | { readonly type: 'status' }
-  /** Asks one server for its notes of Raft, from number `since` on. */
+  /** Requests one server's Raft trace, starting at event number `since`. */
   | { readonly type: 'raft-notes'; readonly since: number }
   /** `nonce`: 32 hexadecimal digits. */
   | { readonly type: 'open-session'; readonly nonce: string; readonly profile: SessionProfile }
   | { readonly type: 'keep-alive' }
-  /** `slot` is there only in a session with a table of open requests. */
+  /** `slot` is present only in a session with a table of open requests. */
   | { readonly type: 'operation'; readonly operation: Operation; readonly slot?: number }
   | { readonly type: 'renew'; readonly lock: string; readonly owner: number; readonly token: number }
   /**
-   * Renews a lease by its name, or keeps its place in a lock's queue. Needs cluster version 4. Servers of earlier
-   * releases refuse an `action` as malformed:
+   * Renews a named lease, or keeps its position in a lock's queue. Requires cluster version 4. Earlier releases reject
+   * an `action` as malformed:
    * - `join`: the request is part of an acquire
-   * - `join-once`: the same, but refused if a grant of this name has ended
-   * - `end`: ends the lease, unless it was renewed in the last `answeredBelow` milliseconds or another client has
-   *   joined it after this one
+   * - `join-once`: the same, but refused if a grant under this name has ended
+   * - `end`: ends the lease, unless it was renewed in the last `answeredBelow` milliseconds or another client has since
+   *   joined it
    */
   | { readonly type: 'lease'; readonly lease: string; readonly action?: 'join' | 'join-once' | 'end' }
-  /** Says what this session calls itself. The answer is `kept-alive`. The leader remembers it, no log does. */
+  /** Registers this session's client names, which the leader keeps in memory only. The response is `kept-alive`. */
   | { readonly type: 'introduce'; readonly names: readonly ClientName[] }
   /**
-   * With `waitMs` > 0, a server that has no record at `from` answers when there is one, or when the time is over.
+   * With `waitMs` > 0 this is a long poll: the server responds when a record exists at `from`, or when the time is up.
    *
-   * `identity` names one particular log, since a deleted log's name can be used again.
-   * - An identity: the server reads this log only, and no other log of the same name.
-   * - '': the server reads the present log of this name and returns its identity.
-   * - Absent: the server reads the present log of this name and returns no identity.
+   * `identity` distinguishes logs that reuse a deleted log's name.
+   * - An identity: read only that log.
+   * - '': read the current log of this name, and return its identity.
+   * - Absent: read the current log of this name, and return no identity.
    */
   | {
       readonly type: 'read-log';
@@ -101,42 +101,42 @@ export type RequestBody =
       readonly stale: boolean;
       readonly listing?: ListingNumber;
     }
-  /** Asks for the changes above revision `since`. Waits like read-log. */
+  /** Requests the changes after revision `since`. Long-polls like read-log. */
   | { readonly type: 'kv-changes'; readonly prefix: string; readonly since: number; readonly waitMs: number }
   | {
       readonly type: 'lock-list';
       readonly after: string;
       readonly limit: number;
-      /** True if the answer is to give the holders' addresses. Absent means no. */
+      /** If true, include the holders' addresses. */
       readonly addresses?: boolean;
-      /** True if the answer is to tell the holders' slots. Only beside `addresses`. Absent means no. */
+      /** If true, include the holders' semaphore limits. Requires `addresses`. */
       readonly slots?: boolean;
-      /** True if the answer is to tell the clients' names, and the addresses of waiters too. Only beside `slots`. */
+      /** If true, include client names and the waiters' addresses. Requires `slots`. */
       readonly names?: boolean;
       readonly listing?: ListingNumber;
     }
-  /** Asks one server, whether it leads or not, what it has seen go wrong with locks since its incident `since`. */
+  /** Requests the lock incidents that one server, leader or not, has recorded after incident number `since`. */
   | { readonly type: 'lock-incidents'; readonly since: number }
   | {
       readonly type: 'log-list';
       readonly after: string;
       readonly limit: number;
-      /** Absent means no. */
+      /** Defaults to false. */
       readonly stale?: boolean;
-      /** True if the answer is to tell what the logs keep. Absent means no. */
+      /** If true, include the logs' retention policies. */
       readonly keeps?: boolean;
       readonly listing?: ListingNumber;
     }
-  /** A cluster change without a number, as older clients send it. Repeating it changes nothing. */
+  /** A cluster change without a sequence number, as older clients send it. It is idempotent. */
   | ClusterChange
-  /** Asks for a part of the state as of entry `index`; 0 means the present state. */
+  /** Requests a chunk of the state as of entry `index`; 0 means the current state. */
   | { readonly type: 'backup'; readonly index: number; readonly offset: number }
   /**
-   * Asks for records of the log with id `log`, as they were at entry `index`. The client has asked for that entry's
-   * state first.
+   * Requests records of the log with id `log`, as of entry `index`. The client must first have requested the state at
+   * that entry.
    */
   | { readonly type: 'backup-records'; readonly index: number; readonly log: number; readonly from: number }
-  /** The client chooses the fault's id, so that a repeated request adds no second fault. */
+  /** The client chooses the fault's id, which makes retries idempotent. */
   | { readonly type: 'fault-add'; readonly id: string; readonly ttlMs: number; readonly fault: ServerFault }
   /** Clears one fault, or all if `id` is ''. */
   | { readonly type: 'fault-clear'; readonly id: string }
@@ -145,36 +145,36 @@ export type RequestBody =
 export interface LockInfo {
   readonly lock: string;
   readonly grants: readonly (Pick<Grant, 'session' | 'owner' | 'token' | 'mode' | 'depth' | 'ttlMs'> & {
-    /** What is left of the lease by the leader's clock. Negative if it is over and no client waits for the lock. */
+    /** The time left on the lease by the leader's clock. Negative if it has expired and the lock has no waiters. */
     readonly remainingMs: number;
     /**
-     * The address that the holder's last message came from, `host:port`. Absent if the leader has not heard the holder,
-     * or if the client did not ask for addresses.
+     * The source address (`host:port`) of the holder's last message. Absent if this leader has received none, or the
+     * client did not request addresses.
      */
     readonly address?: string;
-    /** How many holders this one allows, if it holds the lock with slots. */
+    /** The limit on concurrent holders, if the lock is held as a semaphore. */
     readonly slots?: number;
-    /** What the holder calls itself. Absent if it has not told the present leader. */
+    /** The holder's self-reported name. Absent if it has not been sent to the current leader. */
     readonly client?: string;
   })[];
-  /** Those who wait, the next one first. `address` and `client` are as for grants. */
+  /** The waiters in queue order. `address` and `client` are as for grants. */
   readonly waiters: readonly (Pick<Waiter, 'session' | 'owner' | 'mode'> & {
     readonly address?: string;
     readonly client?: string;
   })[];
 }
 
-/** A client was late: its lease ran out while another client waited, or its write came with a token that is out of date. */
+/** A client's lease expired while another client was waiting, or its write carried a stale fencing token. */
 export interface LockIncident {
-  /** Counts the incidents of one server, from 1. A server that starts again counts anew. */
+  /** Numbers one server's incidents from 1. The count resets when the server restarts. */
   readonly number: number;
   readonly type: 'lease-expired' | 'write-refused';
   readonly lock: string;
-  /** The token of the late client. */
+  /** The late client's fencing token. */
   readonly token: number;
-  /** What the late client calls itself; absent if unknown. */
+  /** The late client's self-reported name; absent if unknown. */
   readonly client?: string;
-  /** The holder that the lock had then; null: none. */
+  /** The lock's holder at the time, or null. */
   readonly current: { readonly token: number; readonly client?: string } | null;
   readonly msAgo: number;
 }
@@ -197,8 +197,8 @@ export interface MemberStatus {
 }
 
 /**
- * The cluster as one server sees it. `health` is 'ok' or says in words what is wrong. `metrics` are named numbers for
- * the agent.
+ * One server's view of the cluster. `health` is 'ok' or a description of the problem. The node's agent exports
+ * `metrics`.
  */
 export interface ServerStatus {
   readonly node: string;
@@ -218,23 +218,23 @@ export type ResponseBody =
   | { readonly type: 'pong'; readonly node: string }
   | { readonly type: 'status'; readonly status: ServerStatus }
   | { readonly type: 'raft-notes'; readonly page: RaftNotes }
-  /** Code 3: the request is under way, so the client can wait longer before it asks again. */
+  /** Code 3: the request is in progress, so the client can wait longer before retransmitting. */
   | { readonly type: 'ack' }
   | { readonly type: 'opened'; readonly session: number; readonly hasTable?: true }
   | { readonly type: 'kept-alive' }
   /**
-   * The answer to a numbered request. `answer` is stored, so every repetition of the request gets the same bytes.
+   * The result of a request with a sequence number. `answer` is cached, so every retransmission gets identical bytes.
    *
-   * For an acquire, `grantAttempt` is the last attempt that this leader had received before it appended the entry that
-   * granted the lock. 0 means unknown.
+   * For an acquire, `grantAttempt` is the last attempt that this leader received before it appended the granting entry;
+   * 0 if unknown.
    */
   | { readonly type: 'answer'; readonly answer: Answer; readonly grantAttempt: number }
   /**
-   * The leader of `term` will write this release, unless it loses the leadership first. The `answer` follows when it has.
-   * Only a client that has said that it repeats the release gets this.
+   * A deferred release: the leader of `term` will write it, unless it loses leadership first, and then sends the
+   * `answer`. Sent only to a client that has promised to retry the release.
    */
   | { readonly type: 'released-early'; readonly term: number }
-  /** `confirmedAttempt` is the last attempt that came before the leader began the round that confirmed the renewal. */
+  /** `confirmedAttempt` is the last attempt received before the leader started the round that confirmed the renewal. */
   | { readonly type: 'renewed'; readonly ttlMs: number; readonly confirmedAttempt: number }
   /** `token` is 0 while the lease waits for the lock. `confirmedAttempt` means the same as in `renewed`. */
   | {
@@ -250,8 +250,8 @@ export type ResponseBody =
   /**
    * `from` is the offset of the first record. `count` is the log's next offset at the time of the read.
    *
-   * `identity` is there only if the client asked for it. No other log ever has the same one, not even a later log of
-   * the same name, or the same log after a restore from a backup.
+   * `identity` is present only if requested. It is unique: it differs for a later log of the same name, and for the
+   * same log after a restore.
    */
   | {
       readonly type: 'records';
@@ -275,16 +275,16 @@ export type ResponseBody =
       readonly locks: readonly LockInfo[];
       readonly more: boolean;
       readonly addresses?: readonly { readonly session: number; readonly address: string }[];
-      /** Those of the holders that have slots, by token. */
+      /** The limits of semaphore holders, by fencing token. */
       readonly slots?: readonly { readonly token: number; readonly slots: number }[];
-      /** Those of the holders and waiters that have one. */
+      /** The names of the holders and waiters that have reported one. */
       readonly names?: readonly (ClientName & { readonly session: number })[];
     }
-  /** The oldest first. */
+  /** Oldest first. */
   | { readonly type: 'lock-incidents'; readonly incidents: readonly LockIncident[] }
-  /** All faults that are in force after the requested change. */
+  /** All active faults after the requested change. */
   | { readonly type: 'faults'; readonly faults: readonly StandingFault[] }
-  /** The requested cluster change is committed, or the leadership was handed over. */
+  /** The requested cluster change is committed, or the leadership transfer is complete. */
   | { readonly type: 'changed' }
   | {
       readonly type: 'backup-part';
@@ -296,15 +296,15 @@ export type ResponseBody =
       readonly type: 'logs';
       readonly logs: readonly LogInfo[];
       readonly more: boolean;
-      /** What those of the logs keep that do not keep everything. Only if the client asked for it. */
+      /** The retention policies of logs with limited retention. Present only if requested. */
       readonly keeps?: readonly { readonly log: string; readonly keep: Keep }[];
     }
   /**
-   * The request was not executed. Code 5 is used only if it was never appended to the log.
+   * The request was not executed. Code 5 is used only if it was never appended to the Raft log.
    *
-   * `leader` is the leader's address, or '' if unknown. With the reason not-leader, a client tries there at once.
-   * `comeBackMs` is how long the client must wait before it asks this server again. If it is 0 or absent, the client
-   * chooses the time.
+   * `leader` is the leader's address, or '' if unknown. With the reason not-leader, the client retries there
+   * immediately. `retryAfterMs` is how long the client must wait before retrying this server. If it is 0 or absent, the
+   * client chooses the delay.
    */
   | {
       readonly type: 'refused';

@@ -1,5 +1,5 @@
 /**
- * The bytes of one Command, which is the data of a log entry of type 'command'.
+ * Encodes a Command, the payload of a Raft log entry of type 'command'.
  *
  *   command         := tag u8, then by tag
  *   1 bootstrap     := files varint
@@ -10,18 +10,17 @@
  *   6 pass-over     := silent
  *   7 open-session with a table of open requests, as 2
  *   8 request in such a session := session varint, sequence varint, slot varint, silent, operation
- *   9 request that tells the time := timeMs varint, then a request as 3 or 8, with its tag
+ *   9 timestamped request := timeMs varint, then a request as 3 or 8, with its tag
  *  10 trim          := log varint (its id), before varint
  *  11 expire-keys   := timeMs varint
  *  12 compact       := nothing
  *   silent          := count varint, count × (lock text, session varint, owner varint)
  *
- * Torn or flipped bytes are found before a command is decoded, by the checksum of the replicated log.
+ * The WAL's checksum detects torn writes and corruption before a command is decoded.
  *
  * Invariants:
  * - One command has exactly one encoding.
- * - Tags are part of the log's format. They are never reused and never renumbered. Tag 127 is taken by a former
- *   command.
+ * - Tags are part of the Raft log's format, and are never reused or renumbered. Tag 127 belongs to a removed command.
  * - decodeCommand is total.
  */
 
@@ -62,7 +61,7 @@ const PROFILES = [
   'named-lease',
 ] as const satisfies readonly SessionProfile[];
 
-/** The first cluster version that has this command. */
+/** The lowest cluster version that supports this command. */
 export function versionOf(command: Command): number {
   if (command.type === 'request' && isOfFifth(command.operation)) return 5;
   if (
@@ -119,7 +118,7 @@ function isOfFourth(operation: Operation): boolean {
   }
 }
 
-/** Whether a value has more bytes than earlier servers take. */
+/** Whether a value exceeds the size limit of cluster versions below 4. */
 function isLong(value: string): boolean {
   return 3 * value.length > OLD_VALUE_BYTES_MAX && utf8Bytes(value) > OLD_VALUE_BYTES_MAX;
 }
@@ -230,7 +229,7 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
       const timeMs = reader.varint();
       const inner = reader.u8();
       if (inner !== TAGS.request && inner !== TABLE_TAGS.request)
-        return reader.fail(`command ${inner} tells the time`);
+        return reader.fail(`command ${inner} cannot have a timestamp`);
       return { ...(readCommand(reader, inner) as Request), timeMs };
     }
     default:

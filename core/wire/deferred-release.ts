@@ -1,10 +1,10 @@
 /**
- * What a request says about early releases (PROTOCOL.md). A session with a table of open requests has no other use for
- * `answeredBelow`, so that number says it. A server that knows no early releases ignores it.
+ * The deferred-release hint in a request (PROTOCOL.md). It is carried in `answeredBelow`, which a session with a table
+ * of open requests does not otherwise use. Servers without deferred release ignore it.
  *
- *   0          this is a release, and the client repeats it until it is answered for good
- *   1          nothing
- *   term + 1   only the leader of that term may begin this request
+ *   0          this is a release, and the client will retry it until it has a final response
+ *   1          no hint
+ *   term + 1   only the leader of that term may start this request
  */
 
 export const WILL_REPEAT = 0;
@@ -12,6 +12,6 @@ export const NOTHING_SAID = 1;
 
 export const onlyInTerm = (term: number): number => term + 1;
 
-/** Whether the leader of `term` may begin a request that came with this number. */
+/** Whether the leader of `term` may start a request that carries this hint. */
 export const mayBeginIn = (term: number, said: number): boolean =>
   said <= NOTHING_SAID || said === onlyInTerm(term);

@@ -1,6 +1,4 @@
-/**
- * The bytes of an injected fault: its fields in the order of declaration. A word is written as its index in its list.
- */
+/** Encodes an injected fault: its fields in declaration order, with enum values as their index. */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import {
@@ -10,7 +8,7 @@ import {
   type StandingFault,
 } from '../base/faults.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
-import { readFloat, writeFloat } from './status-codec.ts';
+import { readFloat, writeFloat } from './float-codec.ts';
 
 export function encodeFault(writer: Writer, fault: ServerFault): void {
   writer.u8(SERVER_FAULT_KINDS.indexOf(fault.kind));
@@ -51,5 +49,5 @@ export function decodeStandingFault(reader: Reader): StandingFault {
 
 function oneOf<T>(reader: Reader, words: readonly T[]): T {
   const index = reader.u8();
-  return words[index] ?? reader.fail(`unknown word ${index}`);
+  return words[index] ?? reader.fail(`unknown enum value ${index}`);
 }

@@ -1,13 +1,13 @@
 /**
- * Cuts messages into fragments and puts them together again.
+ * Splits messages into fragments and reassembles them.
  *
- * A message of `size` bytes in `count` fragments has parts of ceil(size / count) bytes; the last part has the rest. So
- * (index, count, size) alone give the place of a fragment in its message.
+ * A message of `size` bytes in `count` fragments has parts of ceil(size / count) bytes, except for a shorter last part.
+ * So (index, count, size) determine a fragment's offset in its message.
  *
  * Invariants:
- * - A geometry that no sender produces is refused before any memory is allocated for it.
- * - A fragment that contradicts the first one of its message is refused.
- * - Parts are copied. An assembly keeps no view of a datagram.
+ * - A geometry that no sender produces is rejected before any memory is allocated.
+ * - A fragment inconsistent with the first one received for its message is rejected.
+ * - Parts are copied, so an assembly retains no view of a datagram.
  */
 
 import { assert } from '../base/assert.ts';
@@ -22,8 +22,8 @@ export interface Geometry {
 
 /** Returns the geometry with the fewest fragments of at most `partBytesMax` bytes that hold `size` bytes. */
 export function geometry(size: number, partBytesMax: number): Geometry {
-  assert(size > 0 && size <= MESSAGE_BYTES_MAX, () => `a message of ${size} bytes`);
-  assert(partBytesMax >= FRAGMENT_BYTES_MIN, () => `fragments of at most ${partBytesMax} bytes`);
+  assert(size > 0 && size <= MESSAGE_BYTES_MAX, () => `invalid message size: ${size} bytes`);
+  assert(partBytesMax >= FRAGMENT_BYTES_MIN, () => `fragment size ${partBytesMax} is below the minimum`);
   const count = Math.ceil(size / partBytesMax);
   return { count, size, partBytes: Math.ceil(size / count) };
 }
@@ -34,7 +34,7 @@ export function claimedGeometry(fragment: Fragment): Geometry | null {
   if (size > MESSAGE_BYTES_MAX || count < 2 || count > size || index >= count) return null;
   const partBytes = Math.ceil(size / count);
   const lastBytes = size - (count - 1) * partBytes;
-  // On the narrowest path, a message that just exceeds one datagram has two halves below the minimum.
+  // At the minimum MTU, a message slightly larger than one datagram splits into two halves below the minimum size.
   if (partBytes < (count === 2 ? FRAGMENT_BYTES_MIN / 2 : FRAGMENT_BYTES_MIN) || lastBytes < 1) return null;
   if (part.length !== (index === count - 1 ? lastBytes : partBytes)) return null;
   return { count, size, partBytes };
@@ -42,12 +42,12 @@ export function claimedGeometry(fragment: Fragment): Geometry | null {
 
 /** Returns the part of a message that fragment `index` carries, as a view. */
 export function partOf(message: Uint8Array, shape: Geometry, index: number): Uint8Array {
-  assert(index < shape.count, () => `fragment ${index} of ${shape.count}`);
+  assert(index < shape.count, () => `fragment index ${index} is not below ${shape.count}`);
   const low = index * shape.partBytes;
   return message.subarray(low, Math.min(low + shape.partBytes, shape.size));
 }
 
-/** One message that is put together from its fragments. */
+/** Reassembles one message from its fragments. */
 export class Assembly {
   readonly #shape: Geometry;
   readonly #message: Uint8Array;
@@ -72,7 +72,7 @@ export class Assembly {
     return this.#missing === 0 ? this.#message : null;
   }
 
-  /** Returns false if the fragment contradicts its message's first one. `shape` is the geometry that it claims. */
+  /** Returns false if `shape`, the geometry that the fragment claims, differs from the message's. */
   add(fragment: Fragment, shape: Geometry): boolean {
     if (shape.count !== this.#shape.count || shape.size !== this.#shape.size) return false;
     const { index, part } = fragment;
@@ -95,12 +95,12 @@ export class Assembly {
   }
 }
 
-/** Returns the acknowledgement of a whole message, for one whose Assembly no longer exists. */
+/** Acknowledges all fragments of a message whose Assembly has been discarded. */
 export function wholeAcknowledgement(id: number, count: number): FragmentAck {
   return { id, base: count, bitmap: new Uint8Array(0) };
 }
 
-/** True if the acknowledgement says that fragment `index` arrived. */
+/** True if the acknowledgement covers fragment `index`. */
 export function acknowledges(ack: FragmentAck, index: number): boolean {
   if (index < ack.base) return true;
   const bit = index - ack.base - 1;

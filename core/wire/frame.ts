@@ -9,15 +9,15 @@
  *          | 2, id varint, index varint, count varint, size varint, part (varint length, bytes)   one fragment
  *          | 3, id varint, base varint, bitmap (varint length ≤ ACK_BITMAP_BYTES, bytes)          fragments received
  *
- * The hint is the first four bytes of the receiver's boot. By it a server refuses datagrams for its earlier boots
- * before it derives a key.
+ * A boot is the random id of one run of a process. The hint is the first four bytes of the receiver's boot, and lets a
+ * server reject datagrams for its earlier boots without deriving a key.
  *
  * In an acknowledgement every fragment below `base` has arrived, and `base` itself has not, unless all have. Bit n of
  * the bitmap (lowest bit of the first byte first) stands for fragment base + 1 + n.
  *
  * Invariants:
  * - The decoders are total.
- * - A header has 32 bytes in every version, so that a datagram of another version is refused by that reason.
+ * - A header has 32 bytes in every version, so that a version mismatch is reported as such.
  * - A frame never holds an empty message.
  */
 
@@ -32,7 +32,7 @@ const WIRE_VERSION = 1;
 const MAGIC_FIRST = 0xb7;
 const MAGIC_SECOND = 0x4c;
 
-/** The class of the key that seals a datagram. It decides what the sender may do. `insecure` means: no key. */
+/** The class of the key that seals a datagram, which determines the sender's permissions. `insecure` means no key. */
 export type KeyClass = 'peer' | 'client' | 'observer' | 'gateway' | 'insecure';
 
 const KINDS = ['data', 'hello-request', 'hello-reply'] as const;
@@ -115,7 +115,7 @@ export const FRAGMENT_FRAME_OVERHEAD = 22;
 export const ACK_FRAME_OVERHEAD = 13;
 
 export interface Fragment {
-  /** Names the fragmented message within its sender's boot. */
+  /** Identifies the fragmented message within the sender's boot. */
   readonly id: number;
   readonly index: number;
   readonly count: number;
@@ -154,18 +154,18 @@ export function writeFrame(writer: Writer, frame: Frame): void {
 }
 
 /**
- * A filler is an acknowledgement of message 0, which never exists. With an empty bitmap it has one byte each for kind,
- * id, base and the bitmap's length.
+ * Padding consists of acknowledgements of message 0, which never exists. The smallest has one byte each for kind, id,
+ * base and the bitmap's length.
  */
 const FILLER_BYTES_MIN = 4;
 const FILLER_BYTES_MAX = FILLER_BYTES_MIN + ACK_BITMAP_BYTES;
 
-/** Writes frames without meaning that every version can read: exactly `size` bytes, or none if no frame fits. */
+/** Writes exactly `size` bytes of padding frames that every version accepts, or nothing if no frame fits. */
 export function writeFiller(writer: Writer, size: number): void {
   let left = size;
   while (left >= FILLER_BYTES_MIN) {
     const rest = left - FILLER_BYTES_MAX;
-    // The bytes that remain must hold another frame.
+    // The remainder must be large enough for another frame.
     const isTooLittle = rest > 0 && rest < FILLER_BYTES_MIN;
     const bytes = isTooLittle ? left - FILLER_BYTES_MIN : Math.min(left, FILLER_BYTES_MAX);
     writeFrame(writer, {
@@ -178,7 +178,9 @@ export function writeFiller(writer: Writer, size: number): void {
   }
 }
 
-/** Returns all frames of a plaintext. One malformed frame refuses them all, since an authentic sender writes none. */
+/**
+ * Returns all frames of a plaintext. One malformed frame rejects the datagram, since no legitimate sender writes one.
+ */
 export function decodeFrames(plaintext: Uint8Array): Decoded<Frame[]> {
   return decode(plaintext, (reader) => {
     const frames: Frame[] = [];

@@ -1,15 +1,15 @@
 /**
- * A hello asks which boot is behind an address. The sender must know that before it can seal anything for the boot.
+ * The hello handshake discovers the boot id at an address, which a sender needs to derive the traffic key.
  *
  *   hello   := header (counter 0, no hint), nonce 12, body 32, tag 16 (or CRC-32C 4)
  *   request := challenge 16, zeros 16          reply := the request's challenge 16, cluster id 16
  *
- * The header of the reply holds the replier's boot. The replier keeps nothing: a reply depends only on the request, the
- * replier's boot and its cluster id.
+ * The reply's header carries the responder's boot id. The responder is stateless: a reply depends only on the request,
+ * its boot id and its cluster id.
  *
  * Invariants:
  * - A reply is exactly as large as its request, so an attacker cannot use hellos to amplify traffic.
- * - A reply counts only while its challenge is outstanding, so a recorded reply is useless.
+ * - A reply is accepted only while its challenge is outstanding, which prevents replay.
  * - A request cannot pass for a reply, nor a reply for a request, since the kind is in the authenticated header.
  */
 

@@ -1,5 +1,5 @@
 /**
- * The cluster key, the keys that derive from it, and the text of key files.
+ * The hierarchy of encryption keys, and the format of key files.
  *
  *   cluster key    32 random bytes; servers hold it
  *   class key      HKDF(cluster key, info "bramble class <class>"): peer, client, observer, gateway
@@ -43,12 +43,13 @@ export function newClusterKey(entropy: Entropy): Key {
 export function deriveKey(options: { crypto: Crypto; key: Key; role: KeyRole }): Key | string {
   const { crypto, key, role } = options;
   if (key.role === role) return key;
-  if (role === 'cluster' || key.role !== 'cluster') return `no ${role} key derives from a ${key.role} key`;
+  if (role === 'cluster' || key.role !== 'cluster')
+    return `a ${role} key cannot be derived from a ${key.role} key`;
   return { role, bytes: classKey(crypto, key.bytes, role) };
 }
 
 function classKey(crypto: Crypto, clusterKey: Uint8Array, keyClass: SealedClass): Uint8Array {
-  assert(clusterKey.length === KEY_BYTES, () => `a cluster key of ${clusterKey.length} bytes`);
+  assert(clusterKey.length === KEY_BYTES, () => `invalid cluster key size: ${clusterKey.length} bytes`);
   return crypto.hkdf({
     key: clusterKey,
     salt: NO_SALT,
@@ -66,7 +67,8 @@ export interface KeyRing {
 /** Returns a server's keys: every class, under the current cluster key and, during a rotation, the previous one. */
 export function serverKeyRing(crypto: Crypto, key: Key, previous: Key | null = null): KeyRing {
   const keys = previous === null ? [key] : [key, previous];
-  for (const one of keys) assert(one.role === 'cluster', () => `a server's key of role ${one.role}`);
+  for (const one of keys)
+    assert(one.role === 'cluster', () => `a server needs a cluster key, not role ${one.role}`);
   const classKeys = new Map<SealedClass, readonly Uint8Array[]>();
   for (const keyClass of ['peer', 'client', 'observer', 'gateway'] as const) {
     classKeys.set(
@@ -77,10 +79,10 @@ export function serverKeyRing(crypto: Crypto, key: Key, previous: Key | null = n
   return { sends: 'peer', classKeys };
 }
 
-/** The roles of programs that ask servers for something. */
+/** The roles of programs that send requests to servers. */
 export type AskingRole = Exclude<KeyRole, 'cluster'>;
 
-/** Returns the keys of a program of one of these roles. From the cluster key it derives the key of the `wanted` role. */
+/** Returns a client's key ring. Given the cluster key, derives the key for `defaultRole`. */
 export function clientKeyRing(crypto: Crypto, key: Key, wanted: AskingRole = 'client'): KeyRing {
   const role = key.role === 'cluster' ? wanted : key.role;
   const derived = deriveKey({ crypto, key, role });
@@ -97,11 +99,8 @@ export function trafficKey(options: {
   receiver: Uint8Array;
 }): Uint8Array {
   const { crypto, classKey: key, clusterId, sender, receiver } = options;
-  assert(clusterId.length === CLUSTER_ID_BYTES, () => `a cluster id of ${clusterId.length} bytes`);
-  assert(
-    sender.length === BOOT_BYTES && receiver.length === BOOT_BYTES,
-    'a boot of another size than 16 bytes',
-  );
+  assert(clusterId.length === CLUSTER_ID_BYTES, () => `invalid cluster id size: ${clusterId.length} bytes`);
+  assert(sender.length === BOOT_BYTES && receiver.length === BOOT_BYTES, 'boot ids must be 16 bytes');
   const info = concatBytes([
     utf8('bramble traffic'),
     Uint8Array.of(keyClassNumber(options.keyClass)),
@@ -122,16 +121,16 @@ const PURPOSES: Record<KeyRole, string> = {
   client:
     'Client key: for programs that lock, append, read and write. It cannot act as a server. Keep it secret.',
   gateway:
-    'Gateway key: for a gateway, which does for its clients what clients do, and cannot change the cluster. Keep it secret.',
-  observer: 'Observer key: for programs that only look (ping, status, lists). Keep it secret.',
+    'Gateway key: for a gateway, which acts on behalf of clients and cannot reconfigure the cluster. Keep it secret.',
+  observer: 'Observer key: for programs that only monitor the cluster (ping, status, lists). Keep it secret.',
 };
 
 export function formatKeyFile(key: Key): string {
-  assert(key.bytes.length === KEY_BYTES, () => `a key of ${key.bytes.length} bytes`);
+  assert(key.bytes.length === KEY_BYTES, () => `invalid key size: ${key.bytes.length} bytes`);
   return `# bramble. ${PURPOSES[key.role]}\nbramble-key 1 ${key.role} ${hex(key.bytes)}\n`;
 }
 
-/** Returns the key from a key file's text, or a string that says what is wrong without quoting the text. */
+/** Parses a key file. On failure, returns an error message that does not quote the secret contents. */
 export function parseKeyFile(text: string): Key | string {
   if (text.trim() === '') return 'the file is empty';
   const lines = text
@@ -139,15 +138,15 @@ export function parseKeyFile(text: string): Key | string {
     .map((line) => line.trim())
     .filter((line) => line !== '' && !line.startsWith('#'));
   if (lines.length !== 1)
-    return `not a bramble key file: ${lines.length} lines that are not comments, where 1 is expected`;
+    return `not a bramble key file: expected 1 line that is not a comment, found ${lines.length}`;
   const words = (lines[0] as string).split(/\s+/);
   if (words[0] !== 'bramble-key')
     return 'not a bramble key file: it has no line that begins with "bramble-key"';
   if (words[1] !== '1')
-    return 'a key file of another version than 1: use the version of bramble that made it';
-  if (words.length !== 4) return `not a whole key line: ${words.length} words, where 4 are expected`;
+    return 'unsupported key file version (expected 1): use the bramble release that created it';
+  if (words.length !== 4) return `malformed key line: expected 4 fields, found ${words.length}`;
   const role = ROLES.find((one) => one === words[2]);
-  if (role === undefined) return `an unknown role, where one of ${ROLES.join(', ')} is expected`;
+  if (role === undefined) return `unknown role: expected one of ${ROLES.join(', ')}`;
   const bytes = unhex(words[3] as string);
   if (bytes === null || bytes.length !== KEY_BYTES)
     return `the key itself is not ${KEY_BYTES * 2} hexadecimal digits`;

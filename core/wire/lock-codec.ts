@@ -1,11 +1,11 @@
-/** The part of client-codec.ts about who holds locks and who waits: the requests, answers to holders, and incidents. */
+/** Encodes lock listing and lease requests, responses to lock holders, and lock incidents. See client-codec.ts. */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX, NAMES_PER_MESSAGE_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { Sharing } from '../state-machine/commands.ts';
 import type { LockIncident, RequestBody, ResponseBody } from './client-messages.ts';
+import { readFloat, writeFloat } from './float-codec.ts';
 import { decodeLockMode, encodeLockMode } from './operation-codec.ts';
-import { readFloat, writeFloat } from './status-codec.ts';
 
 export const LOCK_TAGS = { 'lock-list': 11, lease: 28, introduce: 29, 'lock-incidents': 30 } as const;
 
@@ -17,7 +17,7 @@ export function encodeLockRequest(writer: Writer, body: LockBody): void {
   switch (body.type) {
     case 'lock-list':
       writer.text(body.after).varint(body.limit);
-      // Older servers know fewer of these flags, so the client writes each only if it is set.
+      // Older servers support fewer of these flags, so write each only if it is set.
       for (const flag of [body.addresses, body.slots, body.names]) if (flag === true) writer.bool(true);
       return;
     case 'lease':
@@ -33,7 +33,7 @@ export function encodeLockRequest(writer: Writer, body: LockBody): void {
   }
 }
 
-/** Null if the tag is none of these. */
+/** Returns null if the tag is not in LOCK_TAGS. */
 export function decodeLockRequest(reader: Reader, tag: number): LockBody | null {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
@@ -64,7 +64,7 @@ export function decodeLockRequest(reader: Reader, tag: number): LockBody | null 
 
 const INCIDENT_TYPES = ['lease-expired', 'write-refused'] as const satisfies readonly LockIncident['type'][];
 
-/** A client without a name has the name ''. */
+/** An unnamed client is encoded as ''. */
 export function encodeIncidents(writer: Writer, incidents: readonly LockIncident[]): void {
   writer.list(incidents, ({ number, type, lock, token, client = '', current, msAgo }) => {
     writer.varint(number).u8(INCIDENT_TYPES.indexOf(type)).text(lock).varint(token).text(client);

@@ -1,8 +1,8 @@
-/** Which lock an operation depends on. */
+/** Determines which lock an operation depends on. */
 
 import type { Operation } from '../state-machine/commands.ts';
 
-/** The lock that the operation asks for, gives up or writes under; null if it names none. */
+/** The lock that the operation acquires, releases or is fenced by; null if there is none. */
 export function lockOf(operation: Operation): string | null {
   switch (operation.type) {
     case 'acquire':

@@ -1,6 +1,6 @@
 /**
- * Reads the numbers at the start of a request or response. They are all that the receiver knows of a large message
- * until the rest has come.
+ * Reads the request and attempt numbers at the start of a request or response. They identify a large message before all
+ * its fragments have arrived.
  */
 
 import { decode } from '../base/bytes.ts';
@@ -12,7 +12,7 @@ type Head = Pick<ClientResponse, 'request' | 'attempt'>;
 /** `start` is the first bytes of a message, or all of it. Returns null if the message has another family. */
 function headOf(start: Uint8Array, family: number): Head | null {
   const head = decode(start, (reader) => {
-    if (reader.u8() !== family) reader.fail('another message');
+    if (reader.u8() !== family) reader.fail('wrong message family');
     const numbers = { request: reader.varint(), attempt: reader.varint() };
     reader.raw(reader.remaining);
     return numbers;

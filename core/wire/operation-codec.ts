@@ -1,19 +1,18 @@
 /**
- * The bytes of one Operation and one log's state. Client messages, the replicated log and snapshots
- * all use them.
+ * Encodes operations and log metadata, for client messages, the Raft log and snapshots.
  *
  *   operation := tag u8, fields in the order of the type's declaration (text and bytes with a varint length)
  *   batch     := fence, count varint, writes (each: tag u8, fields; an append has no fence)
  *   keep      := bytes varint, ageMs varint (0: no limit)
  *   log       := id varint, name text, guard optional text, start, count, bytes (varints), chain u32
  *
- * A decoder limits sizes only to protect memory (DECODED_… in base/limits.ts). So a name that is merely too long still
- * decodes, and the server refuses it with a reason.
+ * Decoders limit sizes only to protect memory (DECODED_… in base/limits.ts). A name that is merely too long still
+ * decodes, so that the server can refuse it with a reason.
  *
  * Invariants:
  * - One value has exactly one encoding.
- * - Decoders are total: they fail by DecodeError, which `decode` catches.
- * - Tags are part of the log's format. They are never reused and never renumbered.
+ * - Decoders are total: they throw only DecodeError, which `decode` catches.
+ * - Tags are part of the Raft log's format, and are never reused or renumbered.
  */
 
 import { unreachable } from '../base/assert.ts';
@@ -39,8 +38,6 @@ import type {
 import { CHANGE_TAGS, decodeChange, encodeAdmin } from './admin-codec.ts';
 import { decodeSigned, encodeSigned } from './result-codec.ts';
 
-export { decodeAnswer, decodeReason, encodeAnswer, encodeReason } from './result-codec.ts';
-
 const TAGS = {
   acquire: 1,
   cancel: 2,
@@ -63,19 +60,19 @@ const TAGS = {
   'new-client-id': 24,
 } as const satisfies Record<Operation['type'], number>;
 
-/** An acquire with slots. Fields: slots varint, then those of an acquire. */
+/** A semaphore acquire. Fields: slots varint, then those of an acquire. */
 const SLOTS_TAG = 21;
 
-/** A create-log that says what the log keeps. Fields: keep, then those of a create-log. */
+/** A create-log with a retention policy. Fields: keep, then those of a create-log. */
 const KEPT_LOG_TAG = 23;
 
-/** A once with a sequence number. Fields: clientId, sequence, sender (varints) in place of the key. */
+/** A `once` operation identified by a sequence number. Fields: clientId, sequence, sender (varints) replace the key. */
 const SEQUENCE_TAG = 25;
 
-/** A keep-log after which the records keep their ages. Fields: those of a keep-log. */
+/** A keep-log that preserves the ages of existing records. Fields: those of a keep-log. */
 const KEEPS_AGES_TAG = 26;
 
-/** Tags that only writes of a batch have. The others have those of their operation. */
+/** Tags of writes that occur only in a transaction. Other writes use their operation's tag. */
 const BATCH_TAGS = { 'kv-add': 18, 'kv-check': 19, 'kv-bind': 20, 'kv-expire': 27 } as const;
 
 function tagOf(operation: Operation): number {
@@ -282,7 +279,7 @@ function decodeAcquire(reader: Reader): Extract<Operation, { type: 'acquire' }> 
   };
 }
 
-/** Decodes the operations that need cluster version 4 or 5, and changes of keys. */
+/** Decodes the operations that require cluster version 4 or 5, and key writes. */
 function decodeNewer(reader: Reader, tag: number): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
@@ -326,7 +323,7 @@ const WRITE_TAGS: ReadonlySet<number> = new Set([
 
 function decodeWrite(reader: Reader): WriteOperation {
   const tag = reader.u8();
-  if (!WRITE_TAGS.has(tag)) reader.fail(`operation ${tag} has no idempotency key`);
+  if (!WRITE_TAGS.has(tag)) reader.fail(`operation ${tag} cannot have an idempotency key`);
   return decodeOperation(reader, tag) as WriteOperation;
 }
 

@@ -1,4 +1,4 @@
-/** The bytes of the messages in peer-messages.ts. The decoder is total, and its memory is bounded. */
+/** Encodes the messages in peer-messages.ts, and snapshot payloads. Decoders are total and use bounded memory. */
 
 import { unreachable } from '../base/assert.ts';
 import type { ByteSource } from '../base/byte-streams.ts';
@@ -185,7 +185,9 @@ export interface SnapshotPayload extends SnapshotHead {
   readonly machine: Uint8Array;
 }
 
-/** The bytes of a payload, read part by part. Joining the largest state at once would block the loop for seconds. */
+/**
+ * An encoded payload that is read in chunks. Concatenating the largest state would block the event loop for seconds.
+ */
 export class SnapshotBytes {
   readonly #head: Uint8Array;
   readonly #machine: ByteSource;
@@ -199,7 +201,7 @@ export class SnapshotBytes {
   }: SnapshotHead & { readonly machine: ByteSource }) {
     const writer = new Writer().varint(index).varint(term).bytes(configuration);
     writer.list(logs, (log) => encodeLog(writer, log));
-    // The machine comes last because it alone can be large.
+    // The state machine comes last because it is the only large part.
     this.#head = writer.varint(machine.length).finish();
     this.#machine = machine;
   }
@@ -224,7 +226,7 @@ export function encodeSnapshotPayload(payload: SnapshotPayload): Uint8Array {
   return bytes.part(0, bytes.length);
 }
 
-/** Reads a payload up to the length of its machine. */
+/** Reads a payload's header, which ends before the state machine's length. */
 export function readSnapshotHead(reader: Reader): SnapshotHead {
   const index = reader.varint();
   const term = reader.varint();

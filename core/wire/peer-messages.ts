@@ -1,17 +1,20 @@
 /**
- * The messages between servers that are not Raft's own. Servers find each other while a cluster forms, ask to join, and
- * fetch snapshots. This file has only types; peer-codec.ts has the bytes.
+ * The types of non-Raft messages between servers: discovery during bootstrap, join requests and snapshot transfer.
+ * peer-codec.ts defines their encoding.
  */
 
 import type { ServerId } from '../raft/types.ts';
 
 export type PeerMessage =
-  /** Measures the round trip. The answer repeats `number`. */
+  /** Measures the round-trip time. The response echoes `number`. */
   | { readonly type: 'probe'; readonly from: ServerId; readonly number: number }
   | { readonly type: 'probed'; readonly from: ServerId; readonly number: number }
-  /** Asks which server is at an address. `peers` is the list that the sender started with, as `id=address`, sorted. */
+  /**
+   * Requests the identity of the server at an address. `peers` is the sender's initial peer list, as sorted
+   * `id=address` strings.
+   */
   | { readonly type: 'who'; readonly from: ServerId; readonly peers: readonly string[] }
-  /** `clusterId` is '' while the server's directory is empty and belongs to no cluster. */
+  /** The response to `who`. `clusterId` is '' while the server is empty and belongs to no cluster. */
   | {
       readonly type: 'am';
       readonly from: ServerId;
@@ -19,17 +22,14 @@ export type PeerMessage =
       readonly clusterId: string;
       readonly peers: readonly string[];
     }
-  /** A server asks to join. It repeats this while the configuration does not name it together with its disk. */
+  /** A join request. The server retries it until the configuration contains its name and storage id. */
   | { readonly type: 'join'; readonly from: ServerId; readonly address: string }
   /**
-   * The leader's answer to a join, if the committed configuration has no member of that name. `seenAt` is the address
-   * that the request came from.
+   * The leader's response to a join if the committed configuration has no member of that name. `seenAt` is the
+   * request's source address.
    */
   | { readonly type: 'no-member'; readonly from: ServerId; readonly seenAt: string }
-  /**
-   * A leader offers a snapshot to a follower that needs entries which are already compacted. The follower fetches it
-   * part by part.
-   */
+  /** A leader offers a snapshot to a follower that needs compacted entries. The follower fetches it in chunks. */
   | {
       readonly type: 'snapshot-offer';
       readonly from: ServerId;
@@ -51,8 +51,8 @@ export type PeerMessage =
       readonly bytes: Uint8Array;
     }
   /**
-   * A follower asks for the records of a log from ordinal `start` on. `chain` is its own chain value before that
-   * record. The leader sends records only if its chain value there is the same. With `any` it sends them in any case.
+   * A follower requests a log's records from offset `start`. `chain` is its checksum chain before that record. The
+   * leader sends records only if its own chain matches, or if `any` is set.
    */
   | {
       readonly type: 'records-fetch';
@@ -64,8 +64,8 @@ export type PeerMessage =
       readonly any: boolean;
     }
   /**
-   * With `agrees` false the chain values differ. The leader sends no records, and the follower begins with the log's
-   * first one.
+   * If `agrees` is false, the checksum chains differ: the leader sends no records, and the follower restarts from the
+   * log's first record.
    */
   | {
       readonly type: 'records-part';
@@ -80,8 +80,8 @@ export type PeerMessage =
       readonly records: readonly Uint8Array[];
     }
   /**
-   * A follower reports the end of a fetch: it has installed the snapshot, or given up. If it has given up, the leader
-   * offers another snapshot.
+   * A follower reports that it has installed the snapshot or abandoned the fetch. In the latter case, the leader offers
+   * another snapshot.
    */
   | {
       readonly type: 'snapshot-result';
@@ -90,14 +90,14 @@ export type PeerMessage =
       readonly installed: boolean;
     }
   /**
-   * A follower that is short of disk space reports how many bytes it has left once its log up to `index` is written and
-   * applied. Earlier releases drop this message as malformed.
+   * A follower that is low on disk space reports its free bytes after writing and applying the Raft log up to `index`.
+   * Earlier releases drop this message as malformed.
    */
   | { readonly type: 'room'; readonly from: ServerId; readonly index: number; readonly bytes: number }
   /**
-   * A follower tells the leader that the entry at `index`, of term `entryTerm`, is committed. The follower knows
-   * because it has fetched a part of a former leader's snapshot, and a snapshot covers only committed entries. Older
-   * programs ignore this message.
+   * A follower notifies the leader that the entry at `index`, of term `entryTerm`, is committed. The follower has
+   * fetched part of a former leader's snapshot, and snapshots cover only committed entries. Earlier releases ignore
+   * this message.
    */
   | {
       readonly type: 'committed';

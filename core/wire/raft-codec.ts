@@ -1,11 +1,10 @@
 /**
- * The bytes of Raft's messages between servers (raft/messages.ts). Each begins with the family byte. No message names
- * its cluster, because the endpoint refuses messages of other clusters.
+ * Encodes Raft messages (raft/messages.ts). Each starts with the family byte. Messages carry no cluster id, because the
+ * endpoint rejects traffic from other clusters.
  *
  * Invariants:
- * - The decoder is total, and its memory is bounded.
- * - Entries keep their order and have no gaps. The receiver's log asserts this, so the decoder refuses what would break
- *   it.
+ * - The decoder is total and uses bounded memory.
+ * - Entries are ordered and contiguous. The receiver's Raft log asserts this, so the decoder rejects violations.
  */
 
 import { assert, unreachable } from '../base/assert.ts';
@@ -35,13 +34,13 @@ const ENTRIES_MAX = 65_536;
 const NODE_BYTES_MAX = 32;
 const STORAGE_ID_BYTES_MAX = 32;
 
-/** Upper bounds for the bytes before the entries, and for the fields of one entry beside its data. */
+/** Upper bounds on the message header, and on an entry's fields other than its data. */
 const HEAD_BYTES = 256;
 const ENTRY_HEAD_BYTES = 16;
-/** If the entries' data are at least this part of the message, they stay views of it instead of being copied. */
+/** If entry data makes up at least this fraction of a message, entries reference the message instead of copying. */
 const KEPT_PART_MIN = 1 / 2;
 
-/** Estimates the bytes of the entries, so that a large message gets its memory at once instead of growing into it. */
+/** Estimates the encoded size of the entries, so that the buffer is allocated once. */
 function entriesBytes(body: RaftBody): number {
   let size = 0;
   if (body.type === 'append') for (const { data } of body.entries) size += data.length + ENTRY_HEAD_BYTES;
@@ -59,7 +58,7 @@ export function encodeRaftMessage(message: RaftMessage): Uint8Array {
 export function decodeRaftMessage(bytes: Uint8Array): Decoded<RaftMessage> {
   return decode(bytes, (reader) => {
     const family = reader.u8();
-    if (family !== MESSAGE_FAMILIES.raft) reader.fail(`not a message about the log: family ${family}`);
+    if (family !== MESSAGE_FAMILIES.raft) reader.fail(`not a Raft message: family ${family}`);
     const from = { node: reader.text(NODE_BYTES_MAX), storageId: reader.text(STORAGE_ID_BYTES_MAX) };
     const to = reader.text(NODE_BYTES_MAX);
     const term = reader.varint();
@@ -187,9 +186,9 @@ function readAppend(reader: Reader, messageTerm: number): RaftBody {
     dataBytes += data.length;
     return { index, term, type: type as EntryType, data };
   });
-  assert(index === previousIndex + entries.length, 'entries counted wrongly');
-  // A view keeps the whole message in memory for as long as the log holds the entry. If the message is mostly data,
-  // that wastes little, since the log drops entries that came together at about the same time.
+  assert(index === previousIndex + entries.length, 'entry count does not match the last index');
+  // A view retains the whole message for as long as the Raft log holds the entry. That wastes little if the message is
+  // mostly data, since entries that arrive together are compacted together.
   const isKept = dataBytes >= messageBytes * KEPT_PART_MIN;
   const own = isKept
     ? entries

@@ -1,28 +1,28 @@
 /**
- * What a server has noted of its part in Raft, so that a person can watch an election afterwards: the types, and their
- * bytes within the answer to `raft-notes`. server/replica/trace-buffer.ts says what is noted.
+ * The types and encoding of a server's Raft trace, which lets an operator replay an election. It is sent in the
+ * response to `raft-notes`. server/replica/trace-buffer.ts decides what is recorded.
  *
- *   page := startedAtMs float, nowMs float, next varint, skipped bool, more bool, list of notes
- *   note := type u8, atMs float, term varint, then
- *           for a state: role u8, leader text, votedFor text
- *           for a message: message u8, peer text, first varint, last varint
+ *   page := startedAtMs float, nowMs float, next varint, skipped bool, more bool, list of events
+ *   event := type u8, atMs float, term varint, then
+ *            for a state: role u8, leader text, votedFor text
+ *            for a message: message u8, peer text, first varint, last varint
  *
- * Invariant: a note holds names of servers and numbers, never what clients store.
+ * Invariant: an event contains only server names and numbers, never client data.
  */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX, PAGE_RECORDS_MAX } from '../base/limits.ts';
 import type { Role } from '../raft/interface.ts';
 import type { RaftBody, RaftMessage } from '../raft/messages.ts';
-import { readFloat, writeFloat } from './status-codec.ts';
+import { readFloat, writeFloat } from './float-codec.ts';
 
-/** A message in a few numbers, by which its sender's note and its receiver's note find each other. */
+/** A summary of a Raft message, used to match the sender's trace event with the receiver's. */
 export interface Brief {
   readonly message: RaftBody['type'];
   readonly term: number;
   /**
-   * The range of entries that the message brings or lacks, [first, last]. A message with one number has it in both: a
-   * heartbeat's round, a log's index, or 1 for a vote that is granted.
+   * The inclusive range of entries that the message carries or reports missing. A message with a single number has it
+   * in both fields: a heartbeat's round, a log index, or 1 for a granted vote.
    */
   readonly first: number;
   readonly last: number;
@@ -47,14 +47,14 @@ export interface StateNote {
 
 export type RaftNote = MessageNote | StateNote;
 
-/** Some notes of one server, the oldest first. All times are of the server's monotonic clock. */
+/** A page of one server's trace, oldest first. All times are on that server's monotonic clock. */
 export interface RaftNotes {
-  /** A server that has started again has another time here, and counts its notes anew. */
+  /** Changes when the server restarts, which also resets the event numbers. */
   readonly startedAtMs: number;
   readonly nowMs: number;
   /** The `since` of the next request. */
   readonly next: number;
-  /** True if the server no longer has the first notes that were asked for. */
+  /** True if the earliest requested events have been discarded. */
   readonly skipped: boolean;
   readonly more: boolean;
   readonly notes: readonly RaftNote[];
@@ -93,7 +93,7 @@ export function briefOf({ body, term }: RaftMessage): Brief {
 
 const TYPES = ['state', 'sent', 'received'] as const;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
-/** A message's place here is its tag. */
+/** A message type's index in this list is its tag. */
 export const NOTED_MESSAGES: readonly RaftBody['type'][] = [
   'pre-vote',
   'pre-vote-reply',
@@ -123,7 +123,7 @@ export function encodeRaftNotes(writer: Writer, page: RaftNotes): void {
 
 function decodeNote(reader: Reader): RaftNote {
   const name = (): string => reader.text(DECODED_NAME_BYTES_MAX);
-  const type = TYPES[reader.u8()] ?? reader.fail('unknown note');
+  const type = TYPES[reader.u8()] ?? reader.fail('unknown trace event');
   const atMs = readFloat(reader);
   const term = reader.varint();
   if (type === 'state') {

@@ -1,19 +1,18 @@
 /**
- * The bytes of a refusal: code u8, reason varint, leader text.
+ * Encodes a refusal: code u8, reason varint, leader text.
  *
- * If no leader is named, the text may hold the time after which the client is to ask again: `+` and milliseconds. Older
- * clients do not know this form. They read the text only if the reason is `not-leader`, so with that reason the time is
- * never sent.
+ * If there is no leader address, the text may carry a retry delay: `+` and milliseconds. Older clients do not
+ * understand this. They read the text only for the reason `not-leader`, so the delay is never sent with that reason.
  *
- * A client drops a response whose reason it does not know. So a reason in FALLBACKS travels as an older one, and the
- * text holds `=` and the index of the real one.
+ * A client drops a response with an unknown reason. A reason in FALLBACKS is therefore sent as an older one, with `=`
+ * and the real reason's index in the text.
  */
 
 import type { Reader, Writer } from '../base/bytes.ts';
 import { CODES, isCode, REASONS, type Reason } from '../base/codes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
 import type { ResponseBody } from './client-messages.ts';
-import { decodeReason, encodeReason } from './operation-codec.ts';
+import { decodeReason, encodeReason } from './result-codec.ts';
 
 type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 
@@ -21,7 +20,7 @@ const COME_BACK = /^\+(\d{1,6})$/;
 
 const REAL_REASON = /^=(\d{1,4})$/;
 
-/** What clients of earlier releases read in place of a reason that they do not know. They react to both alike. */
+/** The reasons that earlier releases see in place of newer ones. Clients handle both the same way. */
 const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
   'internal-error': 'none',
   'release-pending': 'queue-full',

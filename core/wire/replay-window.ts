@@ -1,5 +1,5 @@
 /**
- * Records which counters of one sender have come, in a bitmap that slides with the highest one (RFC 6479).
+ * Replay protection: a sliding bitmap of the counters received from one sender (RFC 6479).
  *
  * Invariants:
  * - Each counter is accepted at most once.
@@ -40,7 +40,7 @@ export class ReplayWindow {
   mark(counter: number): void {
     assert(
       this.fresh(counter),
-      () => `counter ${counter} was seen before or is out of reach of ${this.#highest}`,
+      () => `counter ${counter} is a replay or outside the window ending at ${this.#highest}`,
     );
     if (counter > this.#highest) {
       const from = Math.floor(this.#highest / 32);

@@ -1,4 +1,4 @@
-/** The bytes of a client's requests. client-codec.ts has the format and its invariants. */
+/** Encodes client requests. client-codec.ts documents the format and its invariants. */
 
 import { DecodeError, Reader, Writer } from '../base/bytes.ts';
 import { DECODED_NAME_BYTES_MAX } from '../base/limits.ts';
@@ -33,13 +33,13 @@ export const REQUEST_TAGS = {
 /** Replaces the tag of `operation` in a session with a table of open requests. Fields: slot varint, operation. */
 export const SLOT_OPERATION_TAG = 27;
 
-/** Precedes the tag of a request for a page of a numbered listing. Field: listing varint. */
+/** Precedes the tag of a page request that has a listing id. Field: listing varint. */
 const LISTING_TAG = 41;
 
 type RequestHead = Omit<ClientRequest, 'body'>;
 export type DecodedRequest =
   | { readonly ok: true; readonly value: ClientRequest }
-  /** `head` is null if even the head was malformed. The server then cannot answer. */
+  /** `head` is null if the header itself is malformed, in which case the server cannot respond. */
   | { readonly ok: false; readonly problem: string; readonly head: RequestHead | null };
 
 export function encodeRequest(request: ClientRequest): Uint8Array {
@@ -114,7 +114,7 @@ function writeRequestBody(writer: Writer, body: RequestBody): void {
       return;
     case 'log-list':
       writer.text(body.after).varint(body.limit);
-      // Older servers do not know this flag, so the client writes it only if it is set.
+      // Older servers do not support this flag, so write it only if it is set.
       if (body.stale === true || body.keeps === true) writer.bool(body.stale === true);
       if (body.keeps === true) writer.bool(true);
       return;
@@ -140,7 +140,7 @@ function readListing(reader: Reader): RequestBody {
   const body = readRequestBody(reader, reader.u8());
   if (body.type === 'kv-list' || body.type === 'lock-list' || body.type === 'log-list')
     return { ...body, listing };
-  return reader.fail(`${body.type} is no listing`);
+  return reader.fail(`${body.type} cannot have a listing id`);
 }
 
 function readRequestBody(reader: Reader, tag: number): RequestBody {

@@ -1,4 +1,4 @@
-/** Reads only the head of a request that needs the leader. A server that can serve no clients reads no more. */
+/** Reads only the header of a leader-only request, so that a server that cannot serve it can refuse it cheaply. */
 
 import { DecodeError, Reader } from '../base/bytes.ts';
 import { REQUEST_TAGS, SLOT_OPERATION_TAG } from './request-codec.ts';

@@ -1,4 +1,4 @@
-/** The bytes of a server's responses. client-codec.ts has the format and its invariants. */
+/** Encodes server responses. client-codec.ts documents the format and its invariants. */
 
 import { unreachable } from '../base/assert.ts';
 import { type Decoded, decode, type Reader, Writer } from '../base/bytes.ts';
@@ -14,16 +14,10 @@ import type { ClientResponse, ResponseBody } from './client-messages.ts';
 import { MESSAGE_FAMILIES } from './families.ts';
 import { decodeStandingFault, encodeStandingFault } from './fault-codec.ts';
 import { decodeIncidents, decodeLeased, encodeHolderAnswer, encodeIncidents } from './lock-codec.ts';
-import {
-  decodeAnswer,
-  decodeKeep,
-  decodeLog,
-  encodeAnswer,
-  encodeKeep,
-  encodeLog,
-} from './operation-codec.ts';
+import { decodeKeep, decodeLog, encodeKeep, encodeLog } from './operation-codec.ts';
 import { decodeRaftNotes, encodeRaftNotes } from './raft-trace.ts';
 import { decodeRefusal, encodeRefusal } from './refusal-codec.ts';
+import { decodeAnswer, encodeAnswer } from './result-codec.ts';
 import { decodeLocks, decodeStatus, encodeLocks, encodeStatus } from './status-codec.ts';
 
 const RESPONSE_TAGS = {
@@ -82,7 +76,7 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       return;
     case 'opened':
       writer.varint(body.session);
-      // Only clients that asked for a table expect this flag.
+      // Only clients that requested a table expect this flag.
       if (body.hasTable === true) writer.bool(true);
       return;
     case 'backup-part':
@@ -117,7 +111,7 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
   }
 }
 
-/** The answers to reads. */
+/** The responses to reads. */
 type Page = Extract<ResponseBody, { type: 'records' | `kv-${string}` | 'locks' | 'logs' }>;
 
 function writePage(writer: Writer, body: Page): void {

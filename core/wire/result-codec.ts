@@ -1,14 +1,14 @@
 /**
- * The bytes of a stored Answer, in responses and in snapshots.
+ * Encodes a cached operation result, for responses and in snapshots.
  *
  *   answer := code u8, reason varint (its index in REASONS), value varint, ttlMs varint
  *             with 128 in the code: then results (count varint, each signed)
  *   signed := negative flag, absolute varint
  *
  * Invariants:
- * - One answer has exactly one encoding, so a repeated answer has the same bytes as the first.
- * - An answer has at most ANSWER_BYTES_MAX bytes, results apart.
- * - REASONS only grows at its end.
+ * - A result has exactly one encoding, so a retried request gets identical bytes.
+ * - A result has at most ANSWER_BYTES_MAX bytes, excluding a transaction's `results`.
+ * - REASONS is append-only.
  */
 
 import { assert } from '../base/assert.ts';
@@ -38,12 +38,12 @@ export function encodeAnswer(writer: Writer, answer: Answer): void {
   writer.varint(answer.value).varint(answer.ttlMs);
   assert(
     writer.size - before <= ANSWER_BYTES_MAX,
-    () => `an answer of ${writer.size - before} bytes is too large`,
+    () => `a result of ${writer.size - before} bytes is too large`,
   );
   if (results !== undefined) writer.list(results, (result) => encodeSigned(writer, result));
 }
 
-/** In an answer's code: results follow. */
+/** A flag in the code byte: a list of transaction results follows. */
 const HAS_RESULTS = 0x80;
 
 export function decodeAnswer(reader: Reader): Answer {

@@ -1,16 +1,16 @@
 /**
- * The envelope of a datagram: the header in front, and the tag or checksum behind.
+ * The envelope of a datagram: a leading header, and a trailing tag or checksum.
  *
  *   datagram := header, ciphertext, tag (16 bytes)                        sealed: ChaCha20-Poly1305 (RFC 8439)
- *   datagram := header, plaintext, CRC-32C (4 bytes, little-endian)       insecure: only corruption is found
+ *   datagram := header, plaintext, CRC-32C (4 bytes, little-endian)       insecure: detects corruption only
  *
  * Hello datagrams are sent before the sender knows the receiver's boot. They have a random nonce and a key of their own
  * (wire/hello.ts).
  *
  * Invariants:
  * - The seal authenticates the whole header together with the content.
- * - No nonce is used twice under one key. The nonce is the header's counter, and only one sender's boot uses a key,
- *   towards one receiver's boot.
+ * - No nonce is used twice under one key. The nonce is the header's counter, and each key belongs to one pair of
+ *   sender and receiver boots.
  * - Before `open` has returned the plaintext, the header may be used only to find the key.
  */
 
@@ -40,7 +40,7 @@ export interface Crypto {
   digest(bytes: Uint8Array): Uint8Array;
 }
 
-/** Seals `plaintext` behind `header`. With `aead` null it adds only a checksum. */
+/** Returns `header` followed by the sealed `plaintext`. If `aead` is null, adds only a checksum. */
 export function seal(options: {
   aead: Aead | null;
   header: Uint8Array;
@@ -56,7 +56,7 @@ export function seal(options: {
     new DataView(datagram.buffer).setUint32(checked, crc32c(datagram, 0, 0, checked), true);
     return datagram;
   }
-  assert(nonce.length === NONCE_BYTES, () => `a nonce of ${nonce.length} bytes`);
+  assert(nonce.length === NONCE_BYTES, () => `invalid nonce size: ${nonce.length} bytes`);
   const datagram = aead.seal(nonce, header, plaintext);
   assert(
     datagram.length === header.length + plaintext.length + TAG_BYTES,
@@ -65,7 +65,7 @@ export function seal(options: {
   return datagram;
 }
 
-/** Returns the plaintext behind a header of `headerBytes` bytes, or null if the datagram was changed. */
+/** Returns the plaintext after a header of `headerBytes` bytes, or null if verification fails. */
 export function open(options: {
   aead: Aead | null;
   datagram: Uint8Array;

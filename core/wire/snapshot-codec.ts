@@ -1,5 +1,5 @@
 /**
- * The bytes of the whole state machine. Snapshots hold them, and a server that is far behind receives them.
+ * Encodes the whole state machine, for snapshots on disk and for transfer to a lagging follower.
  *
  *   machine  := version u8 (1 or 2), index, nextSession, nextToken, nextLog, revision (varints),
  *               sessions, locks, logs, entries, changes (each: count varint, items),
@@ -12,16 +12,15 @@
  *   log      as in operation-codec.ts
  *   entry    := key text, value text, revision varint
  *   change   := key text, value optional text, revision varint
- *   section 1: first answers := key text, digest 16 bytes, answer, timeMs varint
- *   section 2: bound keys    := key text, token varint
- *   section 3: slots         := waits flag, token or place varint, slots varint (of grants and waiters that have slots)
- *   section 4: kept logs     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
- *   section 5: client ids, section 6: key expiries, as in version-5-codec.ts
+ *   section 1: idempotency table := key text, digest 16 bytes, answer, timeMs varint
+ *   section 2: ephemeral keys    := key text, token varint
+ *   section 3: semaphore limits  := waits flag, token or place varint, slots varint (of semaphore grants and waiters)
+ *   section 4: log retention     := log text, keep, newest mark, marks (each mark: before varint, timeMs varint)
+ *   section 5: client ids, section 6: key expiries, as in client-id-and-expiry-codec.ts
  *
- * A state that has nothing of version 2 is written as version 1, so that servers of earlier programs can read it.
+ * A state that needs nothing from version 2 is written as version 1, so that earlier releases can read it.
  *
- * Torn or flipped bytes are found by the checksum of the file that holds the state. Machine.fromImage checks whether a
- * machine can have the decoded state.
+ * The snapshot file's checksum detects torn writes and corruption. Machine.fromImage validates the decoded state.
  *
  * Invariants:
  * - Replicas that applied the same entries encode the same bytes.
@@ -65,15 +64,14 @@ import type {
 import type { Mark } from '../state-machine/retention.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import {
-  decodeAnswer,
   decodeKeep,
   decodeLockMode,
   decodeLog,
-  encodeAnswer,
   encodeKeep,
   encodeLockMode,
   encodeLog,
 } from './operation-codec.ts';
+import { decodeAnswer, encodeAnswer } from './result-codec.ts';
 import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './version-5-codec.ts';
 
 const VERSIONS = { first: 1, withSections: 2 } as const;
@@ -97,9 +95,9 @@ export function encodeMachine(image: MachineImage): Uint8Array {
 }
 
 /**
- * Encodes a machine in two phases. The machine must not change until these steps are done. They return the steps of the
- * second phase, which depend on the machine no more. The result shares the values with the machine instead of copying
- * them.
+ * Encodes a state machine in two phases. The machine must not change during the first phase, which returns the steps of
+ * the second. The second phase is independent of the machine. The result shares values with the machine instead of
+ * copying them.
  */
 export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   const out = new SourceWriter();
@@ -125,7 +123,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   if (!hasSections) return out.finish(Uint8Array.of(VERSIONS.first));
   out.writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
   out.listLazily(image.firstAnswers, writeFirstAnswer);
-  /** The items must never change. */
+  /** `items` must be immutable, because they are encoded lazily. */
   const section = <T>(tag: number, items: readonly T[], write: (writer: Writer, item: T) => void): void => {
     if (items.length === 0) return;
     out.writer.u8(tag);
@@ -157,8 +155,8 @@ export function decodeMachine(bytes: Uint8Array): Decoded<MachineImage> {
 }
 
 /**
- * Decodes the rest of the input, or throws a DecodeError. `known` returns a key's value in a state that is already in
- * memory. Equal values then share one string.
+ * Decodes the rest of the input, or throws a DecodeError. `existingValue` looks a key up in a state that is already in
+ * memory, so that equal values can share one string.
  */
 export function* readMachine(
   input: StreamReader,
@@ -187,7 +185,7 @@ export function* readMachine(
   return { ...counters, ...tables, ...sections };
 }
 
-/** The slots of a grant, by its token, or of a waiter, by its place. */
+/** The semaphore limit of a grant (identified by its token) or of a waiter (identified by its queue position). */
 interface Slots {
   readonly waits: boolean;
   readonly number: number;
@@ -201,7 +199,7 @@ function collectSlots({ grants, waiters }: LockImage, into: Slots[]): void {
     if (slots !== undefined) into.push({ waits: true, number, slots });
 }
 
-/** Replaces each lock by one whose grants and waiters have their slots. */
+/** Attaches the semaphore limits to the grants and waiters of `locks`, in place. */
 function* addSlots(locks: LockImage[], all: readonly Slots[]): Steps {
   const [held, awaited] = [new Map<number, number>(), new Map<number, number>()];
   yield* each(all, ({ waits, number, slots }) => (waits ? awaited : held).set(number, slots));

@@ -1,9 +1,8 @@
 /**
- * The bytes of the larger parts of responses: locks with their holders and waiters, and the status of a server. Fields
- * are in the order of their types' declarations. Measured values are 64-bit floats, and only finite ones are accepted.
+ * Encodes the larger parts of responses: lock listings and server status. Fields are in declaration order. Measurements
+ * are 64-bit floats and must be finite.
  */
 
-import { assert } from '../base/assert.ts';
 import type { Reader, Writer } from '../base/bytes.ts';
 import {
   DECODED_NAME_BYTES_MAX,
@@ -14,13 +13,14 @@ import {
   STATUS_METRICS_MAX,
 } from '../base/limits.ts';
 import type { LockInfo, MemberStatus, ResponseBody, ServerStatus } from './client-messages.ts';
+import { readFloat, writeFloat } from './float-codec.ts';
 import { decodeLockMode, encodeLockMode } from './operation-codec.ts';
 
 type Locks = Extract<ResponseBody, { type: 'locks' }>;
 
 export function encodeLocks(writer: Writer, { locks, more, addresses, slots, names }: Locks): void {
   writer.list(locks, (lock) => encodeLockInfo(writer, lock)).bool(more);
-  // Only clients that asked for the addresses expect them.
+  // Only clients that requested the addresses expect them.
   if (addresses !== undefined)
     writer.list(addresses, ({ session, address }) => writer.varint(session).text(address));
   if (slots !== undefined) writer.list(slots, (holder) => writer.varint(holder.token).varint(holder.slots));
@@ -64,7 +64,7 @@ function encodeLockInfo(writer: Writer, lock: LockInfo): void {
 function decodeLockInfo(reader: Reader): LockInfo {
   return {
     lock: reader.text(DECODED_NAME_BYTES_MAX),
-    // One lock may have more holders and waiters than a page has items. The size of a page limits them.
+    // One lock may have more holders and waiters than a page has items, so only the page's byte size limits them.
     grants: reader.list(PAGE_BYTES_MAX, () => ({
       session: reader.varint(),
       owner: reader.varint(),
@@ -135,18 +135,4 @@ export function decodeStatus(reader: Reader): ServerStatus {
 function readRole(reader: Reader): MemberStatus['role'] {
   const index = reader.u8();
   return ROLES[index] ?? reader.fail(`unknown role ${index}`);
-}
-
-/** Writes a measured value. Replicated values never use this: they are whole numbers without a sign. */
-export function writeFloat(writer: Writer, value: number): void {
-  assert(Number.isFinite(value), () => `not a measured value: ${value}`);
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setFloat64(0, value, true);
-  writer.raw(bytes);
-}
-
-export function readFloat(reader: Reader): number {
-  const bytes = reader.raw(8);
-  const value = new DataView(bytes.buffer, bytes.byteOffset, 8).getFloat64(0, true);
-  return Number.isFinite(value) ? value : reader.fail('not a finite number');
 }

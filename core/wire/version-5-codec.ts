@@ -1,5 +1,5 @@
 /**
- * The bytes of the snapshot items that cluster version 5 has added.
+ * Encodes client ids and key expiries in snapshots (cluster version 5 and later).
  *
  *   client id  := clientId, sender, usedAtMs (varints), count varint, count × (sequence varint, digest bytes, answer)
  *   key expiry := key text, revision varint, atMs varint

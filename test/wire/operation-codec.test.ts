@@ -12,7 +12,8 @@ import {
 } from '#core/base/limits.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Answer, Operation } from '#core/state-machine/commands.ts';
-import { decodeAnswer, decodeOperation, encodeAnswer, encodeOperation } from '#core/wire/operation-codec.ts';
+import { decodeOperation, encodeOperation } from '#core/wire/operation-codec.ts';
+import { decodeAnswer, encodeAnswer } from '#core/wire/result-codec.ts';
 import { answer, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
 import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';

@@ -3,7 +3,7 @@ import { Reader } from '#core/base/bytes.ts';
 import { REASONS } from '#core/base/codes.ts';
 import { decodeResponse, encodeResponse } from '#core/wire/client-codec.ts';
 import type { ResponseBody } from '#core/wire/client-messages.ts';
-import { decodeReason } from '#core/wire/operation-codec.ts';
+import { decodeReason } from '#core/wire/result-codec.ts';
 
 type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 

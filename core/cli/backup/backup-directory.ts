@@ -1,12 +1,10 @@
 /**
- * `bramble backup --data DIR` copies what one stopped server has. It is for a cluster that has lost so many servers
- * that the others cannot elect a leader.
+ * `bramble backup --data DIR` backs up one stopped server, for a cluster that has permanently lost its quorum.
  *
- * The copy includes the server's whole log, even entries that it does not know to be committed. A leader that is gone
- * may have acknowledged some of them. If it did not, the clients have no certain answer, so the entries may count or
- * not.
+ * The backup includes the server's whole Raft log, even entries not known to be committed, because a lost leader may
+ * have acknowledged them. If it did not, their outcome is indefinite to the clients, so applying them is also correct.
  *
- * Invariant: the directory stays as it is. The server can still be started on it, and the disk may be read-only.
+ * Invariant: the directory is not modified. The server can still start on it, and the disk may be read-only.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -31,18 +29,18 @@ import { encodeMachine } from '../../wire/snapshot-codec.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { VERSION_MAX } from '../server/data-directory.ts';
 
-/** Drops log messages about what an ended process left behind: they do not concern a user who only makes a copy. */
+/** Discards crash-recovery messages, which are irrelevant to a backup. */
 const SILENT: Logger = { log: () => {} };
 
 export interface StoppedServer {
   /** The state after the last entry of the server's log. */
   readonly payload: SnapshotPayload;
-  /** The records of the payload's logs, one log after the other. */
+  /** The records of the payload's logs, in log order. */
   records(): AsyncGenerator<Uint8Array>;
   close(): Promise<void>;
 }
 
-/** Throws a CommandError if a server runs on the directory, if it holds no cluster's data, or if it is damaged. */
+/** Throws a CommandError if the directory is in use, contains no cluster data, or is corrupt. */
 export async function openStopped(directory: string): Promise<StoppedServer> {
   const release = await keepServersAway(directory);
   try {
@@ -62,7 +60,7 @@ export async function openStopped(directory: string): Promise<StoppedServer> {
     if (error instanceof CommandError) throw error;
     const { code, message } = error as NodeJS.ErrnoException;
     if (!(error instanceof DamageError) && code === undefined) throw error;
-    throw new CommandError(`Cannot copy ${directory}: ${message}`, EXIT.refused);
+    throw new CommandError(`Cannot back up ${directory}: ${message}`, EXIT.refused);
   }
 }
 
@@ -74,17 +72,17 @@ async function keepServersAway(directory: string): Promise<() => Promise<void>> 
     return () => lock.release();
   } catch (error) {
     if (error instanceof DirectoryInUseError) {
-      const advice = 'stop it first, or leave --data away to copy what its cluster has';
-      throw new CommandError(`Cannot copy ${directory}: a server runs on it; ${advice}`, EXIT.no);
+      const advice = 'stop it first, or omit --data to back up through the cluster';
+      throw new CommandError(`Cannot back up ${directory}: a server is running on it; ${advice}`, EXIT.no);
     }
     // No server can run on a read-only file system, so no lock is needed.
     if (errorCode(error) === 'EROFS') return async () => {};
-    throw new CommandError(`Cannot copy ${directory}: ${(error as Error).message}`, EXIT.no);
+    throw new CommandError(`Cannot back up ${directory}: ${(error as Error).message}`, EXIT.no);
   }
 }
 
 function noServer(directory: string): CommandError {
-  return badConfiguration(`${directory} holds nothing of a cluster; give --data the directory of a server`);
+  return badConfiguration(`${directory} contains no cluster data; set --data to a server’s data directory`);
 }
 
 async function read(directory: string): Promise<Contents & { readonly storageId: string }> {
@@ -102,10 +100,10 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
   const { hardState, entries, sealed, cutBytes } = log;
   const recovered = { storageId, fresh: false, hardState, snapshot, entries, sealed, cutBytes };
   const configuration = storedConfiguration(recovered);
-  if (configuration === null) throw new CommandError('The log names no members', EXIT.refused);
+  if (configuration === null) throw new CommandError('The Raft log contains no membership', EXIT.refused);
   if (configuration.version > VERSION_MAX) {
-    const problem = `cluster version ${configuration.version}, and this program knows ${VERSION_MAX}`;
-    throw badConfiguration(`The directory has ${problem}; use the program that wrote it`);
+    const problem = `cluster version ${configuration.version}, but this release supports up to ${VERSION_MAX}`;
+    throw badConfiguration(`The directory has ${problem}; use the release that wrote it`);
   }
   const machine = snapshotMachine(recovered);
   if (snapshot !== null) discard(snapshot.machine);
@@ -129,8 +127,8 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
 }
 
 /**
- * The records that were appended after the snapshot, taken from the Raft log. The records' files may have some of them
- * as well; those copies are not read.
+ * The records appended after the snapshot, taken from the Raft log. The record files may also contain some of them, but
+ * those are not read.
  */
 class Tails {
   readonly #logs = new Map<number, Uint8Array[]>();

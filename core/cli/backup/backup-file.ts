@@ -1,18 +1,17 @@
 /**
- * The file of `bramble backup`:
+ * The file format of `bramble backup`:
  *
  *   "bramble backup 1\n"
- *   block: the state, a snapshot's payload (wire/peer-codec.ts); its manifest says which records follow
+ *   block: the state, a snapshot's payload (wire/peer-codec.ts); its manifest lists the records that follow
  *   for each log of the manifest, in its order, for each record: block
  *   block of 0 bytes: the end
  *   block := length u32 | bytes | CRC-32C of the bytes u32
  *
- * The file appears whole or not at all: a backup is written under a temporary name, synced, and then renamed. A file
- * that was cut off lacks the block of 0 bytes.
+ * The file is created atomically: written under a temporary name, synced, then renamed. A truncated file lacks the
+ * final empty block.
  *
- * If two backups write to the same path, the later one takes the temporary name, and the earlier one fails. A backup
- * that is stopped by a signal removes its temporary file. After kill -9 the file stays, and the next backup to the same
- * path removes it.
+ * If two backups write to the same path, the later one takes over the temporary name and the earlier one fails. A
+ * backup interrupted by a signal removes its temporary file. After kill -9, the next backup to that path removes it.
  */
 
 import { fstatSync, lstatSync, rmSync, statSync } from 'node:fs';
@@ -26,13 +25,13 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 const MAGIC = utf8('bramble backup 1\n');
 const CHUNK_BYTES = 1_048_576;
 const FRAME_BYTES = 8;
-/** The state can be this large if it reaches every limit. */
+/** Large enough for a state with every table at its limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
 const STOPPING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Writes a backup to `path`. `fill` gets two functions: the first writes one block, the second takes back all blocks
- * that were written so far.
+ * Writes a backup to `path`. `fill` receives two functions: `block` writes one block, and `restart` discards all blocks
+ * written so far.
  */
 export async function writeBackup(
   path: string,
@@ -43,7 +42,7 @@ export async function writeBackup(
 ): Promise<void> {
   // The rename would replace whatever is at `path`. Replacing /dev/stdout would affect the whole machine.
   if (lstatSync(path, { throwIfNoEntry: false })?.isFile() === false) {
-    throw wrongUsage(`Cannot write ${path}: a link, folder or device is there; give the name of a file`);
+    throw wrongUsage(`Cannot write ${path}: it is a link, directory or device, not a regular file`);
   }
   const temporary = `${path}.new`;
   // The temporary name may belong to a backup that was killed, or to one that is still running.
@@ -63,13 +62,13 @@ export async function writeBackup(
   });
   try {
     await file.appendFile(MAGIC);
-    // Small blocks share one write. A write for each record would take most of the time.
+    // Batch small blocks, because one write per record would dominate the run time.
     const waiting = new Writer();
     const flush = (): Promise<void> => waiting.lend((bytes) => file.appendFile(bytes));
     const block = async (bytes: Uint8Array | SnapshotBytes): Promise<void> => {
       waiting.u32(bytes.length);
       let checksum = 0;
-      // The state may fill much of the memory, so it is copied one chunk at a time.
+      // The state may fill much of the memory, so copy it one chunk at a time.
       for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
         const end = at + CHUNK_BYTES;
         const part = bytes instanceof Uint8Array ? bytes.subarray(at, end) : bytes.part(at, end);
@@ -88,13 +87,13 @@ export async function writeBackup(
     await flush();
     await file.sync();
     if (!isOurs(file)) {
-      const problem = 'another backup to this file has begun meanwhile';
-      throw new CommandError(`Cannot write ${path}: ${problem}; let one end before the next`, EXIT.refused);
+      const problem = 'another backup to this file has started';
+      throw new CommandError(`Cannot write ${path}: ${problem}; run one at a time`, EXIT.refused);
     }
     await rename(temporary, path);
   } catch (error) {
     remove(file);
-    // Errors of the file system, such as a full disk, get this message. Other errors have their own.
+    // Wrap only file system errors, such as a full disk. Other errors already have a clear message.
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
     throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.refused);
   } finally {
@@ -103,12 +102,12 @@ export async function writeBackup(
   }
 }
 
-/** Reads the blocks of a backup, one after the other. */
+/** Reads the blocks of a backup sequentially. */
 export class BackupReader {
   readonly #path: string;
   readonly #file: FileHandle;
   readonly #chunk = new Uint8Array(CHUNK_BYTES);
-  /** The part of the chunk that was not returned yet. */
+  /** The part of the chunk that has not been returned yet. */
   #unread: Uint8Array = new Uint8Array();
 
   private constructor(path: string, file: FileHandle) {
@@ -123,7 +122,7 @@ export class BackupReader {
     const reader = new BackupReader(path, file);
     const magic = await reader.#take(MAGIC.length);
     if (magic.every((byte, at) => byte === MAGIC[at])) return reader;
-    throw reader.#damaged('it is no backup of bramble');
+    throw reader.#damaged('it is not a bramble backup');
   }
 
   #damaged(problem: string): CommandError {
@@ -152,14 +151,14 @@ export class BackupReader {
     const { bytesRead } = await this.#file.read(into).catch((error: Error) => {
       throw wrongUsage(`Cannot read ${this.#path}: ${error.message}`);
     });
-    if (bytesRead === 0) throw this.#damaged('it ends too early');
+    if (bytesRead === 0) throw this.#damaged('it is truncated');
     return bytesRead;
   }
 
-  /** Returns the next block; an empty one is the end. */
+  /** Returns the next block. An empty block marks the end of the file. */
   async block(): Promise<Uint8Array> {
     const size = new Reader(await this.#take(FRAME_BYTES / 2)).u32();
-    if (size > BLOCK_BYTES_MAX) throw this.#damaged('a length in it is damaged');
+    if (size > BLOCK_BYTES_MAX) throw this.#damaged('a block length is corrupt');
     const bytes = await this.#take(size);
     if (new Reader(await this.#take(FRAME_BYTES / 2)).u32() !== crc32c(bytes)) {
       throw this.#damaged('it does not match its checksum');

@@ -14,32 +14,32 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 import { openStopped } from './backup-directory.ts';
 import { writeBackup } from './backup-file.ts';
 
-/** How often a copy is started. A new leader, a deleted log or a trimmed one can each end a copy early. */
+/** The limit on attempts. A leader change, or a deleted or trimmed log, can abort an attempt. */
 const TRIES_MAX = 10;
 /**
- * The refusals after which a copy starts again: a log was deleted or trimmed, or a new leader does not have the state
- * that the copy began with.
+ * The refusals that restart a backup: a log was deleted or trimmed, or a new leader lacks the state that the backup
+ * started from.
  */
 const OUTRUN: readonly Reason[] = ['no-such-log', 'trimmed-away', 'history-trimmed'];
-/** How many records are read by a log's name at a time. Large ones must fit into the memory of a small machine. */
+/** The page size for reads by log name. A page of large records must fit in a small machine's memory. */
 const NAMED_RECORDS_MAX = 64;
 
 export function readPayload(bytes: Uint8Array): SnapshotPayload {
   const payload = decodeSnapshotPayload(bytes);
-  if (!payload.ok) throw new CommandError(`The state cannot be read: ${payload.problem}`, EXIT.refused);
+  if (!payload.ok) throw new CommandError(`Cannot decode the state: ${payload.problem}`, EXIT.refused);
   return payload.value;
 }
 
 export async function backUp(context: Context): Promise<number> {
   const name = context.positionals[0] as string;
-  // A user who writes `-` means stdout. A file of that name would look like a copy that went through the pipe.
+  // By convention `-` means stdout. Silently creating a file named `-` would leave the pipe empty.
   if (name === '-') {
     throw wrongUsage(
-      'bramble backup: a copy may begin anew, so it cannot go to stdout; give the name of a file',
+      'bramble backup: cannot write to stdout, because a backup may have to restart; pass a file name',
     );
   }
   const path = fromFolder(context.folder, name);
-  // Only the flag counts here. BRAMBLE_DATA is meant for servers, and must not lead a client to a directory.
+  // Only the flag applies here. BRAMBLE_DATA is meant for servers and must not redirect a client.
   if (context.settings.source('data') === 'flag') return backUpStopped(context, path);
   return withClient(context, async (client) => {
     const { output } = context;
@@ -58,7 +58,7 @@ export async function backUp(context: Context): Promise<number> {
         copied = { index: payload.index, logs: payload.logs.length, records };
       };
       await untilWhole(copy, async (problem) => {
-        output.message(`${problem}. The copy begins anew.`);
+        output.message(`${problem}. Restarting the backup.`);
         await restart();
       });
     });
@@ -91,13 +91,13 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
     const copied = `${logs.length} logs with ${records} records`;
     await output.line(`${path}: ${copied}, as of entry ${index} of term ${term}`);
     await output.line(
-      'This is what one server had. If several servers are left, take the copy with the highest term. If terms are equal, take the one with the highest entry.',
+      'This is the state of one server. If several servers survive, use the backup with the highest term and, among equal terms, the highest entry.',
     );
   }
   return EXIT.fine;
 }
 
-/** Shows on a terminal how much was copied, at each MiB. */
+/** Returns a function that counts bytes and updates the terminal's progress line at each MiB. */
 export function counting(output: Output, done: string): (bytes: Uint8Array) => void {
   let sizeBytes = 0;
   let told = 0;
@@ -110,8 +110,8 @@ export function counting(output: Output, done: string): (bytes: Uint8Array) => v
 }
 
 /**
- * Runs `copy` until it succeeds. If a log was deleted or trimmed during the copy, it calls `outrun` and starts again,
- * until it has tried TRIES_MAX times.
+ * Runs `copy` until it succeeds, at most ATTEMPTS_MAX times. If a log was deleted or trimmed during an attempt, calls
+ * `onRestart` and retries.
  */
 export async function untilWhole(
   copy: () => Promise<void>,
@@ -125,8 +125,8 @@ export async function untilWhole(
         error instanceof ReplacedError || (error instanceof RefusedError && OUTRUN.includes(error.reason));
       if (!isOutrun) throw error;
       if (tries === TRIES_MAX) {
-        const advice = 'run the command again when less is trimmed and deleted';
-        throw new CommandError(`${error.message}. So ended ${tries} copies; ${advice}`, EXIT.refused);
+        const advice = 'retry when fewer logs are being trimmed or deleted';
+        throw new CommandError(`${error.message}. The backup failed ${tries} times; ${advice}`, EXIT.refused);
       }
       await outrun(error.message);
     }
@@ -134,12 +134,11 @@ export async function untilWhole(
 }
 
 /**
- * Copies the records that `logs` had at entry `index`, and returns how many there are.
+ * Copies the records that `logs` contained at entry `index`, and returns their count.
  *
- * The leader that reported `logs` keeps these records, even if they are deleted or trimmed. If another server leads by
- * now, the records are read by the log's name. But a client may have deleted the log and created another one of that
- * name. The chain of checksums shows this. A trimmed log has no chain from its beginning, so its id is compared
- * instead.
+ * The leader that reported `logs` pins these records, even if they are deleted or trimmed. After a leader change they
+ * are read by log name instead, and a client may have deleted and recreated that log. The checksum chain detects this.
+ * A trimmed log's chain cannot be verified from its start, so its id is compared instead.
  */
 export async function copyLogs(
   client: Pick<Client, 'read' | 'recordsOf' | 'logs'>,
@@ -151,7 +150,7 @@ export async function copyLogs(
     try {
       if (areKept) return await client.recordsOf(index, { id, from });
     } catch (error) {
-      // A server of an older version does not know this request.
+      // An older server does not support this request.
       if (!(error instanceof RefusedError) || !NOT_KEPT.includes(error.reason)) throw error;
       areKept = false;
     }
@@ -195,7 +194,7 @@ class ReplacedError extends CommandError {}
 
 function replaced(name: string): CommandError {
   return new ReplacedError(
-    `Cannot copy log "${name}": it was deleted meanwhile, and perhaps created anew`,
+    `Cannot back up log "${name}": it was deleted, and possibly recreated, during the backup`,
     EXIT.refused,
   );
 }

@@ -1,9 +1,9 @@
 /**
  * Chooses the floor of a restore: the number above which the new cluster issues fencing tokens, revisions and ids.
  *
- * Two restores of one backup share no state, so the default is the time of day in microseconds since 1970. No cluster
- * issues a million numbers per second, so its counters never catch up with the clock, and a later restore starts above
- * them. This is the only decision in bramble that reads the time of day.
+ * Two restores of one backup share no state, so the default is the wall-clock time in microseconds since 1970. No
+ * cluster issues a million numbers per second, so its counters never catch up with the clock, and a later restore
+ * starts above them. This is the only decision in bramble that depends on the wall clock.
  */
 
 import { RESTORE_FLOOR_MAX } from '../../state-machine/restore.ts';
@@ -20,7 +20,7 @@ export interface FloorInput {
   readonly given: number | null;
   /** The highest number that the backup's cluster had issued. */
   readonly highest: number;
-  /** The time of day and the backup file's modification time, in milliseconds since 1970. */
+  /** The wall-clock time and the backup file's modification time, in milliseconds since 1970. */
   readonly nowMs: number;
   readonly modifiedMs: number;
 }

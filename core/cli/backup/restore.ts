@@ -1,4 +1,4 @@
-/** Implements `bramble restore`: fills an empty data directory from a backup, as a new cluster of one server. */
+/** Implements `bramble restore`: fills an empty data directory from a backup, as a new single-server cluster. */
 
 import { readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -52,9 +52,9 @@ export async function restore(context: Context): Promise<number> {
   let isWhole = false;
   const work = async (): Promise<number> => {
     if (!storage.recovered.fresh) {
-      throw badConfiguration(`${directory} is in use already; give --data an empty directory`);
+      throw badConfiguration(`${directory} already contains data; set --data to an empty directory`);
     }
-    // Without this file, a server that starts before the end would take the directory for an empty one.
+    // Without this marker, a server that starts during the restore would treat the directory as empty.
     await writeFile(join(directory, HALF_RESTORED), '');
     await realFileSystem.syncDirectory(directory);
     const self = { node, storageId: storage.recovered.storageId, address, voter: true };
@@ -63,7 +63,7 @@ export async function restore(context: Context): Promise<number> {
     const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
     const old = decodeConfiguration(payload.configuration);
     const version = old.ok ? old.value.version : 1;
-    // Storage may then restore a trimmed log in segments, so that its next trim frees space.
+    // With the retention policies, storage can restore a trimmed log as segments, so that the next trim frees space.
     const keeps = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
     storage.setRetentionSource({ version: () => version, keep: (log) => keeps.get(log) ?? {} });
     // The largest state takes hundreds of megabytes, and only its decoded form is needed from here on.
@@ -98,7 +98,7 @@ export async function restore(context: Context): Promise<number> {
     full.forget();
     await storage.close();
     await file.close();
-    // A server would start on half a copy as a new and empty cluster, so whatever was written is removed.
+    // A server would treat a partial restore as a new, empty cluster, so remove whatever was written.
     if (!isWhole && storage.recovered.fresh) {
       for (const name of await namesIn(directory))
         if (!before.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
@@ -107,8 +107,8 @@ export async function restore(context: Context): Promise<number> {
 }
 
 /**
- * Fails once the disk is full. A server would wait until there is room, but a person who restores a backup would not
- * know why nothing happens.
+ * Rejects once the disk is full. Storage would otherwise wait for free space, and the restore would hang without
+ * explanation.
  */
 function whenFull(storage: Storage, directory: string) {
   let timer: NodeJS.Timeout | undefined;
@@ -131,35 +131,37 @@ async function openForRestore(options: Parameters<typeof openStorage>[0]): Promi
   } catch (error) {
     const { directory } = options;
     if (error instanceof DirectoryInUseError) {
-      throw badConfiguration(`A server runs on ${directory}; give --data an empty directory`);
+      throw badConfiguration(`A server is running on ${directory}; set --data to an empty directory`);
     }
     const { code, message } = error as NodeJS.ErrnoException;
     if (error instanceof DamageError || error instanceof OtherThingsError || code !== undefined) {
-      throw badConfiguration(`Cannot restore into ${directory}: ${message}; give --data an empty directory`);
+      throw badConfiguration(
+        `Cannot restore into ${directory}: ${message}; set --data to an empty directory`,
+      );
     }
     throw error;
   }
 }
 
-/** A log's name becomes the name of a file. In a forged backup it could be the path of any file. */
+/** Log names become file names, so a forged backup could otherwise write to any path. */
 function checkNames({ logs }: SnapshotPayload): void {
   const wrong = logs.find(({ name }) => !isName(name));
   if (wrong === undefined) return;
-  const problem = `${JSON.stringify(wrong.name)} is no name of a log`;
+  const problem = `${JSON.stringify(wrong.name)} is not a valid log name`;
   throw new CommandError(
-    `Cannot restore from this file: ${problem}; no bramble has written it`,
+    `Cannot restore from this file: ${problem}; it was not written by bramble`,
     EXIT.refused,
   );
 }
 
 /**
- * Writes the records of one log into its file, and returns the log as it is now. Of records that were trimmed before
- * the backup, only the number is known.
+ * Writes the records of one log, and returns its updated metadata. For records trimmed before the backup, only the
+ * count is known.
  */
 async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Uint8Array>): Promise<LogInfo> {
   const { id, name, start, count } = log;
-  // If the log was trimmed, its chain of checksums restarts, since the records that it was computed from are gone.
-  // Their length is unknown as well: each counts as one byte, the least that a record has.
+  // A trimmed log's checksum chain restarts, because the trimmed records are unavailable. Their sizes are also unknown,
+  // so each counts as one byte, the minimum record size.
   let chain = 0;
   let bytes = start;
   storage.stage([{ type: 'begin', id, name, start, bytes, chain }]);
@@ -171,7 +173,7 @@ async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Ui
     if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4) await storage.filesWritten();
   }
   if (start === 0 && (chain !== log.chain || bytes !== log.bytes)) {
-    throw new CommandError(`The backup's records of log ${name} are not those that it names`, EXIT.refused);
+    throw new CommandError(`The backup's records of log ${name} do not match its manifest`, EXIT.refused);
   }
   return { ...log, bytes, chain };
 }
@@ -179,9 +181,9 @@ async function restoreLog(storage: Storage, log: LogInfo, next: () => Promise<Ui
 /** The state of the new cluster, and the floor of its numbers. */
 function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highest'>) {
   const image = decodeMachine(payload.machine);
-  if (!image.ok) throw new CommandError(`The state cannot be read: ${image.problem}`, EXIT.refused);
+  if (!image.ok) throw new CommandError(`Cannot decode the state: ${image.problem}`, EXIT.refused);
   const floor = chooseFloor({ ...input, highest: highestIssued(image.value) });
-  // The manifest says which records follow in the file.
+  // The manifest lists the records that follow in the file.
   return { image: restoredImage({ ...image.value, logs: payload.logs }, floor), floor };
 }
 
@@ -189,7 +191,7 @@ function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highes
 function givenFloor({ settings }: Context): number | null {
   const floor = settings.number('floor');
   if (floor === null || settings.source('floor') === 'flag') return floor;
-  throw badConfiguration('Each restore needs its own floor: give --floor on the command line only');
+  throw badConfiguration('Each restore needs its own floor: pass --floor on the command line only');
 }
 
 async function report(context: Context, { data, logs, floor }: Restored): Promise<void> {
@@ -212,5 +214,5 @@ async function write(storage: Storage, payload: NewSnapshot): Promise<void> {
   storage.write({ hardState: { term, votedFor: null, commitIndex: index } });
   await durable;
   if (!(await storage.saveSnapshot(payload)))
-    throw new CommandError('There is no room for the data', EXIT.refused);
+    throw new CommandError('There is not enough disk space for the data', EXIT.refused);
 }

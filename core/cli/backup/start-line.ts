@@ -1,7 +1,4 @@
-/**
- * Makes the command that starts a server on a directory which `bramble restore` has filled. The user can copy it into a
- * shell as it is.
- */
+/** Builds the shell command that starts a server on a directory that `bramble restore` has filled. */
 
 import { readKeyFile } from '../../node/keys-file.ts';
 import type { Context } from '../parsing/command.ts';
@@ -13,7 +10,7 @@ const NEW_KEY = 'cluster.key';
 
 export interface StartLine {
   readonly command: string;
-  /** A command that the user must run first; null: none. */
+  /** A command that the user must run first, or null. */
   readonly before: string | null;
 }
 
@@ -33,7 +30,7 @@ export async function startLine(context: Context, directory: string): Promise<St
   };
 }
 
-/** Returns the flags for the key that the environment names. Null if it names none, or a client's key. */
+/** Returns the flags for the encryption key in the environment. Null if there is none, or it is not a cluster key. */
 async function keyWords({ environment, folder }: Context): Promise<readonly string[] | null> {
   const { BRAMBLE_KEY_FILE: named = '', BRAMBLE_INSECURE: insecure = '' } = environment;
   if (named === '') return /^(1|true)$/i.test(insecure) ? ['--insecure'] : null;

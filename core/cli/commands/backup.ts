@@ -1,5 +1,6 @@
 /**
- * `bramble backup` copies everything into one file. `bramble restore` makes a new cluster of one server from that file.
+ * `bramble backup` saves the cluster's data to a file. `bramble restore` creates a single-server cluster from that
+ * file.
  */
 
 import { CONNECTION_EXITS } from '../client.ts';
@@ -12,21 +13,21 @@ const DIRECTORY_FLAG: Flag = {
   name: 'data',
   type: 'text',
   placeholder: 'DIR',
-  help: 'copy from this directory of a stopped server, without its cluster; not settable in the environment',
+  help: 'back up this data directory of a stopped server instead of the cluster; command line only',
 };
 
 export const BACKUP: Command = {
   words: ['backup'],
   family: 'client',
-  summary: 'Copy all logs, keys and settings into a file',
+  summary: 'Back up all logs, keys and settings to a file',
   details: [
-    'The copy shows one moment; the cluster works on meanwhile. The file is not encrypted: keep it as safe as the servers. It replaces an older file of that name once it is complete.',
-    '--data is for a cluster that has lost most of its servers for good. It copies what one stopped server has, which may lack the newest writes. The directory is not changed.',
+    'The backup is a point-in-time snapshot, taken while the cluster keeps serving requests. The file is not encrypted, so protect it as you do the servers. An existing file is replaced only when the backup is complete.',
+    'Use --data if the cluster has permanently lost its quorum. It backs up the state of one stopped server, which may lack the latest writes. The directory is not modified.',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [DIRECTORY_FLAG, ...CLIENT_FLAGS],
   exits: [EXIT.no, ...CONNECTION_EXITS],
-  exitNotes: ['1 if a server runs on the directory that --data names.'],
+  exitNotes: ['1 a server is running on the --data directory.'],
   examples: [
     'bramble backup /mnt/usb/bramble.backup',
     'sudo bramble backup last.backup --data /var/lib/bramble',
@@ -44,22 +45,22 @@ const FLOOR_FLAG: Flag = {
   name: 'floor',
   type: 'integer',
   placeholder: 'N',
-  help: 'issue tokens, revisions and ids above N instead of above the time of day; command line only',
+  help: 'issue fencing tokens, revisions and ids above N instead of above the current time; command line only',
 };
 
 export const RESTORE: Command = {
   words: ['restore'],
   family: 'server',
-  summary: 'Make a new cluster of one server from a backup',
+  summary: 'Create a single-server cluster from a backup',
   details: [
-    'Fills an empty data directory. Then start bramble server with the same flags. Restore on one machine only: the other servers join with empty directories.',
-    'It is a new cluster. Locks, leases and bound keys are gone. Fencing tokens, revisions, session ids and log ids continue above a floor, so none that a client still holds can match. Record offsets and idempotency keys are kept.',
-    'The floor is the time of day in microseconds since 1970, so check the clock first. If the clock cannot be set, give --floor a number above every token and revision that a client may hold, such as the output of `date +%s000000` on another machine. Never use a floor twice.',
+    'Restores into an empty data directory. Then start bramble server with the same flags. Restore on one machine only: the other servers join with empty directories.',
+    'The result is a new cluster. Locks, leases and ephemeral (bound) keys are not restored. Fencing tokens, revisions, session ids and log ids continue above a floor, so they cannot collide with any that a client still holds. Record offsets and idempotency keys are preserved.',
+    'The floor is the current time in microseconds since 1970, so check the clock first. If you cannot set the clock, pass --floor a number above every token and revision that a client may hold, such as the output of `date +%s000000` on another machine. Never reuse a floor.',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [...RESTORE_FLAGS, FLOOR_FLAG, CONFIG_FLAG, JSON_FLAG],
   exits: [EXIT.refused],
-  exitNotes: ['78 if the clock is implausible and --floor is not given.'],
+  exitNotes: ['78 bad configuration, or the clock is implausible and --floor is not given.'],
   examples: ['bramble restore /mnt/usb/bramble.backup --data /var/lib/bramble --listen 10.0.0.11:7700'],
   async run(context) {
     return (await import('../backup/restore.ts')).restore(context);

@@ -1,4 +1,4 @@
-/** `bramble cluster-version` shows which version of its formats the cluster writes. `raise` makes an upgrade final. */
+/** `bramble cluster-version` shows the format version that the cluster writes. `raise` finalizes an upgrade. */
 
 import { UnreachableError } from '../../base/errors.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
@@ -22,8 +22,8 @@ async function show({ output, settings }: Context, versions: Versions): Promise<
 export const CLUSTER_VERSION_SHOW: Command = {
   words: ['cluster-version'],
   family: 'client',
-  summary: 'Show which version of its formats the cluster writes, and what each server supports',
-  details: ['Asks each server. With --json it is one object, {"version","supported":{"n1":1,…}}.'],
+  summary: 'Show the cluster’s format version and the highest that each server supports',
+  details: ['Queries every server. --json prints one object: {"version","supported":{"n1":1,…}}.'],
   positionals: [],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
@@ -37,9 +37,9 @@ export const CLUSTER_VERSION_SHOW: Command = {
 export const CLUSTER_VERSION_RAISE: Command = {
   words: ['cluster-version', 'raise'],
   family: 'client',
-  summary: 'After an upgrade, switch to the newest formats that all servers support',
+  summary: 'Finalize an upgrade: switch to the newest formats that all servers support',
   details: [
-    'Until you raise the version, each server can go back to the previous program. Afterwards that program refuses to start, and exits with 78. The leader refuses the raise while a member is silent or supports no higher version.',
+    'Until you raise the version, you can roll back any server to the previous release. Afterwards, that release refuses to start and exits with 78. The leader rejects the request if a member is unreachable or does not support a higher version.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -49,10 +49,10 @@ export const CLUSTER_VERSION_RAISE: Command = {
     withClient(context, async (client) => {
       await client.members.raiseVersion();
       const status = await client.status({ everyMember: true }).catch((error: unknown) => {
-        // The exit code of this error would say that nothing has happened.
+        // UnreachableError's exit code would claim that nothing changed.
         if (!(error instanceof UnreachableError)) throw error;
         throw new CommandError(
-          `The raise succeeded, but the new version is unknown. ${error.message}`,
+          `The cluster version was raised, but the new version is unknown. ${error.message}`,
           EXIT.unknown,
         );
       });

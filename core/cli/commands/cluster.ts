@@ -14,9 +14,9 @@ import { EXIT } from '../process/exit.ts';
 export const PING: Command = {
   words: ['ping'],
   family: 'client',
-  summary: 'Measure the round trip to each server',
+  summary: 'Measure the round-trip time to each server',
   details: [
-    'Exits 0 if at least one server answers. With --json a line is {"address","node","roundTripMs","problem"}; node and roundTripMs are null where no answer came.',
+    'Exits with 0 if at least one server responds. With --json, each line is {"address","node","roundTripMs","problem"}; node and roundTripMs are null for a server that did not respond.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -25,7 +25,7 @@ export const PING: Command = {
   async run(context) {
     const { output, settings } = context;
     return withClient(context, async (client) => {
-      // The first ping also waits until client and server have agreed on keys, so only the second one is shown.
+      // The first ping includes the handshake, so only the second is reported.
       await client.ping();
       for (const { address, node, roundTripMs, problem } of await client.ping()) {
         if (settings.switch('json')) await output.json({ address, node, roundTripMs, problem });
@@ -41,10 +41,10 @@ export const PING: Command = {
 export const STATUS: Command = {
   words: ['status'],
   family: 'client',
-  summary: 'Show members, leader, term, indexes, health and table use',
+  summary: 'Show members, leader, term, indexes, health and table usage',
   details: [
-    'With --json it is one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null where there is none.',
-    'A table is a part of the replicated state that has a limit. A full table refuses new entries.',
+    '--json prints one object: {"leader","term","cluster","clusterId","members":[{"id","address","role","voter","commitIndex","appliedIndex","durableIndex","reachable"}],"servers":[…],"tables":[{"table","used","limit","unit"}]}; leader is null if there is no leader.',
+    'A table is a part of the replicated state with a size limit. A full table rejects new entries.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -76,7 +76,7 @@ export const STATUS: Command = {
       const due = dueRaise(status);
       if (due !== null) await output.line(`\`bramble cluster-version raise\` is due: ${due}`);
       if (status.servers.some((server) => server.status?.insecure === true)) {
-        output.message('This cluster is insecure: anybody who can send it a datagram can do anything.');
+        output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
       }
       return EXIT.fine;
     });
@@ -87,8 +87,8 @@ function memberRows(status: ClusterStatus): string[][] {
   const rows = [['MEMBER', 'ADDRESS', 'ROLE', 'COMMITTED', 'APPLIED', 'LAG', 'REACHABLE']];
   const newest = Math.max(0, ...status.members.map((member) => member.commitIndex));
   for (const member of status.members) {
-    // Every log has entries, so a commit index of 0 means that it is unknown: the leader has not heard from this member
-    // since it was elected.
+    // The Raft log is never empty, so a commit index of 0 means unknown: this member has not responded to the current
+    // leader.
     const isKnown = member.commitIndex > 0;
     const indexes = [member.commitIndex, member.appliedIndex, newest - member.appliedIndex];
     rows.push([

@@ -1,4 +1,4 @@
-/** `bramble doctor` says what is wrong with this node, and what to do about it. */
+/** `bramble doctor` diagnoses this node and suggests fixes. */
 
 import { existsSync } from 'node:fs';
 import process from 'node:process';
@@ -8,7 +8,7 @@ import { type Finding, ok, warning, wrong } from '../doctor/finding.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { JSON_FLAG } from '../parsing/flags.ts';
 import { fromFolder, readTextFile } from '../parsing/paths.ts';
-import { readSettings } from '../parsing/settings.ts';
+import { readSettings } from '../parsing/read-settings.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { readInsecure, readServerConfig, type ServerConfig } from '../server/server-config.ts';
 import { STATUS } from './cluster.ts';
@@ -27,21 +27,21 @@ const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;
 export const DOCTOR: Command = {
   words: ['doctor'],
   family: 'local',
-  summary: 'Say what is wrong with this node and what to do',
+  summary: 'Diagnose this node and suggest fixes',
   details: [
-    `CONFIG is the server’s configuration file, ${INSTALLED.config} if it is there. Variables such as BRAMBLE_DATA count as they do for the server.`,
-    'On a machine without a server, doctor looks at the cluster that BRAMBLE_SERVERS names. Like a client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
-    'Looks at the configuration, the keys, the disk (with a few small writes), the clock, the machine’s limits, the server and the other members. With --json a line is {"about","state","text","remedy"}.',
+    `CONFIG is the server’s configuration file; the default is ${INSTALLED.config}, if it exists. Variables such as BRAMBLE_DATA apply as they do to the server.`,
+    'On a machine without a server, doctor checks the cluster in BRAMBLE_SERVERS. Like any client, it then needs BRAMBLE_KEY_FILE or BRAMBLE_INSECURE.',
+    'Checks the configuration, the encryption keys, the disk (with a few small writes), the clock, system limits, the server and the other members. With --json, each line is {"about","state","text","remedy"}.',
   ],
   positionals: [{ name: 'CONFIG', optional: true }],
   flags: [JSON_FLAG],
   exits: [EXIT.no],
-  exitNotes: ['1 if something is wrong; warnings alone end with 0.'],
+  exitNotes: ['1 a check failed; warnings alone exit with 0.'],
   examples: ['sudo bramble doctor', 'bramble doctor n1.json --json'],
   run: (context) => runDoctor(context),
 };
 
-/** `installed`: where the server of this machine would have its files. */
+/** `installed`: the default paths of a server installed on this machine. */
 export async function runDoctor(context: Context, installed = INSTALLED): Promise<number> {
   const { output, settings } = context;
   let anyWrong = false;
@@ -58,7 +58,7 @@ export async function runDoctor(context: Context, installed = INSTALLED): Promis
   return anyWrong ? EXIT.no : EXIT.fine;
 }
 
-/** Yields each finding as soon as it is known, so that a person need not wait for the last one. */
+/** Yields each finding as soon as it is available, so that output appears while slow checks run. */
 async function* examine(context: Context, installed: Installed): AsyncGenerator<Finding> {
   yield ok('program', `bramble ${context.version}, Node ${process.version}`);
   const [{ examineDisk }, { examineMachine }, { examineCluster, examineServers }] = await Promise.all([
@@ -86,9 +86,7 @@ async function* examine(context: Context, installed: Installed): AsyncGenerator<
 /** Variables that are set only for a server. */
 const SERVER_VARIABLES = ['BRAMBLE_CONFIG', 'BRAMBLE_DATA', 'BRAMBLE_LISTEN', 'BRAMBLE_NODE'];
 
-/**
- * The cluster that BRAMBLE_SERVERS names. Null if this machine has a server to examine, or if the variable is not set.
- */
+/** Returns the cluster in BRAMBLE_SERVERS, or null if this machine has its own server or the variable is unset. */
 function namedServers(
   context: Context,
   installed: Installed,
@@ -103,7 +101,7 @@ function namedServers(
   return { servers: readServers({ settings }), keyFile };
 }
 
-/** The configuration that the server would read, or a finding that says why it would not start. */
+/** Returns the configuration that the server would read, or a finding that explains why it would not start. */
 function readConfig(
   { positionals, commands, environment, folder }: Context,
   installed: Installed,
@@ -120,7 +118,7 @@ function readConfig(
     );
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    const remedy = `correct ${file ?? 'the variables, or name the configuration file'}, then start the server again`;
+    const remedy = `correct ${file ?? 'the variables, or pass the configuration file'}, then restart the server`;
     return wrong('configuration', error.message, remedy);
   }
 }
@@ -129,8 +127,8 @@ async function examineKey(config: ServerConfig, { environment }: Context): Promi
   if (config.keyFile === null) {
     return warning(
       'key',
-      'there is none: anybody who can send a datagram here can do anything',
-      'make one with bramble key new, and start all servers with it',
+      'not set: anyone who can send a datagram to this server has full access',
+      'create one with bramble key new, and start all servers with it',
     );
   }
   try {
@@ -139,8 +137,8 @@ async function examineKey(config: ServerConfig, { environment }: Context): Promi
     return warning('key', warnings.join('; '), `chmod 600 ${config.keyFile}`);
   } catch (error) {
     const remedy = environment.BRAMBLE_KEY_FILE
-      ? 'BRAMBLE_KEY_FILE says so: unset it if it is there for client commands'
-      : 'bramble key new makes one; all servers have the same';
+      ? 'the path comes from BRAMBLE_KEY_FILE: unset it if it is meant for client commands'
+      : 'create one with bramble key new; all servers share the same key';
     return wrong('key', (error as Error).message, remedy);
   }
 }

@@ -11,9 +11,9 @@ import { EXIT, wrongUsage } from '../process/exit.ts';
 export const KEY_NEW: Command = {
   words: ['key', 'new'],
   family: 'local',
-  summary: 'Make a new cluster key',
+  summary: 'Generate the encryption key for a new cluster',
   details: [
-    'The new file has the mode 0600; an existing file is never overwritten. Servers use the cluster’s key. Give clients a key that is derived from it.',
+    'Creates FILE with mode 0600, and never overwrites an existing file. The cluster key is for servers. Give clients a derived key (bramble key derive).',
   ],
   positionals: [{ name: 'FILE' }],
   flags: [JSON_FLAG],
@@ -22,12 +22,12 @@ export const KEY_NEW: Command = {
     const path = fromFolder(folder, positionals[0] as string);
     await write(path, newClusterKey(nodeEntropy));
     if (settings.switch('json')) await output.json({ file: path, role: 'cluster' });
-    else output.message(`Made ${path}, a cluster key: for servers only.`);
+    else output.message(`Created cluster key ${path}. Use it for servers only.`);
     return EXIT.fine;
   },
 };
 
-/** If the file exists already or cannot be made, the user chose a wrong name: that is wrong usage. */
+/** A file that already exists or cannot be created is a usage error. */
 async function write(path: string, key: Key): Promise<void> {
   try {
     await writeKeyFile(path, key);
@@ -41,9 +41,9 @@ const ROLES: readonly KeyRole[] = ['client', 'observer', 'gateway'];
 export const KEY_DERIVE: Command = {
   words: ['key', 'derive'],
   family: 'local',
-  summary: 'Derive a client’s, observer’s or gateway’s key from the cluster’s',
+  summary: 'Derive a client, observer or gateway key from the cluster key',
   details: [
-    'A client’s key can lock, append, read and write. An observer’s key shows the cluster’s state (ping, status, lists), but no stored data. A gateway’s key is like a client’s, but cannot change the members, the leader or the cluster version. No derived key can act as a server or reveal the cluster’s key.',
+    'A client key can lock, append, read and write. An observer key can read the cluster’s status (ping, status, lists), but no stored data. A gateway key is like a client key, but cannot change the membership, the leader or the cluster version. A derived key cannot act as a server or reveal the cluster key.',
   ],
   positionals: [{ name: 'FILE' }, { name: 'OUT' }],
   flags: [
@@ -51,7 +51,7 @@ export const KEY_DERIVE: Command = {
       name: 'role',
       type: 'text',
       placeholder: 'ROLE',
-      help: 'what the key is for: client, observer or gateway (required)',
+      help: 'the key’s role: client, observer or gateway (required)',
     },
     JSON_FLAG,
   ],
@@ -72,7 +72,7 @@ export const KEY_DERIVE: Command = {
     if (typeof key === 'string') throw wrongUsage(`Cannot derive from ${from}: ${key}`);
     await write(to, key);
     if (settings.switch('json')) await output.json({ file: to, role });
-    else output.message(`Made ${to}, a key of role ${role}.`);
+    else output.message(`Created ${role} key ${to}.`);
     return EXIT.fine;
   },
 };

@@ -17,9 +17,9 @@ import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
 const EXITS = [EXIT.no, ...CONNECTION_EXITS];
 const KEY_FORM =
-  'A key has 1 to 128 characters, without [, ] and control characters. A value has up to 64 KiB of UTF-8.';
+  'A key has 1 to 128 characters, excluding [, ] and control characters. A value is up to 64 KiB of UTF-8.';
 
-/** The key or prefix that a command begins with; '' if it is optional and absent. */
+/** Returns the command's first argument, a key or prefix; '' if it is optional and absent. */
 export function readKey({ positionals: [key = ''] }: Context): string {
   if (isGivenAsText(key)) return key;
   throw wrongUsage(`The key ${JSON.stringify(key)} is not UTF-8`);
@@ -44,7 +44,7 @@ export const KV_GET: Command = {
   details: [KEY_FORM],
   positionals: [{ name: 'KEY' }],
   flags: [
-    { name: 'stale', type: 'switch', help: 'let any server answer; what it has may be old' },
+    { name: 'stale', type: 'switch', help: 'read from any server; the result may be stale' },
     ...CLIENT_FLAGS,
   ],
   exits: EXITS,
@@ -53,7 +53,7 @@ export const KV_GET: Command = {
     const key = readKey(context);
     return withClient(context, async (client) => {
       const entry = await client.kv.get(key, { stale: context.settings.switch('stale') });
-      if (entry === null) throw new CommandError(`There is no key "${key}"`, EXIT.no);
+      if (entry === null) throw new CommandError(`Key "${key}" not found`, EXIT.no);
       await print(context, entry, entry.value);
       return EXIT.fine;
     });
@@ -75,7 +75,7 @@ function ifRevision({ settings }: Context): RevisionOptions {
 const BOUND: Flag = {
   name: 'bound',
   type: 'switch',
-  help: 'delete the key when the lock of this write is released or lost',
+  help: 'make the key ephemeral: delete it when this write’s lock is released or lost',
 };
 
 /** BRAMBLE_TTL and "ttl" in a configuration file are for locks, and must not make keys expire. */
@@ -101,7 +101,7 @@ export const KV_PUT: Command = {
   words: ['kv', 'put'],
   family: 'client',
   summary: 'Set the value of a key and print its revision',
-  details: [KEY_FORM, 'Without VALUE, the value is all of stdin.', FENCE_FORM],
+  details: [KEY_FORM, 'Without VALUE, the value is read from stdin.', FENCE_FORM],
   positionals: [{ name: 'KEY' }, { name: 'VALUE', optional: true }],
   flags: [IF_REVISION, BOUND, KEY_TTL, ...WRITE_FLAGS],
   exits: [...EXITS, EXIT.lockLost],
@@ -121,7 +121,7 @@ export const KV_PUT: Command = {
     const bound = context.settings.switch('bound');
     if (bound && fence?.token == null)
       throw wrongUsage(
-        'bramble kv put: --bound is for a lock that is held: run this inside bramble lock NAME -- CMD, or give its --lock and --token',
+        'bramble kv put: --bound requires a held lock: run this inside bramble lock NAME -- CMD, or pass --lock and --token',
       );
     return withClient(context, async (client) => {
       const { revision } = await asAnswer(
@@ -139,20 +139,18 @@ export const KV_PUT: Command = {
 
 function checkText(value: string): void {
   if (isGivenAsText(value)) return;
-  throw wrongUsage(
-    `The value ${JSON.stringify(value)} is not UTF-8; values are text (a log takes any bytes)`,
-  );
+  throw wrongUsage(`The value ${JSON.stringify(value)} is not UTF-8; use a log for binary data`);
 }
 
 async function readValue(context: Context): Promise<string> {
   const bytes = await readInput(context, VALUE_BYTES_MAX);
   if (bytes.length > VALUE_BYTES_MAX) {
-    throw wrongUsage(`The value on stdin has more than ${VALUE_BYTES_MAX} bytes, which is the most`);
+    throw wrongUsage(`The value on stdin exceeds the limit of ${VALUE_BYTES_MAX} bytes`);
   }
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw wrongUsage('The value on stdin is not UTF-8; values are text (a log takes any bytes)');
+    throw wrongUsage('The value on stdin is not UTF-8; use a log for binary data');
   }
 }
 
@@ -185,15 +183,11 @@ export const KV_DELETE: Command = {
 export const KV_CAS: Command = {
   words: ['kv', 'cas'],
   family: 'client',
-  summary: 'Set a key if its value is EXPECT',
-  details: [
-    KEY_FORM,
-    'With --absent: bramble kv cas --absent KEY NEW sets the key if there is none.',
-    FENCE_FORM,
-  ],
+  summary: 'Compare-and-swap: set a key if its value is EXPECT',
+  details: [KEY_FORM, 'bramble kv cas --absent KEY NEW sets the key only if it does not exist.', FENCE_FORM],
   positionals: [{ name: 'KEY' }, { name: 'EXPECT' }, { name: 'NEW', optional: true }],
   flags: [
-    { name: 'absent', type: 'switch', help: 'set the key only if it does not exist; leave EXPECT out' },
+    { name: 'absent', type: 'switch', help: 'set the key only if it does not exist; omit EXPECT' },
     KEY_TTL,
     ...WRITE_FLAGS,
   ],
@@ -228,7 +222,7 @@ export const KV_CAS: Command = {
   },
 };
 
-/** A refusal with one of the codes `no` is a negative answer and not a failure: the command ends with exit code 1. */
+/** Treats a refusal with one of `codes` as a negative result (exit code 1) instead of a failure. */
 async function asAnswer<T>(ask: () => Promise<T>, no: readonly number[]): Promise<T> {
   try {
     return await ask();
@@ -244,7 +238,7 @@ export const KV_LIST: Command = {
   family: 'client',
   summary: 'List the keys that begin with PREFIX and their values',
   details: [
-    'Prints a key, a tab and its value in each line, sorted by key. All lines show the same revision of the store. If values have several lines, use --json.',
+    'Prints one line per key, sorted by key: the key, a tab and the value. All lines come from the same revision. Use --json if values contain newlines.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
   flags: CLIENT_FLAGS,
@@ -270,22 +264,22 @@ export const KV_LIST: Command = {
 export const KV_WATCH: Command = {
   words: ['kv', 'watch'],
   family: 'client',
-  summary: 'Print changes of keys that begin with PREFIX, as they happen, or run CMD for each',
+  summary: 'Watch the keys that begin with PREFIX: print each change, or run CMD for it',
   details: [
-    'Goes on until Ctrl-C. A line has the key, a tab and the new value; for a deletion, only the key. With --json, a deletion has the value null.',
-    'CMD runs once for each change, one after the other. It reads the new value from stdin, and finds the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. After a deletion BRAMBLE_VALUE is not set. If CMD fails, the watch reports it and goes on. To watch all keys with a CMD, give the PREFIX "".',
-    'With --since it begins after that revision, which --json prints. If the servers no longer keep all changes since then, it prints the last change of each key, and may miss deletions.',
-    'In a pipe to head -1, it ends with the second change: only then does it notice that its reader has gone.',
+    'Runs until Ctrl-C. Each line has the key, a tab and the new value; a deletion has only the key. With --json, a deletion has the value null.',
+    'CMD runs once per change, sequentially. It receives the new value on stdin, and the change in BRAMBLE_KEY, BRAMBLE_VALUE and BRAMBLE_REVISION. BRAMBLE_VALUE is unset for a deletion. If CMD fails, the watch reports the failure and continues. To run CMD for all keys, pass "" as PREFIX.',
+    '--since resumes after a revision, as printed by --json. If the servers have compacted that revision, the watch prints the latest change of each key and may miss deletions.',
+    'When piped to head -1, the command exits at the second change, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'PREFIX', optional: true }],
   child: 'optional',
   flags: [
-    { name: 'initial', type: 'switch', help: 'begin with the entries that are there' },
+    { name: 'initial', type: 'switch', help: 'start with the existing keys' },
     {
       name: 'since',
       type: 'integer',
       placeholder: 'REVISION',
-      help: 'begin with the changes after this one',
+      help: 'start with the changes after this revision',
     },
     ...CLIENT_FLAGS,
   ],
@@ -301,7 +295,7 @@ export const KV_WATCH: Command = {
     const since = settings.number('since') ?? undefined;
     const initial = settings.switch('initial');
     if (initial && since !== undefined) {
-      throw wrongUsage('bramble kv watch: --initial and --since both say where to begin; give one of them');
+      throw wrongUsage('bramble kv watch: --initial and --since are mutually exclusive');
     }
     return withClient(
       context,

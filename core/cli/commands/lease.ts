@@ -14,7 +14,7 @@ async function print(context: Context, { lease, lock, token, ttlMs, remainingMs 
   else await output.line(token === null ? lease : `${lease} ${token}`);
   if (token !== null) return EXIT.fine;
   output.message(
-    `Lock "${lock}" is held by another client. To keep the place in its queue, ask again with --lease.`,
+    `Lock "${lock}" is held by another client. To keep your position in the queue, retry with --lease.`,
   );
   return EXIT.no;
 }
@@ -22,18 +22,18 @@ async function print(context: Context, { lease, lock, token, ttlMs, remainingMs 
 export const LEASE_ACQUIRE: Command = {
   words: ['lease', 'acquire'],
   family: 'client',
-  summary: 'Take a lock and keep it without a running command',
+  summary: 'Acquire a lock as a lease, which outlives this command',
   details: [
-    'Prints the lease, which is a secret, and the fencing token. The lock is held for --ttl. To hold it longer, renew the lease in time, on any machine: bramble lease renew.',
-    'If the lock is not free within --wait, only the lease is printed, and the exit code is 1. Repeat the command with --lease to go on waiting in the same place.',
+    'Prints the lease, which is a secret, and the fencing token. The lock is held for --ttl. To hold it longer, run bramble lease renew on any machine before the lease expires.',
+    'If the lock is not acquired within --wait, the command prints only the lease and exits with 1. Retry with --lease to keep your position in the queue.',
   ],
   positionals: [{ name: 'LOCK' }],
   flags: [
-    { ...TTL, default: '1m', help: 'how long it lasts without a renewal' },
-    { name: 'shared', type: 'switch', help: 'share the lock with other shared holders' },
+    { ...TTL, default: '1m', help: 'how long the lease lasts without renewal' },
+    { name: 'shared', type: 'switch', help: 'acquire in shared mode (a read lock)' },
     SLOTS,
     { name: 'wait', type: 'duration', placeholder: 'TIME', help: 'how long to wait', default: '10s' },
-    { name: 'lease', type: 'text', placeholder: 'LEASE', help: 'go on with this lease' },
+    { name: 'lease', type: 'text', placeholder: 'LEASE', help: 'resume waiting with this lease' },
     CLIENT_NAME,
     ...CLIENT_FLAGS,
   ],
@@ -59,9 +59,12 @@ export const LEASE_ACQUIRE: Command = {
 export const LEASE_RENEW: Command = {
   words: ['lease', 'renew'],
   family: 'client',
-  summary: 'Renew a lease for its full time',
+  summary: 'Renew a lease for its full TTL',
   positionals: [{ name: 'LEASE' }],
-  flags: [{ ...CLIENT_NAME, help: 'the name that others see (default: as before)' }, ...CLIENT_FLAGS],
+  flags: [
+    { ...CLIENT_NAME, help: 'the holder name shown to other clients (default: unchanged)' },
+    ...CLIENT_FLAGS,
+  ],
   exits: [EXIT.no, ...CONNECTION_EXITS],
   examples: ['bramble lease renew "$lease"'],
   async run(context) {
@@ -75,7 +78,7 @@ export const LEASE_RENEW: Command = {
 export const LEASE_RELEASE: Command = {
   words: ['lease', 'release'],
   family: 'client',
-  summary: 'Release the lock of a lease',
+  summary: 'Release a lease and its lock',
   positionals: [{ name: 'LEASE' }],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,

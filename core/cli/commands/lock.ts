@@ -18,7 +18,7 @@ export const TTL: Flag = {
   name: 'ttl',
   type: 'duration',
   placeholder: 'TIME',
-  help: 'how long a silent holder keeps the lock',
+  help: 'how long an unresponsive holder keeps the lock',
   default: '2s',
 };
 
@@ -26,14 +26,14 @@ export const SLOTS: Flag = {
   name: 'slots',
   type: 'integer',
   placeholder: 'N',
-  help: 'let up to N clients hold the lock at a time',
+  help: 'semaphore: allow up to N holders at a time',
 };
 
 /** Returns --slots, or null. */
 export function readSlots({ command, settings }: Context): number | null {
   const slots = settings.number('slots');
   if (slots !== null && settings.switch('shared'))
-    throw wrongUsage(`bramble ${command.words.join(' ')}: give --shared or --slots, not both`);
+    throw wrongUsage(`bramble ${command.words.join(' ')}: --shared and --slots are mutually exclusive`);
   return slots;
 }
 
@@ -46,27 +46,27 @@ export const LOCK: Command = {
   family: 'client',
   summary: 'Run CMD while holding a lock, or hold the lock until Ctrl-C',
   details: [
-    'Clients get the lock in the order in which they asked. CMD finds the fencing token in BRAMBLE_TOKEN; without CMD, bramble prints it. If the lock is lost, for example because the laptop slept, bramble ends CMD and all that it started. core/cli/README.md says more.',
+    'Clients acquire the lock in FIFO order. CMD receives the fencing token in BRAMBLE_TOKEN; without CMD, bramble prints it. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
   ],
   isBrief: true,
   positionals: [{ name: 'NAME' }],
   child: 'optional',
   flags: [
-    { name: 'shared', type: 'switch', help: 'share the lock with other shared holders' },
+    { name: 'shared', type: 'switch', help: 'acquire in shared mode (a read lock)' },
     SLOTS,
     TTL,
     {
       name: 'wait',
       type: 'duration',
       placeholder: 'TIME',
-      help: 'give up waiting after this time',
+      help: 'stop waiting after this time',
     },
     { name: 'try', type: 'switch', help: 'do not wait' },
     {
       name: 'conflict-exit-code',
       type: 'integer',
       placeholder: 'N',
-      help: 'the exit code if the lock is not obtained',
+      help: 'the exit code if the lock is not acquired',
       default: '1',
     },
     CLIENT_NAME,
@@ -83,9 +83,7 @@ export const LOCK: Command = {
     const name = context.positionals[0] as string;
     const tries = settings.switch('try') && !settings.outranks('wait', 'try');
     if (tries && settings.source('wait') === 'flag') {
-      throw wrongUsage(
-        'bramble lock: --try does not wait, so --wait beside it says nothing; give one of them',
-      );
+      throw wrongUsage('bramble lock: --try and --wait are mutually exclusive');
     }
     const conflictExit = settings.number('conflict-exit-code') as number;
     if (conflictExit > 255) {
@@ -107,10 +105,10 @@ export const LOCK: Command = {
 export const ELECT: Command = {
   words: ['elect'],
   family: 'client',
-  summary: 'Wait to win an election, and run CMD as its leader',
+  summary: 'Leader election: wait to become leader, then run CMD',
   details: [
-    'An election is the lock NAME: its holder is the leader, and its fencing token is the term of office. The others wait, without a limit, in the order in which they asked.',
-    'CMD runs in this terminal, as it would without bramble. It finds the lock’s name and token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example because the laptop slept, bramble ends CMD and all that it started. core/cli/README.md says more.',
+    'An election is the lock NAME: its holder is the leader, and its fencing token identifies the leader’s term. The other candidates wait indefinitely, in FIFO order.',
+    'CMD runs in this terminal, as it would without bramble. It receives the lock’s name and fencing token in BRAMBLE_LOCK and BRAMBLE_TOKEN. If the lock is lost, for example during a suspend, bramble terminates CMD and all its descendants.',
   ],
   positionals: [{ name: 'NAME' }],
   child: 'required',
@@ -144,25 +142,25 @@ function readTtl({ command, settings }: Context): number {
 /** Holds the lock. With CMD, this process is the watcher, and its parent is the wrapper that runs CMD. */
 async function hold(context: Context, options: HoldOptions): Promise<number> {
   const { child, command } = context;
-  // Loaded only here: the wrapper loads this file too, and needs none of it.
+  // Imported lazily: the wrapper also loads this file, and does not need that module.
   const { holdFor, holdOpen } = await import('../lock/hold.ts');
   if (child === null) return holdOpen(context, options);
   if (process.platform === 'win32') throw needsWsl(`bramble ${command.words[0]} NAME -- CMD`);
   const changed = child.find((argument) => !isGivenAsText(argument, process.ppid));
   if (changed === undefined) return holdFor(context, options, child);
   throw wrongUsage(
-    `bramble ${command.words[0]}: ${JSON.stringify(changed)} is not UTF-8 and would reach CMD changed; put the call into a script, and run that`,
+    `bramble ${command.words[0]}: ${JSON.stringify(changed)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
   );
 }
 
 export const LOCK_LIST: Command = {
   words: ['lock', 'list'],
   family: 'client',
-  summary: 'List the locks that are held or waited for',
+  summary: 'List the locks that have holders or waiters',
   details: [
-    'A silent holder keeps its lock, even when its lease is over, until another client asks for it.',
-    'On a terminal the table also tells who holds each lock and who waits, by name.',
-    'With --json a line is {"lock","grants","waiters"}; remainingMs is what is left of a lease on the leader’s clock, below 0 when it is over; address is where a client was last heard from, and client what it calls itself.',
+    'An unresponsive holder keeps its lock, even after its lease expires, until another client requests it.',
+    'On a terminal, the table also names the holders and waiters.',
+    'With --json, each line is {"lock","grants","waiters"}. remainingMs is the time left on a lease by the leader’s clock, negative once it has expired; address is the client’s last known address, and client is its self-reported name.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -177,7 +175,7 @@ export const LOCK_LIST: Command = {
         return EXIT.fine;
       }
       if (locks.length === 0) {
-        output.message('No lock is held or waited for.');
+        output.message('No locks have holders or waiters.');
         return EXIT.fine;
       }
       for (const line of columns(lockRows(locks, output.isTerminal))) await output.line(line);
@@ -189,13 +187,13 @@ export const LOCK_LIST: Command = {
 export const LOCK_RELEASE: Command = {
   words: ['lock', 'release'],
   family: 'client',
-  summary: 'Take a lock away from its holder',
+  summary: 'Force-release a lock that another client holds',
   details: [
-    'The next client in the queue gets it at once. The holder learns of it with its next call or renewal, and the servers refuse its token from now on. They also log and count this. To release a lock of your own, end the program that holds it.',
+    'The next waiter acquires the lock immediately. The servers reject the former holder’s fencing token from then on, and the holder finds out on its next call or renewal. The servers log and count forced releases. To release your own lock, stop the program that holds it.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
-    { name: 'force', type: 'switch', help: 'confirm that you take it from another client (required)' },
+    { name: 'force', type: 'switch', help: 'confirm revoking another client’s lock (required)' },
     ...CLIENT_FLAGS,
   ],
   exits: CONNECTION_EXITS,
@@ -205,7 +203,7 @@ export const LOCK_RELEASE: Command = {
     const name = positionals[0] as string;
     if (!settings.switch('force')) {
       throw wrongUsage(
-        `bramble lock release: this takes "${name}" away from its holder; say --force if you mean it`,
+        `bramble lock release: this revokes "${name}" from its holder; pass --force to confirm`,
       );
     }
     return withClient(context, async (client) => {

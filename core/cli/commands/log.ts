@@ -13,8 +13,8 @@ export const LOG_LIST: Command = {
   family: 'client',
   summary: 'List the logs and the lock that guards each',
   details: [
-    'BYTES counts all records that were ever appended. Trimming does not lower this number. DIR/files/NAME is the whole log until it has retention or is trimmed, and its newest segment from then on.',
-    'With --json a line is {"log","guard","start","count","bytes","keep"}; count is the next offset. A log that keeps everything has no "keep".',
+    'BYTES counts all records ever appended, including trimmed ones. On a server, DIR/files/NAME holds the whole log until the log has retention or is trimmed, and its newest segment after that.',
+    'With --json, each line is {"log","guard","start","count","bytes","keep"}. count is the next offset. keep is the retention policy, and is absent if retention is unlimited.',
   ],
   positionals: [],
   flags: CLIENT_FLAGS,
@@ -45,19 +45,19 @@ const KEEP_FLAGS: readonly Flag[] = [
     name: 'keep-size',
     type: 'text',
     placeholder: 'SIZE',
-    help: 'keep only the newest records, up to this size, such as 500K, 20M or 1G',
+    help: 'retention by size: keep the newest records up to SIZE, such as 500K, 20M or 1G',
   },
   {
     name: 'keep-days',
     type: 'integer',
     placeholder: 'N',
-    help: 'drop records after N days; time in which the cluster is down does not count',
+    help: 'retention by age: delete records after N days, not counting cluster downtime',
   },
 ];
 const SIZES: Readonly<Record<string, number>> = { '': 1, K: 1_000, M: 1_000_000, G: 1_000_000_000 };
 const DAY_MS = 86_400_000;
 
-/** Says what a log keeps in the way in which the flags take it, such as `20M, 30 days`. */
+/** Formats a retention policy in the units of the flags, such as `20M, 30 days`. */
 function keepText({ bytes, ageMs }: KeepOptions = {}): string {
   const fits = ([, unit]: [string, number]): boolean => (bytes ?? 0) % unit === 0;
   const [letter, unit] = Object.entries(SIZES).findLast(fits) as [string, number];
@@ -67,13 +67,13 @@ function keepText({ bytes, ageMs }: KeepOptions = {}): string {
   return [...size, ...age].join(', ') || 'all';
 }
 
-/** Returns what --keep-size and --keep-days stand for; null if neither is given. */
+/** Returns the retention policy from --keep-size and --keep-days; null if neither is given. */
 function readKeep({ command, settings }: Context): KeepOptions | null {
   const [size, days] = [settings.text('keep-size'), settings.number('keep-days')];
   const [, digits = '0', unit = ''] = /^(\d{1,15})([KMG]?)$/.exec(size ?? '') ?? [];
   const bytes = Number(digits) * (SIZES[unit] as number);
   const wrong = (words: string) =>
-    wrongUsage(`bramble ${command.words.join(' ')}: ${words}; for no limit, leave the flag out`);
+    wrongUsage(`bramble ${command.words.join(' ')}: ${words}; for no limit, omit the flag`);
   if (size !== null && bytes === 0)
     throw wrong(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
   if (days === 0) throw wrong('--keep-days must be at least 1');
@@ -84,9 +84,9 @@ function readKeep({ command, settings }: Context): KeepOptions | null {
 export const LOG_KEEP: Command = {
   words: ['log', 'keep'],
   family: 'client',
-  summary: 'Set how much a log keeps, by size and by age',
+  summary: 'Set a log’s retention by size and age',
   details: [
-    'Without flags the log keeps everything. A log that is too large loses its older half. For --keep-days, the age of the records that are already there begins now.',
+    'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [...KEEP_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS],
@@ -100,7 +100,9 @@ export const LOG_KEEP: Command = {
       await client.logs.keep(name, keep, onceOptions(context));
       if (settings.switch('json')) await output.json({ log: name, keep });
       else
-        output.message(`Log "${name}" keeps ${Object.keys(keep).length === 0 ? 'everything' : 'that much'}.`);
+        output.message(
+          `${Object.keys(keep).length === 0 ? 'Removed' : 'Set'} the retention limits of log "${name}".`,
+        );
       return EXIT.fine;
     });
   },
@@ -116,7 +118,7 @@ export const LOG_CREATE: Command = {
       name: 'guard',
       type: 'text',
       placeholder: 'LOCK',
-      help: 'let only the holder of this lock append (default: every client may)',
+      help: 'allow only the holder of this lock to append (default: any client)',
     },
     ...KEEP_FLAGS,
     ONCE_FLAG,
@@ -165,11 +167,11 @@ export const LOG_DELETE: Command = {
 export const LOG_TRIM: Command = {
   words: ['log', 'trim'],
   family: 'client',
-  summary: 'Drop the oldest records of a log',
+  summary: 'Delete the oldest records of a log',
   details: [
-    'The other records keep their offsets. A read of a dropped record is refused with code 8.',
-    'Each server frees the space by deleting segments, at the latest with its next snapshot. A log without retention is one file at first. A server splits it once half of it is trimmed or the disk runs short, which works on a full disk too.',
-    'Below cluster version 5, space is freed only when the disk runs short, and only if the rest of the log is at most 64 MiB and fits beside it.',
+    'The remaining records keep their offsets. Reading a trimmed record is refused with code 8.',
+    'Each server reclaims the space by deleting segments, no later than its next snapshot. A log without retention starts as one file. A server splits it into segments once half of it is trimmed or disk space is low; this also works on a full disk.',
+    'Below cluster version 5, space is reclaimed only when disk space is low, and only if the rest of the log is at most 64 MiB and there is room to copy it.',
   ],
   positionals: [{ name: 'NAME' }],
   flags: [
@@ -177,7 +179,7 @@ export const LOG_TRIM: Command = {
       name: 'before',
       type: 'integer',
       placeholder: 'N',
-      help: 'the first offset that is kept (required)',
+      help: 'the first offset to keep (required)',
     },
     ONCE_FLAG,
     ...CLIENT_FLAGS,
@@ -189,12 +191,12 @@ export const LOG_TRIM: Command = {
     const name = positionals[0] as string;
     const before = settings.number('before');
     if (before === null) {
-      throw wrongUsage('bramble log trim: --before N is missing, the first offset that is kept');
+      throw wrongUsage('bramble log trim: --before N is required (the first offset to keep)');
     }
     return withClient(context, async (client) => {
       await client.logs.trim(name, before, onceOptions(context));
       if (settings.switch('json')) await output.json({ log: name, before });
-      else output.message(`Trimmed log "${name}": nothing below offset ${before} can be read any more.`);
+      else output.message(`Trimmed log "${name}" before offset ${before}.`);
       return EXIT.fine;
     });
   },

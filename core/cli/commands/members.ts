@@ -1,4 +1,4 @@
-/** `bramble members` and `bramble transfer-leader`: which servers are in the cluster, and which of them leads it. */
+/** `bramble members` and `bramble transfer-leader`: membership changes and leadership transfer. */
 
 import { NODE_ID_PATTERN } from '../../base/limits.ts';
 import type { Client, ClusterStatus } from '../../index.ts';
@@ -12,8 +12,8 @@ import { EXIT, wrongUsage } from '../process/exit.ts';
 export const MEMBERS_LIST: Command = {
   words: ['members', 'list'],
   family: 'client',
-  summary: 'Show the servers of the cluster',
-  details: ['With --json a line is {"id","address","role","voter","reachable"}.'],
+  summary: 'List the members of the cluster',
+  details: ['With --json, each line is {"id","address","role","voter","reachable"}.'],
   positionals: [],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
@@ -36,10 +36,10 @@ export const MEMBERS_LIST: Command = {
 export const MEMBERS_ADD: Command = {
   words: ['members', 'add'],
   family: 'client',
-  summary: 'Let a server into the cluster',
+  summary: 'Add a server to the cluster',
   details: [
-    'First start the new server with --join and an empty directory; it asks to join, and this command lets it in. It votes once it has caught up.',
-    'If the server is a member already, this changes its address.',
+    'First start the new server with --join and an empty data directory, then run this command to admit it. The server joins as a learner, and becomes a voter once it has caught up.',
+    'If the server is already a member, this updates its address.',
   ],
   positionals: [{ name: 'ID=IP-ADDRESS:PORT' }],
   flags: CLIENT_FLAGS,
@@ -53,11 +53,11 @@ export const MEMBERS_ADD: Command = {
       const moved =
         before === undefined || before.address === address
           ? ''
-          : `; it is now at ${address}, no longer at ${before.address}`;
+          : `; its address changed from ${before.address} to ${address}`;
       const words =
         before === undefined
-          ? `${node} is let in, and votes once it has caught up.`
-          : `${node} was a member already${moved}.`;
+          ? `Added ${node}. It becomes a voter once it has caught up.`
+          : `${node} is already a member${moved}.`;
       return done(context, words, { member: node, added: before === undefined });
     });
   },
@@ -66,8 +66,8 @@ export const MEMBERS_ADD: Command = {
 export const MEMBERS_REMOVE: Command = {
   words: ['members', 'remove'],
   family: 'client',
-  summary: 'Take a server out of the cluster',
-  details: ['Its data directory stays, but the cluster does not use it any more.'],
+  summary: 'Remove a server from the cluster',
+  details: ['The server’s data directory is left in place, but the cluster no longer uses it.'],
   positionals: [{ name: 'ID' }],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
@@ -77,7 +77,7 @@ export const MEMBERS_REMOVE: Command = {
     return withClient(context, async (client) => {
       const before = await find(client, node);
       await client.members.remove(node);
-      const words = before === undefined ? `${node} was no member.` : `${node} is no member any more.`;
+      const words = before === undefined ? `${node} is not a member.` : `Removed ${node}.`;
       return done(context, words, { member: node, removed: before !== undefined });
     });
   },
@@ -86,8 +86,8 @@ export const MEMBERS_REMOVE: Command = {
 export const TRANSFER_LEADER: Command = {
   words: ['transfer-leader'],
   family: 'client',
-  summary: 'Hand the leadership to another server',
-  details: ['Without ID the leader chooses the one with the longest log.'],
+  summary: 'Transfer leadership to another server',
+  details: ['Without ID, the leader chooses the server with the most up-to-date Raft log.'],
   positionals: [{ name: 'ID', optional: true }],
   flags: CLIENT_FLAGS,
   exits: CONNECTION_EXITS,
@@ -97,7 +97,10 @@ export const TRANSFER_LEADER: Command = {
     const node = id === undefined ? '' : readNode(id);
     return withClient(context, async (client) => {
       await client.members.transferLeader(node);
-      return done(context, `${id ?? 'Another server'} leads now.`, { transferred: true, to: id ?? null });
+      return done(context, `${id ?? 'Another server'} is now the leader.`, {
+        transferred: true,
+        to: id ?? null,
+      });
     });
   },
 };
@@ -105,8 +108,8 @@ export const TRANSFER_LEADER: Command = {
 type MemberStatus = ClusterStatus['members'][number];
 
 /**
- * Finds the member with this name. All members are asked: a leader that has moved reports its own new address, and only
- * the others tell at which address the cluster still looks for it.
+ * Finds a member by name. Queries all members, because a leader that has moved reports its new address, and only the
+ * others report the address stored in the membership.
  */
 async function find(client: Client, node: string): Promise<MemberStatus | undefined> {
   return (await client.status({ everyMember: true })).members.find(({ id }) => id === node);
@@ -120,7 +123,9 @@ async function done({ output, settings }: Context, words: string, json: object):
 
 function readNode(text: string): string {
   if (NODE_ID_PATTERN.test(text)) return text;
-  throw wrongUsage(`${JSON.stringify(text)} is no server's name; it must be 1 to 32 of a-z, 0-9 and -`);
+  throw wrongUsage(
+    `Invalid server name ${JSON.stringify(text)}: expected 1 to 32 characters of a-z, 0-9 and -`,
+  );
 }
 
 function readMember(text: string): { readonly node: string; readonly address: string } {
@@ -128,7 +133,7 @@ function readMember(text: string): { readonly node: string; readonly address: st
   const address = separator < 0 ? null : parseServerAddress(text.slice(separator + 1));
   if (address === null) {
     throw wrongUsage(
-      `${JSON.stringify(text)} is no member; write ID=IP-ADDRESS:PORT, such as n4=10.0.0.14:7700`,
+      `Invalid member ${JSON.stringify(text)}: expected ID=IP-ADDRESS:PORT, such as n4=10.0.0.14:7700`,
     );
   }
   return { node: readNode(text.slice(0, separator)), address };

@@ -25,9 +25,9 @@ export const APPEND: Command = {
   family: 'client',
   summary: 'Append one record to a log and print its offset',
   details: [
-    'The record is TEXT, or all of stdin if there is no TEXT. No newline is added. A record has 1 byte to 1 MiB, of any kind.',
-    'With --lines each line of stdin becomes a record as soon as it comes, with its newline, and each offset is printed. During an outage the command waits. If a line may or may not have been appended, it exits with 3. With --idempotency-key it sends such a line again instead. If you repeat the command within ten minutes, the servers append each line only once. If an outage outlasts those ten minutes, the command names the line that may be there twice, continues, and finally exits with 3.',
-    'A log that a lock guards accepts only the current exclusive token of that lock.',
+    'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
+    'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
+    'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
     FENCE_FORM,
   ],
   positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
@@ -50,9 +50,7 @@ export const APPEND: Command = {
     // BRAMBLE_LINES in the environment must not keep a record from being appended.
     if (settings.switch('lines') && positionals[1] === undefined) return appendLines(context, log, fence);
     if (settings.source('lines') === 'flag') {
-      throw wrongUsage(
-        'bramble append: --lines reads stdin, so TEXT beside it says nothing; give one of them',
-      );
+      throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
     }
     const data =
       positionals[1] === undefined ? await readInput(context, RECORD_BYTES_MAX) : givenBytes(positionals[1]);
@@ -75,11 +73,11 @@ async function printOffset({ settings, output }: Context, log: string, offset: n
   else await output.line(String(offset));
 }
 
-/** Appends a record for each line of stdin, one after the other, so that they stand in the log in their order. */
+/** Appends one record per line of stdin, sequentially, so that the log preserves their order. */
 function appendLines(context: Context, log: string, fence: GivenFence | null): Promise<number> {
   const { output, stdin } = context;
   const { idempotencyKey } = onceOptions(context);
-  // The lines still have to be appended if their offsets are not read any more.
+  // Keep appending even if the reader of the offsets has closed stdout.
   context.outliveStdout();
   return withClient(
     context,
@@ -111,7 +109,7 @@ const FROM: Flag = {
   name: 'from',
   type: 'integer',
   placeholder: 'N',
-  help: 'the first record’s offset (default: the oldest record)',
+  help: 'the offset to start at (default: the oldest record)',
 };
 const LAST: Flag = {
   name: 'last',
@@ -123,11 +121,11 @@ const LIMIT: Flag = { name: 'limit', type: 'integer', placeholder: 'N', help: 'p
 const STALE: Flag = {
   name: 'stale',
   type: 'switch',
-  help: 'let any server answer; what it has may be old',
+  help: 'read from any server; the result may be stale',
 };
 
 const RECORD_FORM =
-  'Prints each record as it is, and adds a newline if the record ends without one. With --json a line is {"log","offset","data"}, with "encoding":"base64" if the bytes are not UTF-8.';
+  'Prints each record verbatim, adding a newline if it lacks one. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
 
 export const READ: Command = {
   words: ['read'],
@@ -153,8 +151,8 @@ export const READ: Command = {
       let next = begin.from ?? 0;
       let left = Math.min(limit, begin.last ?? Number.POSITIVE_INFINITY);
       let end: number | null = null;
-      // The records are read in pages, so that a log of any length needs little memory. The first page says where the
-      // log ends; later records are not read.
+      // Read in pages to bound memory use. The first page fixes the end of the log, so records appended later are not
+      // read.
       let pageRecords = PAGE_RECORDS_FIRST;
       while (left > 0 && (end === null || next < end)) {
         const most = Math.min(left, pageRecords, (end ?? Number.POSITIVE_INFINITY) - next);
@@ -177,25 +175,23 @@ export const READ: Command = {
   },
 };
 
-/** Where to begin reading. Of --from and --last, a flag beats the environment. */
+/** Returns where to start reading. If both --from and --last are set, the source with higher precedence wins. */
 function readBegin({ settings, command }: Context): { readonly from?: number; readonly last?: number } {
   const [from, last] = [settings.number('from'), settings.number('last')];
   if (from === null && last === null) return {};
   if (from === null || (last !== null && settings.outranks('last', 'from'))) return { last: last as number };
   if (last === null || settings.outranks('from', 'last')) return { from };
-  throw wrongUsage(
-    `bramble ${command.words[0]}: --from and --last both say where to begin; give one of them`,
-  );
+  throw wrongUsage(`bramble ${command.words[0]}: --from and --last are mutually exclusive`);
 }
 
 export const TAIL: Command = {
   words: ['tail'],
   family: 'client',
-  summary: 'Print the records of a log in order and, with --follow, those to come',
+  summary: 'Print the records of a log and, with --follow, wait for new ones',
   details: [
     RECORD_FORM,
     '--last 0 --follow prints only new records.',
-    'In a pipe to head -1, it ends with the second record: only then does it notice that its reader has gone.',
+    'When piped to head -1, the command exits at the second record, because it detects a closed pipe only when it writes.',
   ],
   positionals: [{ name: 'LOG' }],
   flags: [
@@ -225,7 +221,7 @@ export const TAIL: Command = {
   },
 };
 
-/** The first page is small, since each record may have 1 MiB. If the records turn out to be small, the pages grow. */
+/** The first page is small, because each record may be 1 MiB. Pages grow if the records are small. */
 const PAGE_RECORDS_FIRST = 16;
 
 async function printRecord(

@@ -1,4 +1,4 @@
-/** `bramble server` in the command table. server-command.ts puts the server together. */
+/** The command table entry for `bramble server`. server-command.ts assembles the server. */
 
 import type { Command } from '../parsing/command.ts';
 import { JSON_FLAG } from '../parsing/flags.ts';
@@ -7,16 +7,16 @@ import { readServerConfig, SERVER_FLAGS } from '../server/server-config.ts';
 export const SERVER: Command = {
   words: ['server'],
   family: 'server',
-  summary: 'Run one lock and log server',
+  summary: 'Run a server',
   details: [
-    'Once ready it prints one line, {"event":"listening","node","address","pid"}, and writes bramble.pid in its data directory. SIGTERM and Ctrl-C stop it cleanly.',
-    'Without --peers or --join the server is a cluster of one.',
+    'When ready, the server prints one line, {"event":"listening","node","address","pid"}, and writes bramble.pid in its data directory. SIGTERM and Ctrl-C shut it down gracefully.',
+    'Without --peers or --join, the server forms a single-server cluster.',
   ],
   positionals: [],
   flags: [...SERVER_FLAGS, JSON_FLAG],
   exitNotes: [
-    '1 a failure while running (a disk that fails, an address in use); stderr says which.',
-    '4 the data directory is damaged and no other server has a copy. With --peers or --join the server moves the damage aside and gets everything from the others.',
+    '1 runtime failure, such as a disk error or an address in use; see stderr.',
+    '4 the data directory is corrupt and there is no other replica. With --peers or --join, the server instead quarantines the corrupt data and recovers from its peers.',
   ],
   examples: [
     'bramble server --node n1 --listen 10.0.0.11:7700 --data /var/lib/bramble --key-file cluster.key',

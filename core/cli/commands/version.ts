@@ -1,4 +1,4 @@
-/** `bramble version` prints the package's version, the commit that it was made from, and the Node that runs it. */
+/** `bramble version` prints the package version, the commit it was built from, and the Node version. */
 
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';

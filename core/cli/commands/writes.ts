@@ -14,7 +14,7 @@ const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
 export const KV_ADD: Command = {
   words: ['kv', 'add'],
   family: 'client',
-  summary: 'Add N to the number that is a key’s value, and print the sum',
+  summary: 'Atomically add N to a counter and print the new value',
   details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.', FENCE_FORM],
   positionals: [{ name: 'KEY' }, { name: 'N', optional: true }],
   flags: [KEY_TTL, ...WRITE_FLAGS],
@@ -23,7 +23,7 @@ export const KV_ADD: Command = {
   async run(context) {
     const key = readKey(context);
     const text = context.positionals[1] ?? '1';
-    if (!/^[+-]?\d+$/.test(text)) throw wrongUsage(`bramble kv add: N is ${text}, no whole number`);
+    if (!/^[+-]?\d+$/.test(text)) throw wrongUsage(`bramble kv add: N must be an integer, not ${text}`);
     const fence = readFence(context);
     const ttl = keyTtl(context);
     return withClient(context, async (client) => {
@@ -40,10 +40,10 @@ export const KV_ADD: Command = {
 export const WRITE: Command = {
   words: ['write'],
   family: 'client',
-  summary: 'Carry out several writes at once, all or none',
+  summary: 'Run a transaction: apply several writes atomically',
   details: [
-    'Stdin has a JSON object a line: {"put":KEY,"value":TEXT}, {"delete":KEY}, {"cas":KEY,"expect":TEXT or null,"value":TEXT}, {"add":KEY,"by":N} or {"append":LOG,"data":TEXT}. A write of a key may have "ifRevision":N, and except for delete "ttlMs":N and "bound":true. Any other field is refused.',
-    'Prints a line for each write: the revision, the sum or the offset. If one write fails, none happens.',
+    'Reads one JSON object per line from stdin: {"put":KEY,"value":TEXT}, {"delete":KEY}, {"cas":KEY,"expect":TEXT or null,"value":TEXT}, {"add":KEY,"by":N} or {"append":LOG,"data":TEXT}. Key operations accept "ifRevision":N and, except for delete, "ttlMs":N and "bound":true (an ephemeral key). Unknown fields are rejected.',
+    'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
     FENCE_FORM,
   ],
   positionals: [],

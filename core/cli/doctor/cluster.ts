@@ -1,6 +1,4 @@
-/**
- * Examines whether this node's server answers, and whether its leader and the other members can be reached from here.
- */
+/** Checks that this node's server responds, and that the leader and the other members are reachable from here. */
 
 import { UnreachableError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../index.ts';
@@ -17,9 +15,8 @@ export async function examineCluster(config: ServerConfig, version: string): Pro
   const ask = (servers: readonly string[]): Promise<ClusterStatus | null> => askAll(servers, config.keyFile);
   const alone = await ask([own]);
   if (alone === null) {
-    const remedy =
-      'does it run, and with this key? Its log tells: journalctl -u bramble, or where it was started';
-    return [wrong('server', `does not answer at ${own}`, remedy)];
+    const remedy = 'check that it is running and uses this key; see journalctl -u bramble, or its output';
+    return [wrong('server', `does not respond at ${own}`, remedy)];
   }
   const others = alone.members.filter((member) => member.id !== config.node).map((member) => member.address);
   const all = await ask([own, ...others]);
@@ -27,8 +24,8 @@ export async function examineCluster(config: ServerConfig, version: string): Pro
 }
 
 /**
- * Examines a cluster through the addresses of some of its servers. None of them has to run on this machine. `keyFile`
- * is null if the cluster has no keys.
+ * Checks a cluster through some of its servers, none of which has to run on this machine. `keyFile` is null for an
+ * insecure cluster.
  */
 export async function examineServers(
   { servers, keyFile }: { readonly servers: readonly string[]; readonly keyFile: string | null },
@@ -36,14 +33,14 @@ export async function examineServers(
 ): Promise<readonly Finding[]> {
   const named = await askAll(servers, keyFile);
   if (named === null) {
-    const remedy = 'do they run, and with this key? Is BRAMBLE_SERVERS still right?';
-    return [wrong('servers', `none answers at ${servers.join(', ')}`, remedy)];
+    const remedy = 'check BRAMBLE_SERVERS, and that the servers are running and use this key';
+    return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
   }
   const all = await askAll([...servers, ...named.members.map(({ address }) => address)], keyFile);
   return judgeCluster(all ?? named, null, version);
 }
 
-/** Returns null if no server answers. */
+/** Returns null if no server responds. */
 async function askAll(servers: readonly string[], keyFile: string | null): Promise<ClusterStatus | null> {
   const { connect } = await import('../../index.ts');
   const security = keyFile === null ? { insecure: true } : { keyFile };
@@ -65,10 +62,9 @@ async function askAll(servers: readonly string[], keyFile: string | null): Promi
 }
 
 /**
- * Judges a cluster by what its members said.
+ * Derives findings from the members' status responses.
  *
- * `status` has the answers of all members that answered here. `node` is the server whose health counts; if it is null,
- * every server's does. `version` is the version of this program.
+ * `node` is the server whose health is reported; if null, every server's is. `version` is this program's version.
  */
 export function judgeCluster(
   status: ClusterStatus,
@@ -80,39 +76,39 @@ export function judgeCluster(
     .filter((view) => node === null || view.node === node)
     .map((view) =>
       view.health === 'ok'
-        ? ok('server', `${view.node} is well`)
-        : warning('server', `${view.node} says: ${view.health}`, 'bramble status tells more'),
+        ? ok('server', `${view.node} is healthy`)
+        : warning('server', `${view.node} reports: ${view.health}`, 'see bramble status'),
     );
   if (status.leader === null) {
-    const remedy = 'more than half of the members must run and reach each other';
-    findings.push(wrong('leader', 'there is none, so nothing can be written', remedy));
+    const remedy = 'a majority of the members must be running and able to reach each other';
+    findings.push(wrong('leader', 'no leader, so writes are unavailable', remedy));
   } else findings.push(ok('leader', status.leader));
   if (status.leader !== null && node !== null && !status.members.some(({ id }) => id === node)) {
-    const remedy = `stop its server, or let it in: bramble members add ${node}=HOST:PORT`;
-    findings.push(warning('members', `${node} is none of the cluster's`, remedy));
+    const remedy = `stop its server, or add it: bramble members add ${node}=HOST:PORT`;
+    findings.push(warning('members', `${node} is not a member of the cluster`, remedy));
   }
   for (const { address, problem } of status.servers) {
     if (problem === null) continue;
     const id = status.members.find((member) => member.address === address)?.id ?? address;
-    const remedy = 'is it on and of this cluster, does its server run, and does UDP get through to its port?';
+    const remedy =
+      'check that its server is running, belongs to this cluster, and is reachable on its UDP port';
     findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
   }
   for (const size of pathSizes(status)) {
-    const why =
-      size.lostBytes === 0 ? '' : ' (a tunnel or a DSL line is on the way; servers send smaller ones)';
+    const why = size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
     findings.push(ok('paths', `${describeSize(size)}${why}`));
   }
   const versions = views.filter((view) => view.version !== version);
   for (const view of versions) {
-    const remedy = 'finish the upgrade, or restart the server that runs the old program';
+    const remedy = 'finish the upgrade, or restart the server that runs the old release';
     findings.push(
       warning('version', `${view.node} runs ${view.version}, this program is ${version}`, remedy),
     );
   }
-  if (versions.length === 0) findings.push(ok('version', `${version} on every server that answers`));
+  if (versions.length === 0) findings.push(ok('version', `${version} on every server that responds`));
   const due = dueRaise(status);
   if (due !== null) {
-    const remedy = 'bramble cluster-version raise, once no server is to go back to the program before';
+    const remedy = 'run bramble cluster-version raise once you no longer need to roll back';
     findings.push(warning('formats', due, remedy));
   }
   return findings;

@@ -1,4 +1,4 @@
-/** Examines the disk below a data directory: its free space, its kind, and how long a write takes until it is safe. */
+/** Checks the disk that holds a data directory: free space, medium and fsync latency. */
 
 import { open, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,20 +13,20 @@ import { type Medium, mediumOf } from './medium.ts';
 const FREE_BYTES_MIN = 1e9;
 const PROBES = 20;
 const PROBE_BYTES = 4_096;
-/** If half of all writes take longer than this, clients notice it when they append. */
+/** A higher median fsync latency is noticeable in appends. */
 const SYNC_MEDIAN_MS_MAX = 50;
-/** If a write takes this long, a leader looks for another server to lead. */
+/** An fsync this slow makes a leader transfer its leadership. */
 const SYNC_MS_MAX = 1_000;
 
 export async function examineDisk(dataDir: string): Promise<readonly Finding[]> {
   const there = await stat(dataDir).catch((error: NodeJS.ErrnoException) => error);
   if (there instanceof Error) {
     return there.code === 'ENOENT'
-      ? [warning('data', `${dataDir} is not there`, 'start the server once; it makes it')]
+      ? [warning('data', `${dataDir} does not exist`, 'start the server, which creates it')]
       : [
           wrong(
             'data',
-            `${dataDir} cannot be looked at: ${there.message}`,
+            `cannot access ${dataDir}: ${there.message}`,
             'run this as root or as the server’s user',
           ),
         ];
@@ -50,13 +50,15 @@ async function examineOwner(dataDir: string): Promise<readonly Finding[]> {
   } catch (error) {
     // The probe reports a directory that cannot be read.
     if (!(error instanceof OtherThingsError)) return [];
-    return [wrong('data', `${error.message}, so no server starts there`, 'give --data an empty directory')];
+    return [
+      wrong('data', `${error.message}, so a server cannot start there`, 'set --data to an empty directory'),
+    ];
   }
 }
 
 /**
- * Examines whether the kernel can lock the directory. If it cannot, a second server in another container or on another
- * machine could use the directory at the same time.
+ * Checks that the kernel can lock the directory. Otherwise, a server in another container or on another machine could
+ * use it concurrently.
  */
 async function examineLocking(dataDir: string): Promise<readonly Finding[]> {
   const lock = await realFileSystem.lock(temporaryPath(dataDir));
@@ -66,7 +68,7 @@ async function examineLocking(dataDir: string): Promise<readonly Finding[]> {
     warning(
       'lock',
       `the kernel cannot lock ${dataDir}: ${lock.problem}`,
-      'see to it that no server of another container or machine uses this directory',
+      'make sure that no server in another container or on another machine uses this directory',
     ),
   ];
 }
@@ -81,7 +83,7 @@ export function judgeSpace(dataDir: string, freeBytes: number, totalBytes: numbe
   return warning(
     'space',
     text,
-    'make room: a full disk refuses appends; bramble log trim takes old records away',
+    'free some space, for example with bramble log trim: appends fail on a full disk',
   );
 }
 
@@ -90,19 +92,19 @@ export function judgeMedium(medium: Medium): Finding {
     case 'SD card':
       return warning(
         'medium',
-        'the data lies on an SD card, which stalls now and then and wears out',
+        'the data is on an SD card, which stalls occasionally and wears out',
         'put it on an SSD, mounted at the data directory',
       );
     case 'memory':
       return wrong(
         'medium',
-        'the data lies in memory and is gone after a restart',
+        'the data is in memory and does not survive a reboot',
         'use a directory on a disk',
       );
     case 'unknown':
-      return ok('medium', 'the kind of disk cannot be told');
+      return ok('medium', 'unknown disk type');
     default:
-      return ok('medium', `the data lies on ${medium === 'hard disk' ? 'a' : 'an'} ${medium}`);
+      return ok('medium', `the data is on ${medium === 'hard disk' ? 'a' : 'an'} ${medium}`);
   }
 }
 
@@ -137,12 +139,12 @@ export function judgeSyncs(timesMs: readonly number[]): Finding {
   const sorted = [...timesMs].sort((left, right) => left - right);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
   const most = sorted.at(-1) ?? 0;
-  const text = `a write is safe after ${median.toFixed(1)} ms, ${most.toFixed(1)} ms at most of ${sorted.length}`;
+  const text = `fsync latency: median ${median.toFixed(1)} ms, maximum ${most.toFixed(1)} ms in ${sorted.length} writes`;
   if (median <= SYNC_MEDIAN_MS_MAX && most <= SYNC_MS_MAX) return ok('writes', text);
   return warning(
     'writes',
     text,
-    'appends wait for that: look for other programs that write, or use a faster disk',
+    'every append waits for an fsync: check for other programs that write heavily, or use a faster disk',
   );
 }
 

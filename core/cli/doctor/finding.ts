@@ -1,12 +1,12 @@
-/** What `bramble doctor` says about one thing: how it is, and what to do if it is not as it should be. */
+/** The result of one `bramble doctor` check, with a remedy if it did not pass. */
 
 export interface Finding {
-  /** The thing, in a word or two. */
+  /** The subject of the check, in a word or two. */
   readonly about: string;
-  /** `wrong`: the server cannot work like this. `warning`: it works, but worse than it could. */
+  /** `wrong`: the server cannot work. `warning`: it works, but is degraded or at risk. */
   readonly state: 'ok' | 'warning' | 'wrong';
   readonly text: string;
-  /** Null exactly if the state is ok. */
+  /** Null if and only if the state is ok. */
   readonly remedy: string | null;
 }
 

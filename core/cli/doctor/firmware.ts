@@ -1,4 +1,4 @@
-/** Reads what the firmware of a Raspberry Pi says about power and temperature. */
+/** Reads the power and temperature flags from a Raspberry Pi's firmware. */
 
 import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
@@ -11,12 +11,12 @@ import { join } from 'node:path';
 const PLATFORM = 'sys/devices/platform';
 
 /**
- * Returns the bits of `vcgencmd get_throttled`. Bits 0 to 3 say what is so now, bits 16 to 19 what was so at any time
- * since the start. Null if this is no Raspberry Pi, or if the firmware does not answer.
+ * Returns the bits of `vcgencmd get_throttled`. Bits 0 to 3 are the current state; bits 16 to 19 record what has
+ * occurred since boot. Null if this is not a Raspberry Pi or the firmware does not respond.
  *
- * `vcgencmd` comes first. The file is only read if that fails, since with some kernels it forgets what was so earlier.
+ * The sysfs file is only a fallback for `vcgencmd`, because on some kernels it loses the since-boot bits.
  *
- * @param root - the folder that holds the machine's /sys; if it is not /, only the file is read
+ * @param root - the folder that contains the machine's /sys; if it is not /, only the file is read
  */
 export async function readThrottled(root = '/'): Promise<number | null> {
   const said = (root === '/' ? await askFirmware() : null) ?? (await readFirmwareFile(root));

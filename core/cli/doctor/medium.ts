@@ -1,19 +1,19 @@
-/** Finds out what kind of disk a directory is on. */
+/** Detects the type of disk that holds a directory. */
 
 import { readFile, realpath, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export type Medium = 'SD card' | 'eMMC' | 'SSD' | 'hard disk' | 'memory' | 'unknown';
 
-/** The types that statfs(2) gives for file systems in memory: tmpfs and ramfs. */
+/** The statfs(2) types of in-memory file systems: tmpfs and ramfs. */
 const IN_MEMORY = [0x0102_1994, 0x8584_58f6];
 const OVERLAY = 0x794c_7630;
 
 export async function mediumOf(path: string): Promise<Medium> {
   const [{ dev }, { type }] = await Promise.all([stat(path), statfs(path)]);
   if (IN_MEMORY.includes(type)) return 'memory';
-  // An overlay stores what is written to it in its upper directory. In a container that directory is on a disk; on a
-  // machine with a read-only root it is in memory.
+  // An overlay writes to its upper directory, which is on a disk in a container, and in memory on a machine with a
+  // read-only root.
   if (type === OVERLAY) {
     const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
     const upper = upperDirectory(mounts, dev);

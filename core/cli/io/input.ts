@@ -6,18 +6,17 @@ import type { Context } from '../parsing/command.ts';
 import { wrongUsage } from '../process/exit.ts';
 
 /**
- * Opens the process's stdin. If stdin is a folder (`< "$folder/$unset"`), Node would treat it as an empty input, and
- * bramble would store that. When the folder is read as a file, the read fails and says why.
+ * Opens stdin. If it is a directory (`< "$folder/$unset"`), Node would treat it as empty input, and bramble would store
+ * that. Reading it as a file fails with a clear error instead.
  */
 export function openStdin(): NodeJS.ReadableStream {
   return fstatSync(0).isDirectory() ? createReadStream('', { fd: 0 }) : process.stdin;
 }
 
 /**
- * Reads stdin, but at most one chunk more than `sizeMax` bytes. That is enough for the caller to see that it is too
- * much.
+ * Reads stdin, stopping at the first chunk that exceeds `sizeMax` bytes so that the caller can detect oversized input.
  *
- * @throws CommandError (wrong usage) if stdin cannot be read to its end, since a part of it is not what the user meant
+ * @throws CommandError (usage error) if stdin cannot be read to the end
  */
 export async function readInput(
   { stdin, output }: Pick<Context, 'stdin' | 'output'>,
@@ -25,7 +24,7 @@ export async function readInput(
 ): Promise<Uint8Array> {
   const stream = stdin();
   if ('isTTY' in stream && stream.isTTY === true)
-    output.message('Reading from the terminal; Ctrl-D ends it.');
+    output.message('Reading from the terminal; press Ctrl-D to finish.');
   const parts: Buffer[] = [];
   let size = 0;
   try {

@@ -1,13 +1,13 @@
-/** Splits stdin into lines as they come. */
+/** Splits stdin into lines as they arrive. */
 
 import { wrongUsage } from '../process/exit.ts';
 
 const NEWLINE = 0x0a;
 
 /**
- * Yields each line with its newline, as soon as that has arrived. What follows the last newline is a line, too.
+ * Yields each line, including its newline, as soon as it is complete. The last line may lack a newline.
  *
- * @throws CommandError (wrong usage) if a line has more than `sizeMax` bytes, or if stdin cannot be read to its end
+ * @throws CommandError (usage error) if a line exceeds `sizeMax` bytes, or stdin cannot be read to the end
  */
 export async function* linesOf(
   stream: NodeJS.ReadableStream,

@@ -1,13 +1,13 @@
 /**
- * Writes what a command has to say. Results go to stdout, and nothing else does. Messages go to stderr.
+ * Writes a command's output: results to stdout, and everything else to stderr.
  *
- * If stdout is closed (`| head`), that is no failure: the reader has seen enough. If stdout cannot be written (a full
- * disk), that is a failure. `onClosed` tells the command's runner which of the two it is. The runner ends the command,
- * and everything written afterwards is dropped. Colours appear only on a terminal, and never with NO_COLOR.
+ * A closed stdout (`| head`) is not a failure, but a write error (a full disk) is. `onClosed` reports which occurred.
+ * The caller then ends the command, and later output is dropped. Colours appear only on a terminal, and never with
+ * NO_COLOR.
  *
- * Names and values may contain control characters, which a terminal would obey, and bidirectional controls. They are
- * escaped in lines on a terminal, and always in JSON and on stderr, which often ends up in a log. Lines in a pipe are
- * data and stay as they are, and so do records (`write`).
+ * Names and values may contain terminal control characters and bidirectional controls. These are escaped in lines on a
+ * terminal, and always in JSON and on stderr, which often ends up in a log. Lines in a pipe and records (`write`) are
+ * data, and are written verbatim.
  */
 
 import { escapeControls } from '../../base/printable.ts';
@@ -38,7 +38,7 @@ const COLOUR_CODES: Readonly<Record<Colour, string>> = {
   dim: '2',
 };
 
-/** What a line keeps unescaped: tabs and line ends, and in a command that uses colours, those too. */
+/** Sequences that are not escaped: tabs, line endings and, once a command uses them, colour codes. */
 const LAYOUT = /(\r?\n|\t)/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code begins with ESC
 const LAYOUT_AND_COLOURS = /(\r?\n|\t|\x1b\[(?:0|1|2|31|32|33)m)/;
@@ -52,7 +52,7 @@ function harmless(text: string, kept = LAYOUT): string {
 
 interface Stream {
   readonly isTTY?: boolean;
-  /** How many characters fit on a line of the terminal; 0: it does not say. */
+  /** The terminal's width in characters; 0 if unknown. */
   readonly columns?: number;
   write(data: string | Uint8Array, callback: (error?: Error | null) => void): boolean;
   on(event: 'error', listener: (error: Error) => void): unknown;
@@ -112,7 +112,7 @@ export function streamOutput(
       if (!errorIsTerminal) return;
       clearProgress();
       progressShown = text !== '';
-      // A text that wraps into a second line could not be removed again.
+      // Truncate, because a line that wraps could not be erased.
       if (progressShown) stderr.write(escapeControls(text).slice(0, (stderr.columns || 80) - 1), () => {});
     },
     colour(colour, text) {

@@ -1,18 +1,18 @@
-/** Describes how large the datagrams are that arrive on the paths between servers, for `status` and `doctor`. */
+/** Describes the largest datagram that each network path between servers delivers, for `status` and `doctor`. */
 
 import type { ClusterStatus } from '../../index.ts';
 
 interface Size {
   readonly bytes: number;
-  /** The size of the smallest datagram that was lost again and again; 0: none was. */
+  /** The smallest datagram size that was repeatedly lost; 0 if none was. */
   readonly lostBytes: number;
   /** Such as `n1 → n2`. */
   readonly paths: string[];
 }
 
 /**
- * Groups the paths by the size that they carry, the smallest size first. Servers that do not report it are left out.
- * So are the paths to a member that the leader does not reach: their sizes were measured before it fell silent.
+ * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths to members that
+ * the leader cannot reach, whose measurements are stale.
  */
 export function pathSizes(status: ClusterStatus): readonly Size[] {
   const sizes = new Map<string, Size>();

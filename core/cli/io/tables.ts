@@ -1,4 +1,4 @@
-/** The use of each table that has a limit, for `status`. Servers report it among their named numbers. */
+/** Computes the usage of each size-limited table from the servers' metrics, for `status`. */
 
 import type { ClusterStatus } from '../../index.ts';
 
@@ -14,7 +14,9 @@ const IN_BYTES: readonly string[] = ['values', 'idempotency-keys'];
 /** The same threshold as in the alert BrambleTableNearlyFull. */
 const NEARLY_FULL = 0.8;
 
-/** Uses the numbers of the server that has applied the most, among those that report them. Earlier releases do not. */
+/**
+ * Uses the metrics of the server with the highest applied index, among those that report them. Earlier releases do not.
+ */
 export function tableUses({ servers }: Pick<ClusterStatus, 'servers'>): TableUse[] {
   const [numbers = new Map<string, number>()] = servers
     .map(({ status }) => new Map(status?.metrics.map(({ name, value }) => [name, value])))

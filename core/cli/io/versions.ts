@@ -1,16 +1,11 @@
-/**
- * Tells which cluster version is in force, which version each server supports, and whether it is time to raise the
- * version.
- */
+/** Reports the active cluster version, the version that each server supports, and whether the version can be raised. */
 
 import { BROUGHT_BY } from '../../base/cluster-version.ts';
 import type { ClusterStatus } from '../../index.ts';
 
 export interface Versions {
   readonly version: number | null;
-  /**
-   * The highest version that each server's program supports, by the server's name; null if the server did not answer.
-   */
+  /** The highest supported version by server name; null for a server that did not respond. */
   readonly supported: Readonly<Record<string, number | null>>;
 }
 
@@ -25,10 +20,7 @@ export function versionsOf({ leader, members, servers }: ClusterStatus): Version
   };
 }
 
-/**
- * Returns what a raise of the cluster version would bring. Null if there is nothing to raise, or if some server did not
- * answer.
- */
+/** Describes what raising the cluster version would enable. Null if it cannot be raised or a server did not respond. */
 export function dueRaise(status: ClusterStatus): string | null {
   const { version, supported } = versionsOf(status);
   const highest = Math.min(...Object.values(supported).map((one) => one ?? 0));

@@ -1,4 +1,4 @@
-/** Reads the input of `bramble write`: one JSON object a line. The library checks the values. */
+/** Parses the input of `bramble write`: one JSON object per line. The client validates the values. */
 
 import { parseJson } from '../../base/json.ts';
 import { RECORD_BYTES_MAX } from '../../base/limits.ts';
@@ -7,10 +7,10 @@ import type { Write } from '../../index.ts';
 import { wrongUsage } from '../process/exit.ts';
 import { decodeText } from './text.ts';
 
-/** JSON takes more bytes than the text that it stands for: up to six for an escaped character. */
+/** Allows for JSON escapes, which take up to six bytes per character. */
 export const WRITE_LINES_BYTES_MAX = 8 * RECORD_BYTES_MAX;
 
-/** @throws CommandError (wrong usage) that names the line and the field */
+/** @throws CommandError (usage error) that names the line and the field */
 export function parseWrites(bytes: Uint8Array): Write[] {
   if (bytes.length > WRITE_LINES_BYTES_MAX)
     throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
@@ -32,16 +32,18 @@ export function parseWrites(bytes: Uint8Array): Write[] {
 function parseWrite(line: string): Write {
   if (!line.startsWith('{') || !line.endsWith('}')) {
     const advice = line.startsWith('[')
-      ? 'jq -c ".[]" makes lines of an array'
-      : 'each write takes exactly one line';
-    throw new Error(`this is no JSON object (${advice}): ${line.slice(0, 60)}`);
+      ? 'convert an array to lines with jq -c ".[]"'
+      : 'each operation must be on exactly one line';
+    throw new Error(`expected a JSON object (${advice}): ${line.slice(0, 60)}`);
   }
   const write = parseJson(line) as Record<string, unknown>;
   const names = Object.keys(write);
   const verbs = VERBS.filter((verb) => names.includes(verb));
   const [verb] = verbs;
   if (verb === undefined || verbs.length > 1)
-    throw new Error(`a write has exactly one of ${VERBS.join(', ')}, and this has ${JSON.stringify(names)}`);
+    throw new Error(
+      `an operation needs exactly one of ${VERBS.join(', ')}, but this has ${JSON.stringify(names)}`,
+    );
   const known = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
   const unknown = names.find((name) => name !== verb && !known.includes(name));
   if (unknown !== undefined)

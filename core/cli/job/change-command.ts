@@ -7,7 +7,7 @@ import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { connectionVariables } from './job-environment.ts';
 
-/** Runs CMD and waits for its end. If it fails, says so. Throws if it cannot be run at all. */
+/** Runs CMD and waits for it to exit. Reports a failure on stderr, and throws if CMD cannot be started. */
 export async function runForChange(
   context: Context,
   argv: readonly string[],
@@ -19,7 +19,7 @@ export async function runForChange(
     env: environmentOf(context, change),
     stdio: ['pipe', 'inherit', 'inherit'],
   });
-  // A signal to this process alone (`kill`) is meant for CMD, too. A terminal signals both.
+  // Forward a signal sent to this process alone (`kill`). A terminal signals both processes itself.
   const pass = (): void => void child.kill('SIGTERM');
   process.on('SIGTERM', pass);
   // CMD need not read its input.
@@ -29,11 +29,12 @@ export async function runForChange(
     const problem = await new Promise<string | null>((resolve, reject) => {
       child.on('error', (error: NodeJS.ErrnoException) => reject(cannotRun(program, error)));
       child.on('close', (code, signal) => {
-        const how = signal === null ? `ended with ${code}` : `was ended by ${signal}`;
+        const how = signal === null ? `exited with ${code}` : `was killed by ${signal}`;
         resolve(code === 0 ? null : how);
       });
     });
-    if (problem !== null) context.output.message(`${program} ${problem}, for the change of "${key}"`);
+    if (problem !== null)
+      context.output.message(`${program} ${problem} while handling the change of "${key}"`);
   } finally {
     process.off('SIGTERM', pass);
   }
@@ -52,7 +53,7 @@ function environmentOf(context: Context, { key, value, revision }: KvChange): No
   }
   environment.BRAMBLE_KEY = key;
   environment.BRAMBLE_REVISION = String(revision);
-  // No variable can hold a zero byte. CMD's input has every value.
+  // Environment variables cannot contain NUL. CMD still receives such a value on stdin.
   if (value === null || value.includes('\0')) delete environment.BRAMBLE_VALUE;
   else environment.BRAMBLE_VALUE = value;
   return environment;

@@ -1,25 +1,22 @@
 /**
- * Tells whether a signal was sent to the whole process group, as Ctrl-C is, or to this process alone. CMD is in the
- * same group, so it already has a signal to the group. If it got the signal a second time, that could mean something
- * else to it ("again, to end without saving").
+ * Detects whether a signal was sent to the whole process group, as Ctrl-C is, or to this process alone. CMD is in the
+ * same group, so a group signal must not be forwarded: many programs treat a second signal as "exit without saving".
  *
- * Node does not say how a signal was sent. So a `cat` runs in the group and waits for the end of its input. A signal to
- * the group ends the `cat` at once; without one, it ends when its input is closed. How it ended gives the answer. If a
- * sender signals one process after the other, as systemd does, it reaches the `cat` as well.
+ * Node does not report how a signal was sent, so a `cat` runs in the group as a canary. A group signal kills it;
+ * otherwise it exits normally when its stdin is closed. A sender that signals each process in turn, as systemd does,
+ * also reaches the `cat`.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** How long to wait for a sender that signals one process after the other. */
+/** How long to wait for a sender that signals each process in turn. */
 const SENDER_MS = 20;
 
 export class GroupProbe {
   readonly #environment: NodeJS.ProcessEnv;
   #cat: ChildProcess | null = null;
   #ended: Promise<boolean> = Promise.resolve(false);
-  /**
-   * The answer to a signal that is being examined. Signals that come meanwhile belong to it and get the same answer.
-   */
+  /** The result of the probe in progress. Signals that arrive meanwhile share it. */
   #answer: Promise<boolean> | null = null;
 
   constructor(environment: NodeJS.ProcessEnv) {
@@ -27,7 +24,7 @@ export class GroupProbe {
     this.#start();
   }
 
-  /** Whether the signal that has just come was for the whole group. */
+  /** Whether the signal that just arrived was sent to the whole group. */
   wasForGroup(): Promise<boolean> {
     this.#answer ??= this.#ask();
     return this.#answer;
@@ -48,7 +45,7 @@ export class GroupProbe {
   }
 
   #start(): void {
-    // In / it keeps no file system busy, and leaves no core file in the user's folder.
+    // Running in / keeps no mount busy, and leaves no core file in the user's directory.
     const cat = spawn('cat', [], { cwd: '/', env: this.#environment, stdio: ['pipe', 'ignore', 'ignore'] });
     this.#cat = cat;
     cat.stdin.on('error', () => {});

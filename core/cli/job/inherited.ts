@@ -1,27 +1,23 @@
 /**
- * Hands on to a child what Node does not hand on by itself: the open descriptors from 3 on (make's job server, `exec
- * 3>`, `flock 9`), and the exact bytes of the environment, which Node turns into text.
+ * Passes to a child what Node does not: inherited file descriptors from 3 up (make's jobserver, `exec 3>`, `flock 9`),
+ * and the raw bytes of the environment, which Node decodes as UTF-8.
  */
 
 import { ChildProcess } from 'node:child_process';
 import { fstatSync, type Stats, statSync } from 'node:fs';
 import process from 'node:process';
 
-/**
- * When Node starts, it keeps its children from inheriting descriptors: always the first 16, and then as many as follow
- * without a gap.
- */
+/** At startup, Node sets close-on-exec on the first 16 descriptors, and on those that follow without a gap. */
 const ALWAYS_KEPT = 16;
-/** The clock by which the system dates a pipe moves in steps of this length. */
+/** The resolution of the kernel's timestamps on pipes. */
 const CLOCK_STEP_MS = 4;
 
 /**
- * Returns the descriptors from 3 on that this process was started with. Call this before the process opens any of its
- * own.
+ * Returns the descriptors from 3 up that this process inherited. Call this before opening any file.
  *
- * Node itself has opened some by then, which are left out. These are event queues, which have no file type; pipes of
- * which this process holds both ends; and after them /dev/null, once, as a reserve. A program under make also holds
- * both ends of a pipe. That pipe is older than this process, or MAKEFLAGS names it.
+ * Excludes those that Node has already opened: event queues, which have no file type; pipes with both ends in this
+ * process; and, after them, one spare /dev/null. A process under make also holds both ends of a pipe, but that pipe
+ * predates the process or is listed in MAKEFLAGS.
  */
 export function inheritedDescriptors(environment: Readonly<Record<string, string | undefined>>): number[] {
   const open = new Map<number, Stats>();
@@ -68,7 +64,7 @@ function statOf(descriptor: number): Stats | null {
   }
 }
 
-/** Returns the `stdio` option with which a child gets 0 to 2 and each descriptor under its own number. */
+/** Returns the `stdio` option that passes 0 to 2 and each of `descriptors` to a child under the same number. */
 export function handedOn(descriptors: readonly number[]): ('inherit' | 'ignore' | number)[] {
   const stdio: ('inherit' | 'ignore' | number)[] = ['inherit', 'inherit', 'inherit'];
   for (const each of descriptors) stdio[each] = each;
@@ -76,9 +72,8 @@ export function handedOn(descriptors: readonly number[]): ('inherit' | 'ignore' 
 }
 
 /**
- * Starts a program with exactly the environment of this process, byte for byte. `spawn` would pass the environment on
- * as text, in which U+FFFD stands for bytes that are not UTF-8. `spawn` itself uses the class ChildProcess. If that
- * class gets no list of variables, the system hands the environment on.
+ * Spawns a program with this process's environment, byte for byte. `spawn` would re-encode it and replace invalid UTF-8
+ * with U+FFFD. The underlying ChildProcess class inherits the raw environment if it is given no variables.
  */
 export function spawnWithEnvironment(
   argv: readonly string[],

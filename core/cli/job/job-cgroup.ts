@@ -1,11 +1,10 @@
 /**
- * Puts a job into a control group of its own (cgroups(7), version 2). The group holds every process that the job
- * starts, even one that becomes another user, and can end all of them at once. This works only if this process may make
- * groups below its own: as root, in a service with `Delegate=yes`, or in a terminal of a desktop. Otherwise the job's
- * processes are found by parent and mark alone.
+ * Puts a job in its own cgroup (cgroups(7), version 2). The cgroup contains every process that the job starts, even one
+ * that changes user, and can kill them all at once. This requires permission to create child cgroups: root, a service
+ * with `Delegate=yes`, or a desktop terminal. Otherwise the job's processes are found only by ancestry and mark.
  *
- * From any login, the user's service manager could make a scope for the job. But a scope ends with the user's last
- * session, and would then end processes that should go on (nohup). So bramble does not ask for one.
+ * bramble does not request a systemd user scope, although any login could. A scope ends with the user's last session,
+ * and would kill processes that should survive it (nohup).
  */
 
 import {
@@ -24,11 +23,11 @@ const PREFIX = 'bramble-';
 
 export interface JobGroup {
   readonly directory: string;
-  /** Moves this process out of the group. What it starts from then on is outside as well. */
+  /** Moves this process, and therefore its future children, out of the cgroup. */
   leave(): void;
 }
 
-/** Moves this process, and what it starts from now on, into a new group. Null if no group can be made. */
+/** Moves this process, and therefore its future children, into a new cgroup. Null if none can be created. */
 export function enterJobGroup(mark: string): JobGroup | null {
   try {
     const outside = ownGroup();
@@ -46,7 +45,7 @@ export function enterJobGroup(mark: string): JobGroup | null {
       try {
         move(process.pid, outside);
       } catch {
-        // This process stays in the group. processesOf() leaves it out by its process id.
+        // This process stays in the cgroup, and listJobProcesses() excludes it by pid.
       }
     };
     return { directory, leave };
@@ -55,17 +54,17 @@ export function enterJobGroup(mark: string): JobGroup | null {
   }
 }
 
-/** Removes the group. A process that should stay (a daemon) moves back to the group around it. */
+/** Removes the cgroup, after moving surviving processes (daemons) to its parent. */
 export function removeJobGroup(directory: string): void {
   try {
-    // Groups of locks that were taken inside this job. Their watchers have ended as well.
+    // The cgroups of nested locks, whose watchers have also exited.
     const within = readdirSync(directory).filter((name) => name.startsWith(PREFIX));
     for (const name of within) removeJobGroup(join(directory, name));
     const pids = readFileSync(join(directory, 'cgroup.procs'), 'utf8').trim().split('\n');
     for (const pid of pids.map(Number)) if (pid > 0) move(pid, join(directory, '..'));
     rmdirSync(directory);
   } catch {
-    // The group stays if the job has made groups in it. It costs nothing, and goes with the group around it.
+    // Removal fails if the job created its own cgroups. The leftover is harmless, and is removed with its parent.
   }
 }
 
@@ -73,7 +72,7 @@ function move(pid: number, directory: string): void {
   writeFileSync(join(directory, 'cgroup.procs'), String(pid));
 }
 
-/** Returns this process's directory below the mount of version 2. There may be mounts of version 1 beside it. */
+/** Returns this process's directory in the cgroup v2 hierarchy, which may be mounted alongside v1. */
 function ownGroup(): string | null {
   const path = /^0::(\/.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
   const mount = /^(?:\S+ ){3}(\S+) (\S+) .* - cgroup2 /m.exec(readFileSync('/proc/self/mountinfo', 'utf8'));

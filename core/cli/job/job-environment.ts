@@ -1,6 +1,6 @@
 /**
- * The variables in which CMD's environment differs from its wrapper's: the lock and its token, and what a `bramble`
- * inside CMD needs to find the same servers.
+ * The environment variables set for CMD: the lock, its fencing token, and the connection settings for a nested
+ * `bramble`.
  */
 
 import { resolve } from 'node:path';
@@ -18,17 +18,16 @@ export function variablesOfCommand(context: Context, name: string, token: number
   return outer.length > 0 ? { ...variables, BRAMBLE_OUTER_LOCKS: outer.join(',') } : variables;
 }
 
-/** What a `bramble` inside CMD needs to find the same servers. */
+/** The variables that let a `bramble` inside CMD connect to the same servers. */
 export function connectionVariables({ settings, folder }: Context): Variables {
   const isInsecure = readInsecure(settings);
   const variables: Variables = {
     BRAMBLE_SERVERS: (settings.list('servers') ?? []).join(','),
     BRAMBLE_INSECURE: isInsecure ? '1' : null,
     BRAMBLE_KEY_FILE: isInsecure ? null : fromFolder(folder, settings.text('key-file') as string),
-    // npm sets it for this program. In CMD it would name a folder in which CMD does not run.
+    // npm sets this for bramble. CMD runs in a different directory, so it would be wrong there.
     INIT_CWD: null,
-    // A shell finds its folder's path by itself. UNNAMED_FOLDER must not be in PWD: after the next cd it would mean
-    // another folder.
+    // PWD must not be PROC_SELF_CWD, whose meaning changes with every cd. A shell recomputes an unset PWD.
     PWD: folder === UNNAMED_FOLDER ? null : resolve(folder),
   };
   const config = settings.text('config');

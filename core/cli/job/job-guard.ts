@@ -1,13 +1,12 @@
 /**
- * Ends a job in time: it sends TERM to all processes of the job, and a little later KILL to those that are left. Both
- * come before the lease's deadline.
+ * Terminates a job before its lease's deadline: sends TERM to all its processes, then KILL to those that remain.
  *
  * Invariants:
- * - If the lock is lost, every process that CMD started is ended, wherever it went.
- * - If CMD has ended by itself, only the processes in its session are ended. A process that left the session (setsid, a
- *   daemon) was meant to stay.
- * - Each process gets TERM at most once. A process that began after the TERM gets none, since it cleans up.
- * - `onStuck` is called once, with the processes that cannot be ended.
+ * - If the lock is lost, every descendant of CMD is terminated, whatever its session.
+ * - If CMD exited on its own, only the processes in its session are terminated. A process that left the session
+ *   (setsid, a daemon) was meant to survive.
+ * - Each process receives TERM at most once. Processes started after the TERM are cleanup work and receive none.
+ * - `onStuck` is called once, with the processes that cannot be killed.
  */
 
 import { writeFileSync } from 'node:fs';
@@ -17,9 +16,9 @@ import { nodeClock } from '../../node/clock.ts';
 import { isOtherUsers, type JobIdentity, type JobProcess, processesOf } from './job-processes.ts';
 import { type StopState, stopTimes } from './watch-protocol.ts';
 
-/** How often the guard checks whether any process of an ending job is left. */
+/** How often to poll for remaining processes while a job is terminating. */
 const LOOK_MS = 20;
-/** A process that still runs this long after its KILL waits for a device, perhaps for ever. */
+/** A process that survives KILL for this long is blocked on a device, possibly forever. */
 const KILLED_MS_MAX = 1_000;
 
 export interface GuardOptions {
@@ -27,21 +26,20 @@ export interface GuardOptions {
   readonly cgroup: string | null;
   readonly ttlMs: number;
   readonly deadlineMs: number;
-  /** Is called with the processes that should have ended, but run on. */
+  /** Called with the processes that could not be killed. */
   readonly onStuck: (processes: readonly JobProcess[]) => void;
 }
 
 export class JobGuard {
   /**
-   * Resolves when no process is left that has to end. If some processes cannot be ended, it resolves when CMD has
-   * ended.
+   * Resolves when all processes that must be terminated have exited or, if some cannot be killed, when CMD has exited.
    */
   readonly done: Promise<void>;
   readonly #options: GuardOptions;
   #job: JobIdentity;
   #state: StopState;
   #timer: NodeJS.Timeout | null = null;
-  /** True if the whole job has to end, and not only what CMD left in its session. */
+  /** True if the whole job must be terminated, not only the processes left in CMD's session. */
   #isForAll = false;
   #terminated = false;
   #stopped = false;
@@ -62,7 +60,7 @@ export class JobGuard {
     this.#check();
   }
 
-  /** True if CMD was told to end because of its lock, and had not ended by itself. */
+  /** True if CMD was terminated because of its lock, instead of exiting on its own. */
   get stopped(): boolean {
     return this.#stopped;
   }
@@ -80,7 +78,7 @@ export class JobGuard {
     this.#job = { ...this.#job, pid };
   }
 
-  /** Ends the whole job, because the lock is lost or because the process that ran CMD is gone. */
+  /** Terminates the whole job, because the lock is lost or the wrapper has exited. */
   stop(): void {
     this.#isForAll ||= this.#job.pid !== null;
     this.#order();
@@ -96,15 +94,12 @@ export class JobGuard {
     this.#check();
   }
 
-  /**
-   * Checks after all messages that have already arrived. If this process was held up, they may include renewals of the
-   * lease.
-   */
+  /** Defers the check until queued messages are handled. After a stall, they may include lease renewals. */
   #checkSoon(): void {
     setImmediate(() => this.#check());
   }
 
-  /** Does what is due now, and sets a timer for the next step. */
+  /** Sends the signals that are due, and schedules the next check. */
   #check(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     if (this.#isDone) return;
@@ -112,7 +107,7 @@ export class JobGuard {
     const { terminateAtMs, killAtMs } = stopTimes(this.#state);
     if (now < terminateAtMs) return this.#comeBack(terminateAtMs - now);
     this.#isForAll ||= this.#job.pid !== null;
-    const left = this.processes().filter((each) => this.#isForAll || each.place !== 'away');
+    const left = this.processes().filter((each) => this.#isForAll || each.place !== 'detached');
     if (left.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
     if (now >= killAtMs) {
@@ -134,12 +129,12 @@ export class JobGuard {
   }
 
   #kill(left: readonly JobProcess[], isLate: boolean): void {
-    // A sudo gets no KILL. The program that it runs would go on without it, and could then be neither ended nor found.
+    // Do not KILL sudo: its child would keep running, and could then be neither found nor terminated.
     const others = left.filter((each) => isOtherUsers(each.pid));
     for (const each of left) if (!others.includes(each)) signalProcess(each.pid, 'SIGKILL');
     const stuck = isLate ? left : others;
     if (stuck.length === 0 || this.#isStuck) return;
-    // The control group's own switch ends the processes of every user.
+    // cgroup.kill kills processes regardless of their user.
     if (!isLate && this.#isForAll && killGroup(this.#options.cgroup)) return;
     this.#isStuck = true;
     this.#options.onStuck(stuck);
@@ -156,7 +151,7 @@ function killGroup(cgroup: string | null): boolean {
   }
 }
 
-/** Sends a signal. Does nothing if the process has just ended, or if this process may not signal it. */
+/** Sends a signal. Does nothing if the process has already exited or permission is denied. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);

@@ -1,11 +1,10 @@
 /**
- * Finds the processes that belong to the job of `lock NAME -- CMD`: CMD, every process that a process of the job has
- * started, and every process with the job's mark. The mark is in the environment and in the name of the control group.
- * It finds processes whose parents have ended. Only a process's own user can read its environment, but every user can
- * read the name of its control group.
+ * Finds the processes of the job in `lock NAME -- CMD`: CMD, every process with the job's mark, and their descendants.
+ * The mark is a random id in the environment and in the cgroup's name, and identifies orphaned processes. A process's
+ * environment is readable only by its user, but its cgroup is readable by all.
  *
- * Linux has all this in /proc. On other systems `ps` gives it, but without control groups. On macOS it does not show
- * the environment of the system's own programs either.
+ * Linux provides all this in /proc. Other systems use `ps`, which has no cgroups and, on macOS, hides the environment
+ * of system programs.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -17,11 +16,11 @@ export interface JobProcess {
   readonly pid: number;
   readonly name: string;
   /**
-   * `group`: in the wrapper's process group, where CMD begins. `session`: in another group of its session (`timeout`, a
-   * shell with `set -m`). `away`: in another session (`setsid`, a daemon). Only Linux tells the last two apart; on
-   * other systems both are `away`.
+   * `group`: in the wrapper's process group, where CMD starts. `session`: in another group of the same session
+   * (`timeout`, a shell with `set -m`). `detached`: in another session (`setsid`, a daemon). Only Linux distinguishes
+   * the last two; elsewhere both are `detached`.
    */
-  readonly place: 'group' | 'session' | 'away';
+  readonly place: 'group' | 'session' | 'detached';
 }
 
 interface Seen extends JobProcess {
@@ -31,13 +30,13 @@ interface Seen extends JobProcess {
 
 export interface JobIdentity {
   readonly mark: string;
-  /** CMD's process id. 0: it is not known. Null: CMD has ended, and another process may have the number. */
+  /** CMD's pid. 0 if not yet known; null once CMD has exited, since the pid may be reused. */
   readonly pid: number | null;
   /** The wrapper's process id. A process that is older than the wrapper cannot belong to the job. */
   readonly wrapper: number;
 }
 
-/** Returns the processes that run now. One that has ended, but was not waited for, is left out. */
+/** Returns the job's running processes, excluding zombies. */
 export function processesOf(job: JobIdentity): JobProcess[] {
   const seen = process.platform === 'linux' ? seenInProc(job) : seenByPs(job);
   // If the system shows no processes (a chroot without /proc), only CMD itself is known.
@@ -74,8 +73,8 @@ export function isStopped(pid: number): boolean {
 }
 
 /**
- * Whether a process acts as another user (sudo). If the same person started it, this process may still be allowed to
- * signal it. But it may not end what that process starts.
+ * Whether a process runs as another user (sudo). The user who started it may still be allowed to signal it, but not its
+ * children.
  */
 export function isOtherUsers(pid: number): boolean {
   const own = process.geteuid?.();
@@ -103,11 +102,11 @@ interface Stat {
 
 function seenInProc({ mark, wrapper }: JobIdentity): Seen[] {
   const from = readStat(wrapper);
-  // If the wrapper is gone, the watcher calls this. The watcher is older than CMD too, so its own start serves as well.
+  // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
   const since = (from ?? readStat(process.pid))?.startedAtTicks ?? 0;
   const placeOf = ({ group, session }: Stat): JobProcess['place'] => {
     if (group === from?.group) return 'group';
-    return session === from?.session ? 'session' : 'away';
+    return session === from?.session ? 'session' : 'detached';
   };
   const seen: Seen[] = [];
   for (const name of existsSync('/proc') ? readdirSync('/proc') : []) {
@@ -125,12 +124,12 @@ function holds(path: string, mark: string): boolean {
   try {
     return readFileSync(path).includes(mark);
   } catch {
-    // The process has ended, or it belongs to another user.
+    // The process has exited, or belongs to another user.
     return false;
   }
 }
 
-/** Reads proc_pid_stat(5). The process's name is in parentheses, and may itself have some. */
+/** Parses proc_pid_stat(5). The command name is in parentheses, and may itself contain parentheses. */
 function readStat(pid: number): Stat | null {
   let text: string;
   try {
@@ -154,7 +153,7 @@ function readStat(pid: number): Stat | null {
 
 /** Uses POSIX's columns, and BSD's -E, which shows the environment after the command. */
 function seenByPs({ mark, wrapper }: JobIdentity): Seen[] {
-  // The watcher has the mark among its arguments, and is no part of the job.
+  // Match the variable, not the bare mark: the watcher has the mark in its arguments, but is not part of the job.
   const marked = new RegExp(`\\bBRAMBLE_JOB=[\\w,]*${mark}`);
   const columns = ['-o', 'pid=', '-o', 'ppid=', '-o', 'pgid=', '-o', 'stat=', '-o', 'command='];
   const args = ['-A', '-E', '-ww', ...columns];
@@ -163,7 +162,7 @@ function seenByPs({ mark, wrapper }: JobIdentity): Seen[] {
     const row = /^\s*(\d+)\s+(\d+)\s+(\d+)\s+([^\sZ]\S*)\s+(.*)$/.exec(line);
     if (row === null) return [];
     const [pid, parent, group] = row.slice(1, 4).map(Number) as [number, number, number];
-    // `ps` lists itself, with the mark that it has from this process.
+    // `ps` lists itself, and has inherited the mark from this process.
     if (pid === ps) return [];
     return [{ pid, parent, group, command: row[5] as string }];
   });
@@ -172,7 +171,7 @@ function seenByPs({ mark, wrapper }: JobIdentity): Seen[] {
     pid,
     parent,
     name: basename(command.split(' ')[0] as string),
-    place: group === wrapperGroup ? 'group' : 'away',
+    place: group === wrapperGroup ? 'group' : 'detached',
     isMarked: marked.test(command),
   }));
 }

@@ -1,4 +1,4 @@
-/** Tells the user what becomes of a job and its lock, and chooses the exit code. */
+/** Reports what happens to a job and its lock, and chooses the exit code. */
 
 import { constants } from 'node:os';
 import { LockLostError } from '../../base/errors.ts';
@@ -22,31 +22,31 @@ export class JobStory {
     this.#program = how.program;
   }
 
-  /** Warns as soon as it is known: once the lock is lost, the user can do nothing about it. */
+  /** Warns early, because the user can no longer act once the lock is lost. */
   otherUser(program: string): void {
     this.#output.message(
-      `${program} runs as another user: if lock "${this.#name}" is lost, bramble can ask it to end, but cannot force it`,
+      `${program} runs as another user: if lock "${this.#name}" is lost, bramble can send it SIGTERM, but cannot kill it`,
     );
   }
 
-  /** Says that the job gives up its lock for another client. */
+  /** Reports that a suspended job yields its lock to a waiting client. */
   gaveWay(): void {
     if (this.#isToldOfLoss) return;
     this.#isToldOfLoss = true;
     this.#output.message(
-      `Another client waits for lock "${this.#name}", and ${this.#program} stands still (Ctrl-Z, or a question from the background): it is ended`,
+      `Terminating ${this.#program}: it is suspended (Ctrl-Z, or terminal input from the background), and another client is waiting for lock "${this.#name}"`,
     );
   }
 
-  /** Names the processes that should have ended, but run on. */
+  /** Reports the processes that could not be killed. */
   stuck(processes: readonly JobProcess[]): void {
     const names = [...new Set(processes.map((each) => `${each.name} (process ${each.pid})`))].join(', ');
-    const verb = processes.length === 1 ? 'runs on and cannot be ended' : 'run on and cannot be ended';
+    const verb = `${processes.length === 1 ? 'is' : 'are'} still running and cannot be killed`;
     if (this.lock?.signal.aborted === true) {
       this.#isToldOfLoss = true;
-      this.#output.message(`${lostError(this.#name, this.lock).message}; ${names} ${verb} from here`);
+      this.#output.message(`${lostError(this.#name, this.lock).message}; ${names} ${verb}`);
     } else {
-      this.#output.message(`Lock "${this.#name}" ends now, but ${names} ${verb} from here`);
+      this.#output.message(`Lock "${this.#name}" is being released, but ${names} ${verb}`);
     }
   }
 
@@ -54,10 +54,12 @@ export class JobStory {
     if (end.type === 'failed') return this.#failed(end);
     if (end.type === 'too-late') return this.#lost('was not started');
     if (end.stopped && end.isOrphan) {
-      this.#output.message(`The bramble that ran ${this.#program} is gone, so ${this.#program} was stopped`);
+      this.#output.message(
+        `The bramble process that ran ${this.#program} died, so ${this.#program} was stopped`,
+      );
       return EXIT.lockLost;
     }
-    if (end.stopped || isLost) return this.#lost(end.stopped ? 'was stopped' : 'had ended by itself');
+    if (end.stopped || isLost) return this.#lost(end.stopped ? 'was stopped' : 'had already exited');
     if (end.signal !== null) return EXIT.signalBase + (constants.signals[end.signal] ?? 0);
     return end.exit ?? EXIT.lockLost;
   }
@@ -72,8 +74,8 @@ export class JobStory {
   #failed({ code, message }: Extract<JobEnd, { type: 'failed' }>): number {
     const isMissing = code === 'ENOENT';
     const missing = /\s/.test(this.#program)
-      ? 'no program has this name; a line for a shell is run by sh -c'
-      : 'it is not there, or the interpreter that its first line names is not';
+      ? 'no such program; to run a shell command line, use sh -c'
+      : 'the program or its #! interpreter was not found';
     this.#output.message(`Cannot run ${this.#program}: ${isMissing ? missing : message}`);
     return isMissing ? EXIT.notFound : EXIT.notExecutable;
   }

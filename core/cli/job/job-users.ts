@@ -1,7 +1,7 @@
 /**
- * Notices early if a part of a job runs as another user (sudo). If the lock is lost, bramble can ask that part to end,
- * since sudo passes TERM on, but cannot force it. Root can end every process, and so can a user who may write to the
- * job's control group.
+ * Detects early that part of a job runs as another user (sudo). If the lock is lost, bramble can send it TERM, which
+ * sudo forwards, but cannot kill it. Only root, or a user with write access to the job's cgroup, can kill every
+ * process.
  */
 
 import { accessSync, constants } from 'node:fs';
@@ -9,18 +9,15 @@ import { basename, join } from 'node:path';
 import process from 'node:process';
 import { isOtherUsers, type JobProcess } from './job-processes.ts';
 
-/**
- * The first look comes soon, since most jobs start their programs at once. Each further look comes after twice the
- * time.
- */
+/** The first poll is early, since most jobs start their programs immediately. The interval then doubles. */
 const FIRST_LOOK_MS = 250;
 const LOOK_MS_MAX = 60_000;
 
 const CHANGES_USER = ['sudo', 'su', 'doas', 'pkexec', 'run0'];
 
 /**
- * Whether `program` changes the user, and bramble cannot force it to end. This is known before the program starts, so
- * the user reads it before the program asks for a password.
+ * Whether `program` switches to a user whose processes bramble cannot kill. This is known in advance, so the warning
+ * precedes any password prompt.
  */
 export function changesUser(program: string, cgroup: string | null): boolean {
   return CHANGES_USER.includes(basename(program)) && !canEndAll(cgroup);
@@ -37,7 +34,9 @@ function canEndAll(cgroup: string | null): boolean {
   }
 }
 
-/** Calls `onOtherUser` once, with the name of the first such process. Returns a function that ends the watch. */
+/**
+ * Calls `onOtherUser` once, with the name of the first process of another user. Returns a function that stops polling.
+ */
 export function watchForOthers(how: {
   readonly processes: () => readonly JobProcess[];
   readonly cgroup: string | null;

@@ -1,11 +1,11 @@
 /**
- * The watcher's side of `lock NAME -- CMD`. It tells the wrapper to start CMD, ends the job before the lease's
- * deadline, and reports how CMD ended.
+ * The watcher's side of `lock NAME -- CMD`. It instructs the wrapper to start CMD, terminates the job before the
+ * lease's deadline, and reports how CMD exited.
  *
  * Invariants:
- * - No process of the job runs past the deadline, as far as the system lets the watcher end it.
- * - If the wrapper is gone (its socket closes), the watcher ends the job at once.
- * - `ended` resolves once, when every process has ended that has to end.
+ * - No process that the watcher is permitted to kill runs past the deadline.
+ * - If the wrapper dies (its socket closes), the watcher terminates the job immediately.
+ * - `ended` resolves once, when all processes that must be terminated have exited.
  */
 
 import { Socket } from 'node:net';
@@ -29,22 +29,22 @@ export type JobEnd =
       readonly type: 'ended';
       readonly exit: number | null;
       readonly signal: NodeJS.Signals | null;
-      /** CMD was told to end because of the lock, and had not ended by itself. */
+      /** CMD was terminated because of the lock, instead of exiting on its own. */
       readonly stopped: boolean;
-      /** The wrapper is gone, and therefore the job was ended. */
+      /** The job was terminated because the wrapper died. */
       readonly isOrphan: boolean;
     };
 
 export interface JobOptions {
   readonly link: WrapperLink;
   readonly program: string;
-  /** Gets the signals that reach the wrapper before CMD runs and after it has ended. */
+  /** Receives the signals that reach the wrapper while CMD is not running. */
   readonly signals: Signals;
   /**
-   * Is called with the processes that should have ended, but run on. They belong to another user, or wait for a device.
+   * Called with the processes that could not be killed, because they belong to another user or are blocked on a device.
    */
   readonly onStuck: (processes: readonly JobProcess[]) => void;
-  /** Is called early, with the name of a process that bramble cannot force to end if the lock is lost. */
+  /** Called early, with the name of a process that bramble could not kill if the lock were lost. */
   readonly onOtherUser: (name: string) => void;
 }
 
@@ -59,7 +59,7 @@ export class Job implements LockUser {
   #isStarted = false;
   #isWrapperGone = false;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
-  /** True if no process is left that has to end. */
+  /** True once all processes that must be terminated have exited. */
   #isOver = false;
   #toldOfOther = false;
 
@@ -68,8 +68,8 @@ export class Job implements LockUser {
     this.ended = new Promise((resolve) => {
       this.#settle = resolve;
     });
-    // The event loop itself reads a socket, in every turn. A file's stream would be read by another thread, and
-    // messages could come later.
+    // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
+    // delay messages.
     this.#socket = new Socket({ fd: options.link.descriptor });
     eachLine(this.#socket, (line) => this.#take(JSON.parse(line) as FromWrapper));
     const gone = (): void => this.#wrapperGone();
@@ -90,7 +90,7 @@ export class Job implements LockUser {
     this.#tell({ type: 'deadline', deadlineMs });
   }
 
-  /** Ends the job, because the lock is lost or given up. */
+  /** Terminates the job, because the lock was lost or yielded. */
   lost(): void {
     if (!this.#isStarted) this.#tell({ type: 'cancel' });
     this.#guard?.stop();
@@ -100,7 +100,7 @@ export class Job implements LockUser {
     this.#tell({ type: 'signal', signal });
   }
 
-  /** Whether the wrapper is stopped (Ctrl-Z). Mostly the job is then stopped as well. */
+  /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
   get isStopped(): boolean {
     return !this.#isWrapperGone && isStopped(this.#wrapper);
   }
@@ -108,10 +108,10 @@ export class Job implements LockUser {
   async awake(): Promise<void> {
     while (this.isStopped) await new Promise((resolve) => setTimeout(resolve, STANDSTILL_LOOK_MS));
     if (!this.#isWrapperGone) return;
-    throw new CommandError('The bramble that waited for the lock is gone', EXIT.lockLost);
+    throw new CommandError('The bramble process that was waiting for the lock died', EXIT.lockLost);
   }
 
-  /** Is called last. If the wrapper is gone, it can no longer remove the control group, so the watcher does. */
+  /** Call this last. If the wrapper has died, the watcher removes the cgroup in its place. */
   close(): void {
     if (this.#isWrapperGone && this.#cgroup !== null) removeJobGroup(this.#cgroup);
     this.#socket.destroy();
@@ -160,8 +160,8 @@ export class Job implements LockUser {
   }
 
   /**
-   * Resolves `ended` once it is known how CMD ended. If CMD ends by itself, its processes may be gone before the
-   * wrapper has reported the exit code; then this waits for the report.
+   * Resolves `ended` once CMD's exit status is known. If CMD exits on its own, its processes may disappear before the
+   * wrapper reports the status, so this waits for the report.
    */
   #settleEnd(): void {
     if (!this.#isOver) return;

@@ -1,7 +1,7 @@
 /**
- * Tells whether nohup started this process, since CMD then has to ignore SIGHUP. Node gives every signal its usual
- * effect back before this code runs, so only two traces are left. A shell puts the name of the program that it starts
- * into the variable `_`. And if the input is a terminal, GNU's nohup replaces it by a /dev/null that cannot be read.
+ * Detects that nohup started this process, in which case CMD must ignore SIGHUP. Node resets all signal dispositions
+ * before this code runs, so only two traces remain: the shell sets `_` to the program that it starts, and GNU nohup
+ * replaces a terminal on stdin with a write-only /dev/null.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,7 +1,6 @@
 /**
- * Sets the limit of open files back for the programs that this process starts. When Node starts, it raises its own
- * limit to the highest that is allowed, and its children inherit that. Some programs close every possible descriptor
- * when they start, and would then take seconds.
+ * Restores the open-file limit for child processes. Node raises its own limit to the maximum at startup, and children
+ * inherit that. Programs that close every possible descriptor at startup would then take seconds.
  */
 
 import { spawn } from 'node:child_process';
@@ -9,8 +8,8 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 
 /**
- * Gives this process the same limit as its parent, for everything that it starts from then on. Resolves when that is
- * done. Also resolves if it cannot be done: only Linux has the means.
+ * Sets this process's limit, and so that of future children, to its parent's. Best effort: it works only on Linux, and
+ * never rejects.
  */
 export function takeParentsFileLimit(): Promise<void> {
   const own = softLimit('self');

@@ -1,13 +1,13 @@
 /**
- * Decides when a stopped job loses its lock. A job is stopped by Ctrl-Z, or when it asks the terminal a question from
- * the background. It keeps its lock, as under `flock`, until another client waits for the lock. That client would have
- * to wait for a person, so the job loses the lock if it has been stopped for longer than the lock's ttl.
+ * Decides when a suspended job (Ctrl-Z, or terminal input from the background) yields its lock. As with `flock`, it
+ * keeps the lock while no other client wants it. A waiter could otherwise block indefinitely, so the job yields once
+ * there is a waiter and it has been suspended for longer than the lock's TTL.
  */
 
 import type { Client, LockHandle } from '../../index.ts';
 import { nodeClock } from '../../node/clock.ts';
 
-/** Returns a function that tells whether to give up the lock now. Call it now and then. */
+/** Returns a function that reports whether to yield the lock now. Call it periodically. */
 export function givingWay(how: {
   readonly client: Client;
   readonly lock: LockHandle;
@@ -19,7 +19,7 @@ export function givingWay(how: {
     if (!isStopped()) sinceMs = null;
     else sinceMs ??= nodeClock.now();
     if (sinceMs === null || nodeClock.now() - sinceMs < lock.ttlMs) return false;
-    // If no server answers, the next call asks again.
+    // If no server responds, the next call retries.
     const locks = await client.locks.list().catch(() => []);
     const isWanted = locks.some((each) => each.lock === lock.name && each.waiters.length > 0);
     return isWanted && isStopped();

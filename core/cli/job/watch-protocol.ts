@@ -1,6 +1,6 @@
 /**
- * The messages between a lock's wrapper and its watcher: JSON lines over one socket. Times are milliseconds of the
- * machine's monotonic clock, which both processes read.
+ * The messages between a lock's wrapper and its watcher: JSON lines over one socket. Times are milliseconds on the
+ * monotonic clock, which both processes share.
  */
 
 import {
@@ -11,15 +11,15 @@ import {
 } from '../../base/limits.ts';
 
 /**
- * The first word of a watcher's command line. After it come the number of the watcher's socket, the job's mark, and the
- * wrapper's own command line, which the watcher carries out.
+ * The first argument of a watcher process. It is followed by the socket's descriptor, the job's mark, and the wrapper's
+ * own command line, which the watcher executes.
  */
 export const WATCH_WORD = '__watch';
 
 /** How a watcher reaches its wrapper, and how it recognizes the job's processes. */
 export interface WrapperLink {
   readonly descriptor: number;
-  /** CMD and everything that it starts have the mark in their environment and in the name of their control group. */
+  /** A random id that CMD and its descendants carry in their environment and in their cgroup's name. */
   readonly mark: string;
 }
 
@@ -32,32 +32,32 @@ export type ToWrapper =
       readonly deadlineMs: number;
     }
   | { readonly type: 'deadline'; readonly deadlineMs: number }
-  /** The wrapper must not start CMD any more. */
+  /** The wrapper must no longer start CMD. */
   | { readonly type: 'cancel' }
-  /** A signal for CMD that came before CMD had started. */
+  /** A signal for CMD that arrived before CMD started. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export type FromWrapper =
-  /** The directory of the control group in which CMD will start; null if there can be none. */
+  /** The directory of the cgroup in which CMD will start; null if none could be created. */
   | { readonly type: 'cgroup'; readonly directory: string | null }
   | { readonly type: 'started'; readonly pid: number }
   | { readonly type: 'failed'; readonly code: string; readonly message: string }
-  /** The wrapper has not started CMD, because the lease was almost over or the watcher had cancelled the start. */
+  /** The wrapper did not start CMD, because the lease was about to expire or the watcher cancelled the start. */
   | { readonly type: 'too-late' }
   | { readonly type: 'ended'; readonly exit: number | null; readonly signal: NodeJS.Signals | null }
-  /** A signal that came while CMD did not run. While CMD runs, the wrapper itself passes signals on to it. */
+  /** A signal that arrived while CMD was not running. Otherwise the wrapper forwards signals to CMD itself. */
   | { readonly type: 'signal'; readonly signal: NodeJS.Signals };
 
 export interface StopState {
   readonly ttlMs: number;
   readonly deadlineMs: number;
-  /** When the job was told to end for another reason than its lease; null: it was not. */
+  /** When termination was requested for a reason other than lease expiry, or null. */
   readonly orderedAtMs: number | null;
 }
 
 /**
- * Returns when the job gets TERM, and when it gets KILL. Invariant: both come before the deadline, so that no job
- * outlives its lease. KILL never comes before TERM.
+ * Returns when to send the job TERM and KILL. Invariant: both precede the deadline, so no job outlives its lease, and
+ * KILL never precedes TERM.
  */
 export function stopTimes(state: StopState): { readonly terminateAtMs: number; readonly killAtMs: number } {
   const marginMs = Math.min(KILL_MARGIN_MS_MAX, state.ttlMs * KILL_MARGIN_FRACTION);
@@ -72,14 +72,14 @@ export function stopTimes(state: StopState): { readonly terminateAtMs: number; r
 }
 
 /**
- * Returns when the wrapper ends the job by itself, in case the watcher has not: between the watcher's KILL and the
- * deadline. The wrapper must not come first, since it sends KILL without a TERM before it.
+ * Returns when the wrapper kills the job if the watcher has not: between the watcher's KILL and the deadline. The
+ * wrapper must not act first, because it sends KILL without a preceding TERM.
  */
 export function lastMoment({ ttlMs, deadlineMs }: Pick<StopState, 'ttlMs' | 'deadlineMs'>): number {
   return deadlineMs - Math.min(KILL_MARGIN_MS_MAX, ttlMs * KILL_MARGIN_FRACTION) / 2;
 }
 
-/** Splits a stream of text into lines and gives each to `take`. */
+/** Calls `onLine` for each line of a text stream. */
 export function eachLine(stream: NodeJS.ReadableStream, take: (line: string) => void): void {
   let rest = '';
   stream.setEncoding('utf8');

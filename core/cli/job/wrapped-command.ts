@@ -1,4 +1,4 @@
-/** Recognizes the command line of a wrapper (`lock NAME -- CMD` or the like), and the one of its watcher. */
+/** Recognizes the command lines of a wrapper (such as `lock NAME -- CMD`) and of its watcher. */
 
 import process from 'node:process';
 import { findCommand, flagsLast, parseArguments } from '../parsing/arguments.ts';
@@ -6,8 +6,8 @@ import type { Command } from '../parsing/command.ts';
 import { WATCH_WORD, type WrapperLink } from './watch-protocol.ts';
 
 /**
- * Returns the CMD of a command line. Null if there is no CMD, or if the command line has a mistake: it then needs no
- * wrapper.
+ * Returns the CMD of a command line. Null if there is none or the command line is invalid, so that no wrapper is
+ * needed.
  */
 export function commandToWrap(
   commands: readonly Command[],
@@ -21,7 +21,7 @@ export function commandToWrap(
     const { help, child } = parseArguments(command, words.slice(command.words.length));
     return help ? null : child;
   } catch {
-    // `main` reads the command line again, and reports the mistake.
+    // `main` parses the command line again and reports the error.
     return null;
   }
 }

@@ -1,15 +1,15 @@
 /**
- * The process that a person or a script starts as `bramble lock NAME -- CMD`. It runs CMD as `env` or `flock` would: in
- * its own session and process group, with its terminal, its descriptors and its environment. So Ctrl-C, Ctrl-Z, a pager
- * behind a pipe and a question for a password work without further code.
+ * The wrapper: the process that the user starts as `bramble lock NAME -- CMD`. Like `env` or `flock`, it runs CMD with
+ * its own session, process group, terminal, descriptors and environment. Ctrl-C, Ctrl-Z, pagers and password prompts
+ * therefore work without special handling.
  *
- * The watcher does everything that has to do with the lock. It is a process in a session of its own. It goes on while
- * the wrapper is stopped, and ends the job if the wrapper is gone.
+ * The lock is managed by the watcher, a process in a separate session. It keeps running while the wrapper is suspended,
+ * and terminates the job if the wrapper dies.
  *
  * Invariants:
- * - CMD starts only when the watcher says so.
- * - If the watcher is gone or stands still, the wrapper ends the job before the lease's deadline.
- * - The wrapper ends with the watcher's exit code, since the watcher knows what became of the lock.
+ * - CMD starts only on the watcher's instruction.
+ * - If the watcher dies or stalls, the wrapper terminates the job before the lease's deadline.
+ * - The wrapper exits with the watcher's exit code, since only the watcher knows the lock's state.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -39,23 +39,22 @@ import {
   WATCH_WORD,
 } from './watch-protocol.ts';
 
-/** How long a watcher that stood still has to say why the job was ended. */
+/** How long a stalled watcher gets to report why the job was terminated. */
 const LAST_WORD_MS = 1_000;
 
 type Run = Extract<ToWrapper, { type: 'run' }>;
 
 export interface WrapperOptions {
   readonly output: Output;
-  /** The folder in which CMD begins. */
+  /** CMD's working directory. */
   readonly folder: string;
-  /** The program's own file, with which it starts itself again; null in a single binary. */
+  /** The program's entry file, for spawning the watcher; null in a single binary. */
   readonly entry: string | null;
-  /** The whole command line, which the watcher carries out. */
+  /** The whole command line, which the watcher executes. */
   readonly argv: readonly string[];
   readonly command: readonly string[];
   /**
-   * The descriptors from 3 on that this process was started with. CMD gets them, and so does the watcher, which may
-   * find a key there.
+   * The inherited descriptors from 3 up. They are passed to CMD, and to the watcher, whose key file may be one of them.
    */
   readonly descriptors: readonly number[];
 }
@@ -74,7 +73,7 @@ export class Wrapper {
   #child: ChildProcess | null = null;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
   #lastMoment: NodeJS.Timeout | null = null;
-  /** Whether Ctrl-C came. A shell ends its script only if Ctrl-C has also ended the program that the script runs. */
+  /** Whether Ctrl-C was received. A shell aborts its script only if the running program also died from SIGINT. */
   #isInterrupted = false;
   #finish: (exit: number) => void = () => {};
 
@@ -88,7 +87,7 @@ export class Wrapper {
     const args = [WATCH_WORD, String(descriptor), this.#mark, ...options.argv];
     this.#watcher = spawnSelf(options.entry, args, { stdio, detached: true });
     this.#socket = this.#watcher.stdio[descriptor] as Socket;
-    // If the watcher is gone, its `exit` event says so.
+    // The watcher's `exit` event reports its death.
     this.#socket.on('error', () => {});
     this.#probe = new GroupProbe(process.env);
     this.#isPrepared = takeParentsFileLimit();
@@ -107,15 +106,15 @@ export class Wrapper {
     this.#tell({ type: 'cgroup', directory: this.#group?.directory ?? null });
     eachLine(this.#socket, (line) => this.#take(JSON.parse(line) as ToWrapper));
     this.#watcher.on('error', (error) => {
-      this.#say(`Cannot start the watcher over ${this.#program}: ${error.message}`);
+      this.#say(`Cannot start the watcher for ${this.#program}: ${error.message}`);
       this.#finish(EXIT.lockLost);
     });
-    // If CMD has ended as well, its event comes in the same turn of the loop, so this waits for the end of the turn.
+    // If CMD has also exited, its event fires in the same event loop iteration, so wait for the end of it.
     this.#watcher.on('exit', (exit, signal) => setImmediate(() => void this.#watcherEnded(exit, signal)));
     return finished;
   }
 
-  /** Is called last, before the process ends with `code`. If Ctrl-C ended CMD, this process ends by the same signal. */
+  /** Call this just before exiting with `code`. If Ctrl-C killed CMD, re-raises SIGINT in this process. */
   close(code: number): void {
     this.#probe.close();
     if (this.#group !== null) removeJobGroup(this.#group.directory);
@@ -128,8 +127,7 @@ export class Wrapper {
     switch (message.type) {
       case 'run':
         this.#lease = { ttlMs: message.ttlMs, deadlineMs: message.deadlineMs };
-        // CMD starts after all messages that have already arrived. They may say that the lease was renewed, or that the
-        // lock is lost.
+        // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
         void this.#isPrepared.then(() => setImmediate(() => this.#start(message)));
         return;
       case 'deadline':
@@ -157,7 +155,7 @@ export class Wrapper {
     const marks = outerMarks === undefined ? this.#mark : `${outerMarks},${this.#mark}`;
     setVariables({ ...run.variables, BRAMBLE_JOB: marks });
     const { command, descriptors, folder } = this.#options;
-    // CMD has to ignore SIGHUP as well. The output is no terminal by now, so a second nohup changes nothing else.
+    // CMD must also ignore SIGHUP. stdout is no longer a terminal, so a second nohup has no other effect.
     const argv = isUnderNohup(process.env) ? ['nohup', ...command] : command;
     const child = spawnWithEnvironment(argv, { folder, descriptors });
     this.#group?.leave();
@@ -176,7 +174,7 @@ export class Wrapper {
     this.#watchLease();
   }
 
-  /** The watcher ends the job in time. If the watcher stands still, the wrapper does it at the last moment. */
+  /** Fallback for a stalled watcher: kills the job just before the lease's deadline. */
   #watchLease(): void {
     if (this.#lastMoment !== null) clearTimeout(this.#lastMoment);
     if (this.#child === null || this.#lease === null) return;
@@ -189,10 +187,9 @@ export class Wrapper {
     void this.#endJob().then(() => {
       setTimeout(() => {
         this.#say(
-          `The watcher over ${this.#program} stands still and cannot renew the lock, so ${this.#program} was ended`,
+          `The watcher for ${this.#program} stalled and cannot renew the lock, so ${this.#program} was terminated`,
         );
-        // A watcher that stays would keep a pipe open that the caller reads to its end. The lease is over, so the
-        // watcher is not needed.
+        // The stalled watcher would keep the caller's pipe open. The lease has expired, so it is no longer needed.
         this.#watcher.kill('SIGKILL');
         this.#finish(EXIT.lockLost);
       }, LAST_WORD_MS);
@@ -202,17 +199,17 @@ export class Wrapper {
   async #watcherEnded(exit: number | null, signal: NodeJS.Signals | null): Promise<void> {
     if (this.#child !== null) {
       await this.#endJob();
-      this.#say(`The watcher over ${this.#program} died, so ${this.#program} was ended`);
+      this.#say(`The watcher for ${this.#program} died, so ${this.#program} was terminated`);
       return this.#finish(EXIT.lockLost);
     }
     if (signal === null) return this.#finish(exit as number);
     const end = this.#commandEnd;
     if (end === null) {
-      this.#say(`The watcher over ${this.#program} died before it could run`);
+      this.#say(`The watcher for ${this.#program} died before the command could start`);
       return this.#finish(EXIT.lockLost);
     }
     this.#say(
-      `The watcher over ${this.#program} died before it released the lock, which ends with its lease`,
+      `The watcher for ${this.#program} died before releasing the lock, which will expire with its lease`,
     );
     this.#finish(end.exit ?? EXIT.signalBase + constants.signals[end.signal as NodeJS.Signals]);
   }
@@ -226,7 +223,7 @@ export class Wrapper {
       ...this.#lease,
       onStuck: (processes) => {
         const names = processes.map((each) => `${each.name} (process ${each.pid})`).join(', ');
-        this.#say(`The lock is lost, but cannot end: ${names}`);
+        this.#say(`The lock is lost, but these processes cannot be killed: ${names}`);
       },
     });
     this.#child?.on('exit', () => guard.commandEnded());

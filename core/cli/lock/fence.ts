@@ -1,4 +1,7 @@
-/** `--lock`, `--token` and `--idempotency-key` of commands that write, and their values inside `bramble lock … -- CMD`. */
+/**
+ * The `--lock`, `--token` and `--idempotency-key` flags of write commands, and their defaults inside `bramble lock … --
+ * CMD`.
+ */
 
 import { RefusedError } from '../../base/errors.ts';
 import type { Client, OnceOptions, WriteOptions } from '../../index.ts';
@@ -11,7 +14,7 @@ export const FENCE_FLAGS: readonly Flag[] = [
     name: 'token',
     type: 'integer',
     placeholder: 'N',
-    help: 'the lock’s fencing token, if you hold the lock already',
+    help: 'the lock’s fencing token, if you already hold the lock',
   },
 ];
 
@@ -19,17 +22,17 @@ export const ONCE_FLAG: Flag = {
   name: 'idempotency-key',
   type: 'text',
   placeholder: 'KEY',
-  help: 'a name for this request: if any client repeats it with the same KEY within ten minutes, it happens only once, and the first answer is given again',
+  help: 'makes retries safe: if any client repeats the request with the same KEY within ten minutes, it is applied only once and returns the original result',
 };
 
-/** Returns the option that --idempotency-key stands for. */
+/** Returns the client option for --idempotency-key. */
 export function onceOptions({ settings }: Pick<Context, 'settings'>): OnceOptions {
   const idempotencyKey = settings.text('idempotency-key');
   return idempotencyKey === null ? {} : { idempotencyKey };
 }
 
 export const FENCE_FORM =
-  'With --lock, the command takes the lock, writes, and releases it. With --token, too, it writes under a lock that you hold already. Inside bramble lock … -- CMD both come from the environment; if locks are nested, the innermost counts, unless --lock names another.';
+  'With --lock, the command acquires the lock, writes, and releases it. With --token as well, it writes under a lock that you already hold. Inside bramble lock … -- CMD, both default to that lock; if locks are nested, the innermost applies unless --lock names another.';
 
 export interface GivenFence {
   readonly lock: string;
@@ -38,8 +41,8 @@ export interface GivenFence {
 }
 
 /**
- * Returns the locks under which this command runs, and their tokens, the innermost lock last. BRAMBLE_LOCK names the
- * innermost one; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) has the others.
+ * Returns the locks that this command runs under, with their fencing tokens, innermost last. BRAMBLE_LOCK is the
+ * innermost; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) lists the others.
  */
 export function locksAround(environment: Context['environment']): ReadonlyMap<string, string> {
   const { BRAMBLE_LOCK = '', BRAMBLE_TOKEN = '', BRAMBLE_OUTER_LOCKS = '' } = environment;
@@ -48,9 +51,8 @@ export function locksAround(environment: Context['environment']): ReadonlyMap<st
 }
 
 /**
- * Reads which lock the write needs, and its token. BRAMBLE_TOKEN belongs to BRAMBLE_LOCK alone. If --lock names another
- * lock under which this command runs, the token of that lock counts. If it names any other lock, the command has to
- * acquire it.
+ * Returns the lock and fencing token for a write. BRAMBLE_TOKEN applies only to BRAMBLE_LOCK. If --lock names an
+ * enclosing lock, that lock's token is used. Any other lock must be acquired first.
  */
 export function readFence({
   settings,
@@ -63,7 +65,7 @@ export function readFence({
     token = around === undefined ? null : Number(around);
   }
   if (lock === null && token !== null) {
-    throw wrongUsage(`--token ${token} needs --lock NAME, the lock that it is a token of`);
+    throw wrongUsage(`--token ${token} needs --lock NAME, the lock that issued it`);
   }
   if (token === 0) throw wrongUsage('--token must be at least 1');
   return lock === null ? null : { lock, token };
@@ -91,7 +93,7 @@ export async function underFence<T>(
   try {
     return await write({ ...once, lock });
   } finally {
-    // A release that fails does not change the result of the write. The lock then ends with its lease.
+    // A failed release does not affect the write's result. The lock then expires with its lease.
     const released = lock.held ? lock.release({ durable: true }) : lock[Symbol.asyncDispose]();
     await released.catch((error: Error) =>
       context.output.message(`The lock was not released: ${error.message}`),
@@ -100,14 +102,14 @@ export async function underFence<T>(
 }
 
 /**
- * The refusals after which a write is tried without a token that only the environment gave. CMD may run under a shared
- * lock, whose token allows no writes. Or it writes a key, and the servers do not support tokens for keys yet.
+ * The refusals after which a write is retried without an inherited token: CMD runs under a shared lock, whose token
+ * does not permit writes, or the servers do not yet support fenced key writes.
  */
 const UNASKED = ['token-is-shared', 'version-too-low', 'malformed'];
 
 /**
- * Handles the refusal of a token that the user did not give, but that was in the environment. Repeats the write without
- * the token if that may help; otherwise throws `error`.
+ * Handles the refusal of a token inherited from the environment. Retries the write without the token if that may
+ * succeed; otherwise rethrows `error`.
  */
 async function withoutInherited<T>(
   { settings, output }: Context,
@@ -116,15 +118,15 @@ async function withoutInherited<T>(
 ): Promise<T> {
   if (!(error instanceof RefusedError) || settings.source('token') !== 'environment') throw error;
   if (error.reason === 'token-not-current') {
-    // For example, a deployment starts a service while it holds a lock. The service keeps that environment after the
-    // lock is released.
+    // For example, a deployment starts a service while holding a lock, and the service keeps that environment after the
+    // release.
     output.message(
-      `BRAMBLE_TOKEN and BRAMBLE_LOCK are of the lock under which this was started. What outlives that lock, or writes to another cluster, is to unset them`,
+      'BRAMBLE_TOKEN and BRAMBLE_LOCK were inherited from an enclosing bramble lock. Unset them in processes that outlive that lock or write to another cluster',
     );
   }
   const isAsked = settings.source('lock') === 'flag' || settings.switch('bound');
   if (isAsked || !UNASKED.includes(error.reason)) throw error;
-  // A key needs no token, nor does a log without a guard. If the log has a guard, the first error says more.
+  // Keys and unguarded logs need no token. For a guarded log, the first error is more informative.
   return write().catch((second: unknown) => {
     throw second instanceof RefusedError && second.reason === 'token-required' ? error : second;
   });

@@ -1,8 +1,8 @@
 /**
- * Holds a lock for a person or for a CMD: waits for the lock, shows which session holds it, and releases it in the end.
+ * Holds a lock interactively or for a CMD: waits for the lock, shows its current holder, and finally releases it.
  *
- * Invariant: CMD runs only between the grant and the end of the lease. The lock is released only when CMD has ended,
- * and so have the processes that it left behind.
+ * Invariant: CMD runs only between the grant and the end of the lease. The lock is released only after CMD and the
+ * processes that it left behind have exited.
  */
 
 import { constants } from 'node:os';
@@ -23,12 +23,12 @@ import { holderName } from './holder-name.ts';
 import { type HoldOptions, obtain } from './obtain.ts';
 
 /**
- * How long a release may still take after another signal. If the servers answer, two signals in a row then have the
- * same effect as one.
+ * How long a release may continue after a further signal. With responsive servers, two quick signals then behave like
+ * one.
  */
 const RELEASE_GRACE_MS = 500;
 
-/** Holds the lock until a signal comes (exit code 0) or the lock is lost (exit code 75). */
+/** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
 export async function holdOpen(context: Context, options: HoldOptions): Promise<number> {
   const signals = new Signals();
   const stopListening = signals.listen();
@@ -64,13 +64,13 @@ export async function holdOpen(context: Context, options: HoldOptions): Promise<
 }
 
 /**
- * Ignores Ctrl-Z until the caller calls the returned function: a process that stands still cannot renew its lock, and
- * would lose it within the ttl.
+ * Ignores Ctrl-Z until the returned function is called. A suspended process cannot renew its lock, and would lose it
+ * within the TTL.
  */
 function keepRunning({ output }: Context, name: string): () => void {
   const explain = (): void =>
     output.message(
-      `Lock "${name}" would be lost if this stood still, so it goes on. Ctrl-C releases the lock; to hold it in the background, end the command with &`,
+      `Ignoring Ctrl-Z: suspending would lose lock "${name}". Ctrl-C releases the lock; to hold it in the background, run the command with &`,
     );
   process.on('SIGTSTP', explain);
   return () => process.off('SIGTSTP', explain);
@@ -85,8 +85,8 @@ export async function holdFor(
   const { wrapper } = context;
   assert(wrapper !== undefined, 'CMD has a wrapper that runs it');
   context.outliveStdout();
-  // Signals to this process are ignored. The wrapper gets them as well and handles them: a service manager signals each
-  // process.
+  // Ignore signals in this process. A service manager signals every process, so the wrapper also receives and handles
+  // them.
   const stopListening = new Signals().listen();
   const signals = new Signals();
   const program = argv[0] as string;
@@ -126,16 +126,16 @@ export async function holdFor(
         const end = await job.ended;
         const lost = lock.signal.aborted;
         const isStopped = end.type === 'ended' && end.stopped;
-        // If CMD was stopped, the servers mostly do not answer. The wait for the release then ends with the lease, so
-        // that the caller gets the exit code at once.
+        // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease
+        // expires, so that the caller gets the exit code promptly.
         const patienceMs = isStopped ? lock.remainingMs : null;
         await leave(lock, signals, patienceMs).catch((error: Error) => {
-          // In these cases `exitOf` tells the user below that the lock was lost.
+          // In these cases `exitCode` reports the lost lock below.
           if (lost || isStopped) return;
           const isOver = error instanceof LockLostError;
           const what = isOver
-            ? 'was over before it was released'
-            : 'was not released and ends with its lease';
+            ? 'expired before it was released'
+            : 'was not released and will expire with its lease';
           context.output.message(`The lock ${what}: ${error.message}`);
         });
         return story.exitOf(end, lost);
@@ -149,19 +149,15 @@ export async function holdFor(
 }
 
 /**
- * Releases the lock. In an outage this takes as long as a server may take to answer (--timeout). Another signal ends
- * the wait earlier, and so does the end of `patienceMs`. The release must be durable, since this process ends and cannot
- * repeat it.
+ * Releases the lock. During an outage this waits for --timeout, a further signal or `timeoutMs`, whichever comes first.
+ * The release must be durable, because this process exits and cannot retry it.
  */
 function leave(lock: LockHandle, signals: Signals, patienceMs: number | null = null): Promise<void> {
   const tired = new Promise<never>((_resolve, giveUp) => {
     if (patienceMs !== null) setTimeout(giveUp, patienceMs).unref();
     signals.take((signal) => {
       const exit = EXIT.signalBase + constants.signals[signal];
-      const error = new CommandError(
-        `Cannot release lock "${lock.name}": ${signal} came before an answer`,
-        exit,
-      );
+      const error = new CommandError(`Cannot release lock "${lock.name}": interrupted by ${signal}`, exit);
       setTimeout(() => giveUp(error), RELEASE_GRACE_MS).unref();
     });
   });

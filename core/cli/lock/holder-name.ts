@@ -1,4 +1,4 @@
-/** Says for whom a command holds a lock: for the program that runs under it, or else for the person who runs bramble. */
+/** Chooses the name shown for a lock's holder: the program that runs under the lock, or else the user. */
 
 import { hostname, userInfo } from 'node:os';
 import { programName } from '../../node/program-name.ts';
@@ -8,7 +8,7 @@ export const CLIENT_NAME: Flag = {
   name: 'client-name',
   type: 'text',
   placeholder: 'NAME',
-  help: 'the name that others see; default CMD’s or yours',
+  help: 'holder name (default: CMD or user@host)',
 };
 
 export function holderName({ child, settings }: Pick<Context, 'child' | 'settings'>): string {
@@ -20,12 +20,12 @@ function ownName(): string {
   try {
     return `${userInfo().username}@${machine}`;
   } catch {
-    // In a container the user may have a number and no name.
+    // In a container, the uid may have no user name.
     return machine;
   }
 }
 
-/** What a person reads of a client that holds a lock or waits for it. */
+/** The display name of a holder or waiter. */
 export function clientShown({
   client,
   session,

@@ -8,7 +8,10 @@ const COLUMNS = ['LOCK', 'MODE', 'TOKEN', 'SESSION', 'HEARD FROM', 'LEASE LEFT',
 /** A longer queue would not fit a line. */
 const WAITERS_SHOWN = 5;
 
-/** `isForPeople`: with the names of holders and waiters. Programs that read the table count on the first columns alone. */
+/**
+ * `withNames` adds columns for holder and waiter names. Scripts that parse the table rely on getting only the base
+ * columns.
+ */
 export function lockRows(locks: readonly LockInfo[], isForPeople: boolean): string[][] {
   const rows = [[...COLUMNS, 'HOLDER', 'QUEUE'], ...locks.flatMap(rowsOf)];
   return isForPeople ? rows : rows.map((row) => row.slice(0, COLUMNS.length));

@@ -1,6 +1,4 @@
-/**
- * Waits for a lock: as long as the user wants, even through outages. Meanwhile it shows who holds the lock.
- */
+/** Acquires a lock, waiting through outages for as long as the user allows, and shows the current holder meanwhile. */
 
 import { constants } from 'node:os';
 import process from 'node:process';
@@ -15,7 +13,7 @@ import type { Signals } from '../process/signals.ts';
 import { locksAround } from './fence.ts';
 import { clientShown } from './holder-name.ts';
 
-/** How often the waiting line on the terminal is updated. */
+/** How often the terminal's progress line is updated. */
 const WAITING_LINE_MS = 1_000;
 
 export interface HoldOptions {
@@ -26,7 +24,7 @@ export interface HoldOptions {
   readonly waitMs: number | null;
   readonly try: boolean;
   readonly conflictExit: number;
-  /** How the waiting line begins, such as `Waiting for lock "files"`. */
+  /** The start of the progress line, such as `Waiting for lock "files"`. */
   readonly waiting: string;
 }
 
@@ -40,15 +38,15 @@ interface Asking {
 }
 
 export interface LockUser {
-  /** Whether it is stopped (Ctrl-Z). */
+  /** Whether the job is suspended (Ctrl-Z). */
   readonly isStopped: boolean;
-  /** Resolves when it runs again; throws if it has ended. */
+  /** Resolves when the job resumes; throws if it has exited. */
   awake(): Promise<void>;
 }
 
 /**
- * Waits for the lock. If the lock comes while its user is stopped, other clients would wait for nothing. So the lock is
- * released, and requested again when the user runs.
+ * Acquires the lock. A grant to a suspended job would block other clients for nothing, so it is released, and the lock
+ * is requested again when the job resumes.
  */
 export async function obtain(how: Asking): Promise<LockHandle> {
   for (;;) {
@@ -59,7 +57,7 @@ export async function obtain(how: Asking): Promise<LockHandle> {
   }
 }
 
-/** Waits for the lock as the options say. If it is not obtained, throws with the exit code for a conflict. */
+/** Makes one attempt, as configured by `options`. Throws with the conflict exit code if the lock is not acquired. */
 async function obtainOnce(how: Asking): Promise<LockHandle> {
   const { context, client, options, signals } = how;
   const interrupt = new AbortController();
@@ -78,12 +76,11 @@ async function obtainOnce(how: Asking): Promise<LockHandle> {
         try: options.try,
         signal: interrupt.signal,
         onQueued: () => {
-          // For example, a script that holds the lock calls another script that takes it as well. Both would wait for
-          // ever, so the user is told.
+          // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
           if (!locksAround(context.environment).has(options.name)) return;
-          const advice = 'if that waits for this, neither ends; take the lock once';
+          const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
           context.output.message(
-            `This runs in a command of lock "${options.name}", and waits for it: ${advice}`,
+            `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,
           );
         },
       }),
@@ -101,13 +98,13 @@ async function obtainOnce(how: Asking): Promise<LockHandle> {
 }
 
 /**
- * Requests the lock, and requests it again after an outage if there is time left.
+ * Requests the lock, and retries after an outage while time remains.
  *
- * With --wait, an outage does not end the wait before its time is over. Without --wait, the command fails if no server
- * has taken the request within --timeout. Once a server has taken it, the client itself waits through outages.
+ * With --wait, retries continue until that time has passed. Without --wait, the command fails if no server accepts the
+ * request within --timeout. Once a server has accepted it, the client itself waits through outages.
  *
- * The client takes a failed request back, so a second request is safe. If this process or the job was stopped meanwhile
- * (Ctrl-Z), it did not have its full time, so it may try again as well.
+ * The client cancels a failed request, so a retry is safe. An attempt during which this process or the job was
+ * suspended (Ctrl-Z) did not get its full timeout, and is also retried.
  */
 async function throughOutages(
   { context, options: { waitMs }, user }: Asking,
@@ -125,7 +122,7 @@ async function throughOutages(
       try {
         return await acquire(leftMs);
       } catch (error) {
-        // Node handles timers that ran out before it handles signals, so a SIGCONT may only come in the next turn.
+        // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
         await new Promise((resolve) => setImmediate(resolve));
         const isOutage = error instanceof UnreachableError || error instanceof UnknownOutcomeError;
         if (isOutage && user?.isStopped === true) {
@@ -133,7 +130,7 @@ async function throughOutages(
           wasStopped = true;
         }
         if (waitMs !== null) leftMs = waitMs - (performance.now() - startedAt);
-        // A timer may be early by a part of a millisecond.
+        // A timer may fire a fraction of a millisecond early.
         const hasTime = leftMs === null ? wasStopped : leftMs >= 1;
         if (!isOutage || !hasTime) throw error;
         wasStopped = false;
@@ -154,7 +151,7 @@ function isConflict(error: unknown): error is RefusedError {
   );
 }
 
-/** Shows a line on a terminal that says which session holds the lock. Shows nothing in a pipe. */
+/** Shows a progress line with the lock's holder, on a terminal only. */
 function showWaiting(context: Context, client: Client, options: HoldOptions): { readonly close: () => void } {
   const { output } = context;
   if (!output.errorIsTerminal) return { close: () => {} };
@@ -167,7 +164,7 @@ function showWaiting(context: Context, client: Client, options: HoldOptions): { 
     output.progress(`${options.waiting} for ${humanDuration(performance.now() - startedAt)}${who}`);
   };
   const timer = setInterval(() => {
-    // The line also counts the seconds while no server answers.
+    // Keep the elapsed time current even while no server responds.
     show();
     if (asking) return;
     asking = true;
@@ -194,7 +191,7 @@ async function describe(client: Client, name: string): Promise<string> {
     const others = lock.waiters.length - 1;
     return `: held by ${holders.join(', ')}${others > 0 ? `, ${others} more waiting` : ''}`;
   } catch {
-    // The line does without the holder. If no server answers, the request for the lock reports it.
+    // Omit the holder. If no server responds, the acquire request reports that.
     return '';
   }
 }

@@ -1,13 +1,13 @@
-/** Reads the addresses in flags. A host may be a name here: it becomes an IP address where a socket is opened. */
+/** Parses addresses in flags. Host names are allowed, and are resolved when a socket is opened. */
 
 import { formatAddress, isNumeric, parseAddress as parse } from '../../transport/address.ts';
 
 export const ADDRESS_FORM = 'HOST:PORT, such as 10.0.0.11:7700 or [fd00::1]:7700';
 
 /**
- * Returns `host:port`, with the default port if `text` names none, or null if `text` is not an address. Port 0 is
- * accepted only with `anyPort`. A number alone, such as 7700, is refused: it is a port without its host, but a system
- * would read it as the address 0.0.30.20.
+ * Returns `host:port`, adding the default port if needed, or null if `text` is not an address. Port 0 requires
+ * `anyPort`. A bare number such as 7700 is rejected: the user means a port, but the resolver would read it as
+ * 0.0.30.20.
  */
 export function parseAddress(text: string, options: { readonly anyPort?: boolean } = {}): string | null {
   const parsed = parse(text);
@@ -17,17 +17,16 @@ export function parseAddress(text: string, options: { readonly anyPort?: boolean
 }
 
 /**
- * Reads another server's address from a server's flags. A name stays a name, and the server looks it up again whenever
- * it does not hear from that other server. `localhost` becomes 127.0.0.1, on which all servers of one machine agree.
+ * Parses a peer's address. A host name is preserved, and the server resolves it again whenever the peer is
+ * unresponsive. `localhost` becomes 127.0.0.1, so that all servers on one machine agree on it.
  */
 export function parsePeerAddress(text: string): string | null {
   return parseAddress(text)?.replace(/^localhost(?=:)/, '127.0.0.1') ?? null;
 }
 
 /**
- * Returns a server's address in the form that the cluster stores, or null if `text` is not such an address. It must be
- * an IP address, since a name may mean another address on another machine. A machine's own name, for example, often
- * leads to 127.0.1.1.
+ * Returns a server's address in the form that the cluster stores, or null if `text` is invalid. Only IP addresses are
+ * allowed, because a name may resolve differently on each machine. A machine's own name often resolves to 127.0.1.1.
  */
 export function parseServerAddress(text: string): string | null {
   const address = parsePeerAddress(text);

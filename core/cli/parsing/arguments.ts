@@ -1,6 +1,6 @@
 /**
- * Splits a command line into a command, its flags, its arguments and the CMD after `--`. Each mistake is reported as
- * wrong usage, with the closest correct word if there is one.
+ * Splits a command line into a command, its flags, its arguments and the CMD after `--`. Reports invalid input as a
+ * usage error, with a spelling suggestion if there is one.
  */
 
 import { parseArgs } from 'node:util';
@@ -15,9 +15,7 @@ export interface Parsed {
   readonly help: boolean;
 }
 
-/**
- * Returns the command whose words begin `argv`. If several match, the one with the most words wins; null if none does.
- */
+/** Returns the command with the longest name that is a prefix of `argv`, or null. */
 export function findCommand(commands: readonly Command[], argv: readonly string[]): Command | null {
   let found: Command | null = null;
   for (const command of commands) {
@@ -33,8 +31,8 @@ export function findCommand(commands: readonly Command[], argv: readonly string[
 }
 
 /**
- * Moves flags behind the command's words: `--json kv get k` and `kv --json get k` become `kv get --json k`. Callers use
- * it only if `argv` begins with no command: `lock --shared list` is about a lock named "list".
+ * Moves flags after the command name: `--json kv get k` and `kv --json get k` become `kv get --json k`. Use it only if
+ * `argv` does not start with a command, because `lock --shared list` refers to a lock named "list".
  */
 export function flagsLast(commands: readonly Command[], argv: readonly string[]): readonly string[] {
   const withValue = new Set<string>();
@@ -57,7 +55,7 @@ export function flagsLast(commands: readonly Command[], argv: readonly string[])
   return [...words, ...flags, ...argv.slice(at)];
 }
 
-/** Splits the arguments that follow the command's words. Throws wrong usage. */
+/** Parses the arguments after the command name. Throws a usage error if they are invalid. */
 export function parseArguments(command: Command, rest: readonly string[]): Parsed {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {
     help: { type: 'boolean', short: 'h' },
@@ -80,8 +78,8 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   let help = false;
   for (const token of tokens) {
     if (token.kind === 'option-terminator') {
-      // The lock's name may begin with a dash. It then has a `--` of its own, as in `lock -- -x -- CMD`. No CMD begins
-      // with a dash. If both the argument and CMD may be left out, the argument comes first: `kv watch -- app/`.
+      // A lock name that starts with a dash needs its own `--`, as in `lock -- -x -- CMD`; a CMD never starts with a
+      // dash. If both the argument and CMD are optional, the argument takes precedence: `kv watch -- app/`.
       const isOptional = command.child === 'optional' && command.positionals[0]?.optional === true;
       const isName =
         positionals.length === 0 && (isOptional || /^-(?!-$)./.test(rest[token.index + 1] ?? ''));
@@ -102,7 +100,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
   return { positionals, child, flags, help };
 }
 
-/** Stands before an argument that is a value and not a flag. No argument of a process can contain a zero byte. */
+/** Prefix that marks an argument as a value, not a flag. Process arguments cannot contain a NUL byte. */
 const VALUE_MARK = '\0';
 
 /**
@@ -120,7 +118,7 @@ function showValue(argument: string): string {
 function flagValue(command: Command, flag: Flag, value: string | undefined, inline: boolean): string {
   if (flag.type === 'switch') {
     if (value === undefined) return 'true';
-    throw valueError(command, `--${flag.name} takes no value, but has ${JSON.stringify(value)}`);
+    throw valueError(command, `--${flag.name} takes no value, but got ${JSON.stringify(value)}`);
   }
   if (value === undefined) {
     throw valueError(command, `--${flag.name} needs a value: --${flag.name} ${flag.placeholder ?? 'VALUE'}`);
@@ -143,7 +141,7 @@ function unknownFlag(command: Command, rawName: string): Error {
   const known = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
   const near = nearest(rawName, known);
   const value = command.positionals.length > 0 ? '; if it is a value, write -- before it' : '';
-  const hint = near === null ? `it takes ${known.join(', ')}${value}` : `did you mean ${near}?`;
+  const hint = near === null ? `valid flags are ${known.join(', ')}${value}` : `did you mean ${near}?`;
   return wrongUsage(`${name(command)}: unknown flag ${rawName}; ${hint}`);
 }
 
@@ -158,7 +156,7 @@ function checkPositionals(command: Command, given: readonly string[], child: rea
   if (given.length > most) {
     const hint = command.child === undefined ? '' : '; put -- before the command to run';
     throw wrongUsage(
-      `${name(command)}: ${JSON.stringify(given[most])} is one argument too many${hint}; usage: ${usageLine(command)}`,
+      `${name(command)}: unexpected argument ${JSON.stringify(given[most])}${hint}; usage: ${usageLine(command)}`,
     );
   }
   if (command.child === 'required' && child === null) {
@@ -178,18 +176,18 @@ export function unknownCommand(commands: readonly Command[], argv: readonly stri
     const words = group.map((command) => command.words[1] ?? '');
     const given = argv[1];
     if (given === undefined || given.startsWith('-')) {
-      return wrongUsage(`bramble ${first}: say what to do: ${words.join(', ')}`);
+      return wrongUsage(`bramble ${first}: missing subcommand; expected one of ${words.join(', ')}`);
     }
-    return wrongUsage(`bramble ${first}: there is no "${given}"; there are ${words.join(', ')}`);
+    return wrongUsage(`bramble ${first}: unknown subcommand "${given}"; expected one of ${words.join(', ')}`);
   }
-  // A user may know `get` and `put` as commands of their own from other programs, and mean `kv get`.
+  // Other tools have top-level `get` and `put` commands, so suggest `kv get` and `kv put`.
   const inGroups = visible
     .filter((command) => command.words[1] === first)
     .map(({ words }) => words.join(' '));
   const near = nearest(first, [...new Set(visible.map((command) => command.words[0] as string))]);
   const meant = inGroups.length > 0 ? inGroups.join(' or ') : near;
   const hint = meant === null ? 'bramble help lists the commands' : `did you mean ${meant}?`;
-  return wrongUsage(`bramble: there is no command "${first}"; ${hint}`);
+  return wrongUsage(`bramble: unknown command "${first}"; ${hint}`);
 }
 
 export function name(command: Command): string {
@@ -208,8 +206,8 @@ export function usageLine(command: Command): string {
 }
 
 /**
- * Returns the candidate that needs the fewest single edits to become `word`: at most a third of the candidate's length,
- * but one edit is always allowed. Null if no candidate is that close.
+ * Returns the candidate with the smallest edit distance to `word`, or null if none is close. The distance may be up to
+ * a third of the candidate's length, and one edit is always allowed.
  */
 export function nearest(word: string, candidates: readonly string[]): string | null {
   let best: string | null = null;
@@ -245,8 +243,8 @@ function editDistance(a: string, b: string): number {
 }
 
 /**
- * The exit code for an unacceptable value on the command line. For a server, an agent or a gateway it is the code of a bad
- * configuration, as it is for values from elsewhere, so that a service manager can tell it from a failure.
+ * The exit code for an invalid value on the command line. Daemons report a configuration error, whatever the value's
+ * source, so that a service manager can distinguish it from a crash.
  */
 export function badValueExit(command: Command): number {
   return ['server', 'agent', 'gateway'].includes(command.family) ? EXIT.configuration : EXIT.usage;

@@ -1,6 +1,6 @@
 /**
- * Describes a command: its words, its flags, and the function that runs it. Parsing, configuration and help all read
- * this one description, so that they cannot contradict each other.
+ * Describes a command: its name, its flags and the function that runs it. Parsing, configuration and help all use this
+ * description, so they cannot disagree.
  */
 
 import type { Output } from '../io/output.ts';
@@ -13,14 +13,17 @@ export interface Flag {
   /** Without the dashes: `key-file`. */
   readonly name: string;
   readonly type: FlagType;
-  /** The word for the value in the help, such as `FILE`. A switch has none. */
+  /** The value's placeholder in help, such as `FILE`. A switch has none. */
   readonly placeholder?: string;
   readonly help: string;
   /** As a user would write it on the command line. */
   readonly default?: string;
   /** The environment variable, if it is not `BRAMBLE_` and the flag's name. */
   readonly variable?: string;
-  /** True: only the command line sets it, because its name means something else in the environment and in files. */
+  /**
+   * If true, only the command line can set the flag, because its name means something else in the environment and in
+   * files.
+   */
   readonly isFlagOnly?: boolean;
 }
 
@@ -43,37 +46,35 @@ export interface Command {
   /** Whether `-- CMD…` may or must follow. Without this field, `--` only ends the flags. */
   readonly child?: 'optional' | 'required';
   readonly flags: readonly Flag[];
-  /** The exit codes of this command besides 0, 2 and 78. */
+  /** The exit codes of this command other than 0, 2 and 78. */
   readonly exits?: readonly number[];
   readonly exitNotes?: readonly string[];
-  /** The help only names the client flags and the exit codes, so that it fits one screen. */
+  /** If true, help abbreviates the client flags and exit codes to fit one screen. */
   readonly isBrief?: boolean;
   readonly examples: readonly string[];
-  /** For the program's own use: the command is not listed and has no help. */
+  /** Marks an internal command, which is not listed and has no help. */
   readonly hidden?: boolean;
   run(context: Context): Promise<number>;
 }
 
-/** What a command can know about the program and about how it was started. */
+/** The process environment and build information available to a command. */
 export interface Surroundings {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Where relative paths begin: the folder in which npm was called, else the working directory. */
+  /** The base of relative paths: the directory where npm was invoked, or else the working directory. */
   readonly folder: string;
   readonly output: Output;
-  /**
-   * Opens stdin. Only commands that read it call this, since opening it already changes it for a child that shares it.
-   */
+  /** Opens stdin. Call this only to read it: merely opening stdin changes its mode for a child that shares it. */
   stdin(): NodeJS.ReadableStream;
   /** The command table, for help. */
   readonly commands: readonly Command[];
-  /** The address of the program's own file, with which it starts itself again; null in a single binary. */
+  /** The path of the program's entry file, for spawning another instance; null in a single binary. */
   readonly entry: string | null;
   readonly version: string;
   /** The commit that a single binary was built from; null in a checkout. */
   readonly commit: string | null;
   /** The folder of one of the checkout's packages; null in a single binary. */
   readonly checkout: string | null;
-  /** Only in the watcher of a lock's CMD: the link to the wrapper, the process that runs CMD. */
+  /** Set only in the watcher process of `lock NAME -- CMD`: the link to the wrapper, which runs CMD. */
   readonly wrapper?: WrapperLink | undefined;
 }
 
@@ -84,13 +85,13 @@ export interface Context extends Surroundings {
   /** What follows `--`; null if there was none. */
   readonly child: readonly string[] | null;
   /**
-   * Registers a cleanup that runs when the command ends, even if a closed stdout ends it early. The last one registered
-   * runs first. Returns a function that takes the cleanup back.
+   * Registers a cleanup that runs when the command ends, even if a closed stdout ends it early. Cleanups run in reverse
+   * order of registration. Returns a function that unregisters the cleanup.
    */
   onEnd(cleanup: () => Promise<void> | void): () => void;
   /**
-   * From now on, a closed stdout does not end the command: the command does not need stdout for the rest of its work,
-   * or must finish that work first. `onClosed` is called when stdout is closed.
+   * Keeps the command running if stdout closes, for work that does not need stdout or must finish first. Calls
+   * `onClosed` when stdout closes.
    */
   outliveStdout(onClosed?: () => void): void;
 }

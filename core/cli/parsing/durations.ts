@@ -1,6 +1,6 @@
 /**
- * Durations as people write them: a number and its unit, such as `250ms`, `2s`, `1m` or `1h`. A bare number is refused,
- * since it could mean seconds or milliseconds.
+ * Parses and formats durations such as `250ms`, `2s`, `1m` or `1h`. A bare number is rejected, since it could mean
+ * seconds or milliseconds.
  */
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
@@ -13,7 +13,10 @@ export function parseDuration(text: string): number | null {
   return durationMs !== null && durationMs <= 0x7fff_ffff ? durationMs : null;
 }
 
-/** The same for a time that no timer waits for. It has no upper limit, and may be in days: `7d`. */
+/**
+ * Like `parseDuration`, for durations that are not passed to a timer: there is no upper limit, and days (`7d`) are
+ * allowed.
+ */
 export function parseLongDuration(text: string): number | null {
   const match = /^(\d{1,10}(?:\.\d{1,6})?)(ms|s|m|h|d)$/.exec(text);
   if (match === null) return null;
@@ -29,7 +32,7 @@ export function formatDuration(durationMs: number): string {
   return `${durationMs}ms`;
 }
 
-/** For people: `1.2 s`, `340 ms`, `2 min 5 s`. */
+/** Formats a duration for display: `1.2 s`, `340 ms`, `2 min 5 s`. */
 export function humanDuration(durationMs: number): string {
   if (durationMs < 1) return `${durationMs.toFixed(2)} ms`;
   if (durationMs < 1_000) return `${Math.round(durationMs)} ms`;

@@ -5,14 +5,14 @@ import type { Flag } from './command.ts';
 export const JSON_FLAG: Flag = {
   name: 'json',
   type: 'switch',
-  help: 'print JSON on stdout, one object a line',
+  help: 'print JSON on stdout, one object per line',
 };
 
 export const CONFIG_FLAG: Flag = {
   name: 'config',
   type: 'text',
   placeholder: 'FILE',
-  help: 'a JSON file that sets flags; their names are in camelCase',
+  help: 'a JSON file of flag values, with the names in camelCase',
 };
 
 /** The flags of every client command. */
@@ -21,25 +21,25 @@ export const CLIENT_FLAGS: readonly Flag[] = [
     name: 'servers',
     type: 'list',
     placeholder: 'HOST:PORT,…',
-    help: 'the cluster’s servers, or some of them (port 7700 if none is given)',
+    help: 'some or all of the cluster’s servers (the default port is 7700)',
     default: '127.0.0.1:7700',
   },
   {
     name: 'key-file',
     type: 'text',
     placeholder: 'FILE',
-    help: 'the client’s key (bramble key derive makes it)',
+    help: 'the client’s encryption key (create it with bramble key derive)',
   },
   {
     name: 'insecure',
     type: 'switch',
-    help: 'use no key; the servers must run with --insecure, too',
+    help: 'disable encryption and authentication; the servers must also run with --insecure',
   },
   {
     name: 'timeout',
     type: 'duration',
     placeholder: 'TIME',
-    help: 'how long to wait for one answer; a wait for a lock may take longer',
+    help: 'request timeout; waiting for a lock may take longer',
     default: '10s',
   },
   CONFIG_FLAG,

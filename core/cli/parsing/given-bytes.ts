@@ -1,7 +1,7 @@
 /**
- * Finds the exact bytes of an argument. Node reads the command line as UTF-8, and silently puts U+FFFD in the place of
- * bytes that are not UTF-8. bramble would then store other bytes than the user gave, or hand them to CMD. Linux keeps
- * the original bytes. On other systems, Node's text has to do.
+ * Recovers the raw bytes of an argument. Node decodes the command line as UTF-8 and silently replaces invalid bytes
+ * with U+FFFD, so bramble would store, or pass to CMD, different bytes than the user gave. Linux exposes the original
+ * bytes; other systems fall back to Node's string.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -9,7 +9,7 @@ import { readFileSync } from 'node:fs';
 
 const REPLACEMENT = '\uFFFD';
 
-/** Returns the bytes that the user gave for the argument that Node gives as `text`. */
+/** Returns the raw bytes of the argument that Node decoded as `text`. */
 export function givenBytes(text: string, readCommandLine = () => commandLine('self')): Uint8Array {
   const asText = Buffer.from(text, 'utf8');
   if (!text.includes(REPLACEMENT)) return asText;
@@ -21,12 +21,12 @@ export function givenBytes(text: string, readCommandLine = () => commandLine('se
   return asText;
 }
 
-/** Whether the process was given exactly `text`, so that Node has replaced nothing in it. */
+/** Whether the argument was valid UTF-8, so that `text` represents it exactly. */
 export function isGivenAsText(text: string, pid: number | 'self' = 'self'): boolean {
   return isUtf8(givenBytes(text, () => commandLine(pid)));
 }
 
-/** Returns all arguments, each followed by a zero byte. Empty if the system does not give them. */
+/** Returns all arguments, each terminated by a NUL byte. Empty if the system does not expose them. */
 function commandLine(pid: number | 'self'): Uint8Array {
   try {
     return readFileSync(`/proc/${pid}/cmdline`);

@@ -1,32 +1,33 @@
-/** Makes the help from the command table alone: the list of commands, and a page for each command. */
+/** Generates help from the command table: the list of commands, and a page for each command. */
 
 import { EXIT, EXIT_MEANINGS } from '../process/exit.ts';
 import { usageLine } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { CLIENT_FLAGS } from './flags.ts';
-import { camelCase, variableName } from './settings.ts';
+import { camelCase, variableName } from './read-settings.ts';
 
 /** The usual width of a terminal, in characters. */
 const WIDTH = 80;
 
-const HELP_FLAG: Flag = { name: 'help', type: 'switch', help: 'print this text (also -h)' };
+const HELP_FLAG: Flag = { name: 'help', type: 'switch', help: 'print this help (also -h)' };
 
 /** What `bramble` and `bramble help` print. */
 export function overview(commands: readonly Command[]): string {
   const visible = commands.filter((command) => command.hidden !== true);
   const usages = visible.map((command) => synopsis(command));
   const column = Math.min(44, Math.max(...usages.map((usage) => usage.length))) + 2;
-  const lines = ['bramble: locks and append-only logs for a cluster of small machines', '', 'Commands:'];
+  const lines = [
+    'bramble: distributed locks, logs and key-value storage for small clusters',
+    '',
+    'Commands:',
+  ];
   visible.forEach((command, index) => {
     lines.push(...row(usages[index] as string, command.summary, column));
   });
   lines.push(
     '',
-    'bramble COMMAND --help (or bramble help COMMAND) says more about each.',
-    ...wrap(
-      'Client commands find their servers by --servers or BRAMBLE_SERVERS, and need --key-file or --insecure.',
-      0,
-    ),
+    'Run bramble COMMAND --help (or bramble help COMMAND) for details.',
+    ...wrap('Client commands connect to --servers or BRAMBLE_SERVERS, and need --key-file or --insecure.', 0),
   );
   return lines.join('\n');
 }
@@ -65,11 +66,11 @@ function briefFlags({ flags }: Command): string[] {
   return [
     ...flagRows(flags.filter((flag) => !shared.includes(flag))),
     `  ${shared.map(({ name }) => `--${name}`).join('  ')}`,
-    '    as for every client command: see bramble status --help',
+    '    common client flags: see bramble status --help',
   ];
 }
 
-/** A note that begins with a code takes the place of that code's general meaning. Other notes follow the table. */
+/** A note that starts with a code replaces that code's general meaning. Other notes follow the table. */
 function exitCodes({ exits = [], exitNotes = [], flags, isBrief }: Command): string[] {
   const codes: number[] = [
     EXIT.fine,
@@ -98,12 +99,12 @@ function exitCodes({ exits = [], exitNotes = [], flags, isBrief }: Command): str
   ];
 }
 
-/** Says where else the user can set the command's flags. */
+/** Explains how to set flags in the environment and in a configuration file. */
 function elsewhere({ flags }: Command): string {
   const example = (flags.find(({ name }) => name === 'key-file') ?? flags[0]) as Flag;
   const variable = `You can also set a flag in the environment: --${example.name} is ${variableName(example)}`;
-  if (!flags.some(({ name }) => name === 'config')) return `${variable}. The command line wins.`;
-  return `${variable} there, and "${camelCase(example.name)}" in the file of --config. The command line wins over the environment, and the environment over the file.`;
+  if (!flags.some(({ name }) => name === 'config')) return `${variable}. The command line takes precedence.`;
+  return `${variable} there, and "${camelCase(example.name)}" in the --config file. The command line overrides the environment, which overrides the file.`;
 }
 
 function synopsis(command: Command): string {
@@ -124,7 +125,7 @@ function flagText(flag: Flag): string {
   return parts.join('; ');
 }
 
-/** Lays out a name and its meaning. The meaning begins at `column`, and so do its further lines. */
+/** Lays out a name and its description, which is wrapped and indented to `column`. */
 export function row(left: string, right: string, column: number): string[] {
   const texts = wrap(right, 0, Math.max(30, WIDTH - column - 2));
   if (left.length + 2 > column) return [`  ${left}`, ...texts.map((text) => ' '.repeat(column + 2) + text)];

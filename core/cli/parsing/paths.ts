@@ -1,9 +1,8 @@
 /**
- * Finds the folder in which relative paths begin. npm runs a script in the package's own folder, and puts the folder in
- * which the user called npm into INIT_CWD. If the script is this program's own, the user means the folder of INIT_CWD.
- * If a test or a script has gone to another folder since, that folder counts.
+ * Resolves relative paths. npm runs a script in the package's directory and stores the user's directory in INIT_CWD.
+ * For bramble's own npm scripts, paths are relative to INIT_CWD, unless a test or script has since changed directory.
  *
- * bramble does not pass INIT_CWD on to CMD, since CMD runs in another folder.
+ * INIT_CWD is not passed on to CMD, which runs in a different directory.
  */
 
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
@@ -31,17 +30,13 @@ export function startFolder(
   return folder;
 }
 
-/**
- * The working folder of the process that uses this path. It stands for a folder that has no path, or none that Node can
- * express.
- */
+/** Refers to the working directory when it has no path, or none that Node can represent. */
 export const UNNAMED_FOLDER = '/proc/self/cwd';
 
 /**
- * Returns the working folder. A job may outlive the folder in which it began (a release that was replaced), and most
- * commands need no folder. A removed folder has no path of its own, and Node cannot express a path that is not UTF-8.
- * For both, UNNAMED_FOLDER still leads the system to the folder, so that CMD begins there. In a removed folder, a
- * command that opens a relative path reports the path as missing.
+ * Returns the working directory. A job may outlive the directory it started in (a replaced release), and most commands
+ * do not need one. If the directory was removed or its path is not UTF-8, returns PROC_SELF_CWD, which still lets CMD
+ * start there. In a removed directory, opening a relative path reports it as missing.
  */
 function workingFolder(): string {
   try {
@@ -52,8 +47,8 @@ function workingFolder(): string {
 }
 
 /**
- * Whether `manifest` belongs to a package of the checkout, and the working folder is that package's. Every package of
- * the checkout has the script, and npm takes the one nearest to the folder in which it was called.
+ * Whether `manifest` belongs to a package of the checkout, and the working directory is that package's. Every package
+ * has the script, and npm picks the one nearest to where it was invoked.
  */
 function isOwnScript(
   manifest: string | undefined,
@@ -72,7 +67,7 @@ export function fromFolder(folder: string, path: string): string {
   return resolve(folder, path);
 }
 
-/** Writes a path as a shell reads it, for a line that the user copies. */
+/** Quotes a path for a shell, for use in a command line that the user copies. */
 export function shellWord(path: string): string {
   return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
@@ -81,7 +76,7 @@ export function readTextFile(folder: string, path: string): string {
   return decodeText(readFileSync(resolve(folder, path)));
 }
 
-/** Makes a directory that the user gave to a command. */
+/** Creates a directory that the user passed to a command. */
 export async function makeUsable(directory: string): Promise<void> {
   try {
     await makeDirectory(directory);
@@ -90,7 +85,7 @@ export async function makeUsable(directory: string): Promise<void> {
   }
 }
 
-/** Makes the directory too, and keeps every other process from using it until the lock is released. */
+/** Creates the directory and locks it against other processes. */
 export async function makeOwn(directory: string, logger: Logger): Promise<DirectoryLock> {
   await makeUsable(directory);
   const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});

@@ -1,25 +1,12 @@
-/**
- * Reads the values of a command's flags. The command line beats the environment (`BRAMBLE_` and the flag in capitals,
- * with `_` for `-`). The environment beats the file that --config names (JSON, flag names in camelCase). The file beats
- * the defaults.
- *
- * Invariant: each accepted value has its flag's type. A wrong value in the environment or the file is bad
- * configuration. On the command line it is wrong usage, but for a server or an agent it is bad configuration there too.
- * An empty variable counts as not set.
- */
+/** The values of a command's flags, each with its source. read-settings.ts builds them. */
 
-import { assert, unreachable } from '../../base/assert.ts';
-import { parseJson } from '../../base/json.ts';
-import { badConfiguration, CommandError } from '../process/exit.ts';
-import { badValueExit, name, nearest } from './arguments.ts';
-import type { Command, Flag } from './command.ts';
-import { DURATION_FORM, parseDuration } from './durations.ts';
+import { assert } from '../../base/assert.ts';
 
 export type Source = 'flag' | 'environment' | 'file' | 'default';
 
 const RANKS: Readonly<Record<Source, number>> = { flag: 3, environment: 2, file: 1, default: 0 };
 
-type Value = string | number | boolean | readonly string[];
+export type Value = string | number | boolean | readonly string[];
 
 export class Settings {
   readonly #values: ReadonlyMap<string, { readonly value: Value; readonly source: Source }>;
@@ -28,10 +15,10 @@ export class Settings {
     this.#values = values;
   }
 
-  /** Whether the source of `one` beats the source of `other`. */
-  outranks(one: string, other: string): boolean {
+  /** Whether the source of `name` takes precedence over the source of `other`. */
+  outranks(name: string, other: string): boolean {
     const rank = (flag: string): number => RANKS[this.source(flag) ?? 'default'];
-    return rank(one) > rank(other);
+    return rank(name) > rank(other);
   }
 
   source(flag: string): Source | null {
@@ -44,162 +31,20 @@ export class Settings {
 
   text(flag: string): string | null {
     const value = this.#values.get(flag)?.value ?? null;
-    assert(value === null || typeof value === 'string', () => `--${flag} is no text`);
+    assert(value === null || typeof value === 'string', () => `--${flag} is not a string`);
     return value;
   }
 
   /** Returns an integer as it is, and a duration in milliseconds. */
   number(flag: string): number | null {
     const value = this.#values.get(flag)?.value ?? null;
-    assert(value === null || typeof value === 'number', () => `--${flag} is no number`);
+    assert(value === null || typeof value === 'number', () => `--${flag} is not a number`);
     return value;
   }
 
   list(flag: string): readonly string[] | null {
     const value = this.#values.get(flag)?.value ?? null;
-    assert(value === null || Array.isArray(value), () => `--${flag} is no list`);
+    assert(value === null || Array.isArray(value), () => `--${flag} is not a list`);
     return value as readonly string[] | null;
   }
-}
-
-export function variableName({ name, variable }: Pick<Flag, 'name' | 'variable'>): string {
-  return variable ?? `BRAMBLE_${name.toUpperCase().replaceAll('-', '_')}`;
-}
-
-export function camelCase(flag: string): string {
-  return flag.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
-}
-
-/** Returns the value that `text` means for `flag`, or what is wrong with it. */
-function parseValue(flag: Flag, text: string): { readonly value: Value } | { readonly problem: string } {
-  switch (flag.type) {
-    case 'switch':
-      if (/^(1|true)$/i.test(text)) return { value: true };
-      if (/^(0|false)$/i.test(text)) return { value: false };
-      return { problem: 'must be 1 or 0' };
-    case 'text':
-      return text === '' ? { problem: 'must not be empty' } : { value: text };
-    case 'duration': {
-      const durationMs = parseDuration(text);
-      return durationMs === null ? { problem: `must be ${DURATION_FORM}` } : { value: durationMs };
-    }
-    case 'integer': {
-      const value = Number(text);
-      const whole = /^\d+$/.test(text) && Number.isSafeInteger(value);
-      return whole ? { value } : { problem: 'must be a whole number of at least 0' };
-    }
-    case 'list': {
-      const items = text.split(',').map((item) => item.trim());
-      if (items.some((item) => item === ''))
-        return { problem: 'must have a value on both sides of each comma' };
-      return { value: items };
-    }
-    default:
-      return unreachable(flag.type);
-  }
-}
-
-/** Does the same for a JSON value, whose type must be the flag's own. */
-function parseJsonValue(flag: Flag, json: unknown): { readonly value: Value } | { readonly problem: string } {
-  switch (flag.type) {
-    case 'switch':
-      return typeof json === 'boolean' ? { value: json } : { problem: 'must be true or false' };
-    case 'integer':
-      if (typeof json !== 'number') return { problem: 'must be a number' };
-      return parseValue(flag, String(json));
-    case 'list':
-      if (Array.isArray(json) && json.length > 0 && json.every((item) => typeof item === 'string')) {
-        return parseValue(flag, json.join(','));
-      }
-      if (typeof json !== 'string') return { problem: 'must be a list of strings' };
-      return parseValue(flag, json);
-    case 'text':
-    case 'duration':
-      return typeof json === 'string' ? parseValue(flag, json) : { problem: 'must be a string' };
-    default:
-      return unreachable(flag.type);
-  }
-}
-
-export interface SettingsInput {
-  readonly command: Command;
-  /** The command table. Commands of one family can share a file, so it may have the keys of all of them. */
-  readonly commands: readonly Command[];
-  readonly flags: ReadonlyMap<string, string>;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Reads the text of a file; throws if it cannot. */
-  readFile(path: string): string;
-}
-
-export function readSettings(input: SettingsInput): Settings {
-  const { command, flags, environment } = input;
-  const file = readConfiguration(input);
-  const values = new Map<string, { value: Value; source: Source }>();
-  for (const flag of command.flags) {
-    const variable = variableName(flag);
-    const given = flags.get(flag.name);
-    const inEnvironment = environment[variable];
-    if (given !== undefined) {
-      const parsed = parseValue(flag, given);
-      if ('problem' in parsed) {
-        const message = `${name(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(given)}`;
-        throw new CommandError(message, badValueExit(command));
-      }
-      values.set(flag.name, { value: parsed.value, source: 'flag' });
-    } else if (flag.isFlagOnly === true) continue;
-    else if (inEnvironment !== undefined && inEnvironment !== '') {
-      const parsed = parseValue(flag, inEnvironment);
-      if ('problem' in parsed) {
-        throw badConfiguration(`${variable} ${parsed.problem}, not ${JSON.stringify(inEnvironment)}`);
-      }
-      values.set(flag.name, { value: parsed.value, source: 'environment' });
-    } else if (file.has(flag.name)) {
-      values.set(flag.name, { value: file.get(flag.name) as Value, source: 'file' });
-    } else if (flag.default !== undefined) {
-      const parsed = parseValue(flag, flag.default);
-      assert('value' in parsed, () => `the default of --${flag.name} is not one of its values`);
-      values.set(flag.name, { value: parsed.value, source: 'default' });
-    }
-  }
-  return new Settings(values);
-}
-
-/** Reads the values in the file that --config (or BRAMBLE_CONFIG) names, by flag name. */
-function readConfiguration(input: SettingsInput): Map<string, Value> {
-  const values = new Map<string, Value>();
-  if (!input.command.flags.some((flag) => flag.name === 'config')) return values;
-  const path = input.flags.get('config') ?? input.environment.BRAMBLE_CONFIG ?? '';
-  if (path === '') return values;
-  let json: unknown;
-  try {
-    json = parseJson(input.readFile(path));
-  } catch (error) {
-    throw badConfiguration(`Cannot read the configuration ${path}: ${(error as Error).message}`);
-  }
-  if (typeof json !== 'object' || json === null || Array.isArray(json)) {
-    throw badConfiguration(`The configuration ${path} must hold one JSON object`);
-  }
-  const known = new Map<string, Flag>();
-  for (const command of input.commands) {
-    if (command.family !== input.command.family) continue;
-    for (const flag of command.flags) {
-      if (flag.name !== 'config' && flag.isFlagOnly !== true) known.set(camelCase(flag.name), flag);
-    }
-  }
-  for (const [key, value] of Object.entries(json)) {
-    const flag = known.get(key);
-    if (flag === undefined) {
-      const near = nearest(key, [...known.keys()]);
-      const hint = near === null ? `known are ${[...known.keys()].join(', ')}` : `did you mean "${near}"?`;
-      throw badConfiguration(`The configuration ${path} has an unknown key "${key}"; ${hint}`);
-    }
-    const parsed = parseJsonValue(flag, value);
-    if ('problem' in parsed) {
-      throw badConfiguration(
-        `The configuration ${path}: "${key}" ${parsed.problem}, not ${JSON.stringify(value)}`,
-      );
-    }
-    values.set(flag.name, parsed.value);
-  }
-  return values;
 }

@@ -1,12 +1,12 @@
-/** Ends the process once all of its output is written. */
+/** Flushes the output and exits the process. */
 
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
 import { isatty } from 'node:tty';
 
-/** Calls `last` right before the process ends. */
+/** Calls `beforeExit` immediately before the process exits. */
 export async function endProcess(exit: number, last: () => void = () => {}): Promise<never> {
-  // Only if output is left. On a full disk, even an empty write fails, and the user would get an error message for it.
+  // Flush only if output is pending. On a full disk even an empty write fails, which would print a spurious error.
   if (process.stdout.writableLength > 0) {
     await new Promise<void>((resolve) => process.stdout.write('', () => resolve()));
   }
@@ -16,9 +16,9 @@ export async function endProcess(exit: number, last: () => void = () => {}): Pro
 }
 
 /**
- * Replaces each terminal by /dev/null, so that Node does not reset it. When Node ends, it sets each terminal to what it
- * was when Node started. If this is a job in the background, that would undo what an editor or a shell has set since.
- * Node leaves a descriptor alone if it has become another file. Windows has neither such jobs nor /dev/null.
+ * Replaces each terminal descriptor with /dev/null. On exit, Node restores the terminal modes that it saw at startup,
+ * which in a background job would undo what an editor or shell has set since. Node skips a descriptor that now refers
+ * to another file. Windows has neither job control nor /dev/null.
  */
 function leaveTerminals(): void {
   if (process.platform === 'win32') return;

@@ -1,8 +1,7 @@
 /**
- * How a command ends: the table of exit codes, and the exit code for each error of the library.
+ * The exit codes, and the mapping from client errors to them.
  *
- * Invariant: if the outcome is not certain, the command ends with 3 and with no other code. So a script that sees
- * another code knows what happened.
+ * Invariant: an indefinite outcome always exits with 3, so every other code is definite.
  */
 
 import {
@@ -34,29 +33,29 @@ export const EXIT_MEANINGS: readonly {
   readonly brief: string;
   readonly meaning: string;
 }[] = [
-  { code: EXIT.fine, brief: 'fine', meaning: 'fine' },
+  { code: EXIT.fine, brief: 'success', meaning: 'success' },
   {
     code: EXIT.no,
-    brief: 'not obtained',
-    meaning: 'the answer is no: for example, the lock is held or the key does not exist',
+    brief: 'not acquired',
+    meaning: 'negative result: for example, the lock is held or the key does not exist',
   },
-  { code: EXIT.usage, brief: 'wrong usage', meaning: 'wrong usage' },
+  { code: EXIT.usage, brief: 'usage error', meaning: 'usage error' },
   {
     code: EXIT.unknown,
     brief: 'outcome unknown',
-    meaning: 'unknown: no answer came in time; it may or may not have happened',
+    meaning: 'outcome unknown: the request timed out, and may or may not have taken effect',
   },
   { code: EXIT.refused, brief: 'refused', meaning: 'refused; stderr has the code and the reason' },
   {
     code: EXIT.unreachable,
     brief: 'unreachable',
-    meaning: 'no server or no leader can be reached; nothing has happened',
+    meaning: 'no server or no leader is reachable; the request had no effect',
   },
   { code: EXIT.lockLost, brief: 'lock lost', meaning: 'the lock was lost' },
   { code: EXIT.configuration, brief: 'bad configuration', meaning: 'bad configuration' },
 ];
 
-/** An error that ends a command with its own message: wrong usage, bad configuration, or a negative answer. */
+/** Ends a command with a message and an exit code: a usage error, a configuration error or a negative result. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly exit: number;
@@ -75,8 +74,8 @@ export function badConfiguration(message: string): CommandError {
 }
 
 const LISTEN_ADVICE: Readonly<Record<string, string>> = {
-  EADDRINUSE: '; another program does: stop it, or give another --listen',
-  EADDRNOTAVAIL: '; this machine does not have that address: give another --listen',
+  EADDRINUSE: '; another program is using that address: stop it, or change --listen',
+  EADDRNOTAVAIL: '; this machine does not have that address: change --listen',
 };
 
 export function cannotListen(address: string, error: unknown): CommandError {
@@ -84,10 +83,7 @@ export function cannotListen(address: string, error: unknown): CommandError {
   return new CommandError(`Cannot listen on ${address}: ${message}${LISTEN_ADVICE[code] ?? ''}`, EXIT.no);
 }
 
-/**
- * Returns the exit code and the message on stderr for an error that a command threw. Null means that the program itself
- * has a fault.
- */
+/** Returns the exit code and stderr message for an error that a command threw, or null if the error is a bug. */
 export function ending(error: unknown): { readonly exit: number; readonly message: string } | null {
   if (error instanceof CommandError) return { exit: error.exit, message: error.message };
   if (error instanceof KeyFileError) return { exit: EXIT.configuration, message: error.message };
@@ -102,7 +98,7 @@ export function ending(error: unknown): { readonly exit: number; readonly messag
   return null;
 }
 
-/** Adds the word for the reason, which a script can look for. The message already has the code. */
+/** Appends the machine-readable reason for scripts. The message already contains the code. */
 function refusal(error: RefusedError): string {
   return error.reason === 'none' ? error.message : `${error.message} [${error.reason}]`;
 }

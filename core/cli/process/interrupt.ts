@@ -1,6 +1,6 @@
 /**
- * Ends a command in order when a signal asks for it: first `cleanup` runs, then the signal takes its usual effect, so
- * that a shell learns what ended the command. A second signal does not wait for `cleanup`.
+ * Shuts a command down gracefully on a signal: runs `cleanup`, then re-raises the signal so that the shell sees what
+ * ended the command. A second signal does not wait for `cleanup`.
  */
 
 import process from 'node:process';
@@ -9,9 +9,9 @@ import { isUnderNohup } from '../job/nohup.ts';
 const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export interface Interruptible {
-  /** Whether a signal has come. The process is then about to end. */
+  /** Whether a signal has arrived, in which case the process is about to exit. */
   readonly isInterrupted: boolean;
-  /** Gives the signals their usual effect back. */
+  /** Removes the signal handlers. */
   stop(): void;
 }
 
@@ -20,7 +20,7 @@ export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
   const listener = (signal: NodeJS.Signals): void => {
     if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
     const end = (): void => {
-      // Others may listen as well, and would keep the signal from its usual effect.
+      // Any remaining listener would suppress the signal's default action.
       process.removeAllListeners(signal);
       process.kill(process.pid, signal);
     };

@@ -1,7 +1,6 @@
 /**
- * Tells which process a server is, and whether it is started again if it ends. An agent beside the server has to know
- * both before it stops or kills the server. A process id alone is not enough: in another container the same number
- * belongs to another program, and later the system gives it to another process.
+ * Identifies a server's process, and reports whether a supervisor restarts it. The node's agent needs both before it
+ * stops or kills the server. A pid alone is not enough: pids are reused, and differ between containers.
  */
 
 import { readFileSync, readlinkSync } from 'node:fs';
@@ -9,13 +8,13 @@ import process from 'node:process';
 import { PARENT_PIPE_VARIABLE } from './parent-pipe.ts';
 
 /**
- * Returns when a process was started, in clock ticks since the machine's start (proc_pid_stat(5), field 22). Null if
- * there is no such process, or if the system does not tell.
+ * Returns a process's start time in clock ticks since boot (proc_pid_stat(5), field 22). Null if the process does not
+ * exist or the system does not report it.
  */
 export function startOfProcess(pid: number | 'self'): number | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
-    // The program's name is in brackets, and may itself have blanks and brackets.
+    // The command name is in parentheses, and may itself contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return Number(fields[19]);
   } catch {
@@ -33,9 +32,9 @@ export function ownPidNamespace(): number | null {
 }
 
 /**
- * Whether systemd started this very process as a service (systemd.exec(5)). INVOCATION_ID alone does not say so, since
- * every process that the service starts inherits it, even a shell. SYSTEMD_EXEC_PID names the service's own process.
- * systemd sets it from version 248 on; before that, the parent has to be process 1.
+ * Whether this process is the main process of a systemd service (systemd.exec(5)). INVOCATION_ID is not enough, since
+ * all descendants inherit it. SYSTEMD_EXEC_PID identifies the main process from systemd 248 on; with older versions,
+ * the parent must be pid 1.
  */
 export function isService(environment: NodeJS.ProcessEnv, pid: number, parent: number): boolean {
   const { SYSTEMD_EXEC_PID: service, INVOCATION_ID: invocation } = environment;
@@ -43,8 +42,8 @@ export function isService(environment: NodeJS.ProcessEnv, pid: number, parent: n
 }
 
 /**
- * True if this process is started again when it ends: by systemd, or by a parent that holds a pipe to it, as the lab
- * does. It is read here because watchParentPipe() removes the variable later.
+ * True if this process is restarted when it exits: by systemd, or by a parent that holds a pipe to it, as the lab does.
+ * Computed at load time, because watchParentPipe() later removes the variable.
  */
 const SUPERVISED =
   process.env[PARENT_PIPE_VARIABLE] === '1' || isService(process.env, process.pid, process.ppid);

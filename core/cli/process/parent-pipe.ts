@@ -1,17 +1,14 @@
 /**
- * Ends a process when its parent has ended, however that happened. The parent holds the writing end of the child's
- * stdin, and never writes. The pipe closes even after a kill -9 of the parent. No other sign comes in every case.
+ * Detects that the parent process has exited. The parent holds the write end of the child's stdin and never writes to
+ * it. This is the only mechanism that works in every case, including kill -9.
  */
 
 import process from 'node:process';
 
-/** Is 1 in the environment of a child whose stdin is such a pipe. */
+/** Set to 1 in the environment of a child whose stdin is a parent pipe. */
 export const PARENT_PIPE_VARIABLE = 'BRAMBLE_PARENT_PIPE';
 
-/**
- * Calls `ended` once when the parent is gone. Does so only if the parent holds such a pipe, and returns whether it
- * does.
- */
+/** Calls `onParentExit` once when the parent exits. Returns false, and does nothing, if stdin is not a parent pipe. */
 export function watchParentPipe(ended: () => void): boolean {
   if (process.env[PARENT_PIPE_VARIABLE] !== '1') return false;
   // The children of this process have another stdin, so they must not inherit the variable.

@@ -1,6 +1,5 @@
 /**
- * `bramble.pid` in the directory of a server or an agent: the process id and a newline, for a person or a script that
- * wants to stop the process.
+ * Writes `bramble.pid` (the process id and a newline) in the directory of a server or agent, for operators and scripts.
  */
 
 import { readFile, rm, writeFile } from 'node:fs/promises';
@@ -9,8 +8,8 @@ import process from 'node:process';
 import type { Logger } from '../../base/ports.ts';
 
 /**
- * Resolves to a function that removes the file. If the file cannot be written, the log has a warning and the server
- * still serves: the file takes a block, which a full disk may not have.
+ * Resolves to a function that removes the file. A failed write only logs a warning, so that a server can still start on
+ * a full disk.
  */
 export async function writePidFile(directory: string, logger: Logger): Promise<() => Promise<void>> {
   const path = join(directory, 'bramble.pid');
@@ -19,7 +18,7 @@ export async function writePidFile(directory: string, logger: Logger): Promise<(
     logger.log('warn', `Cannot write ${path}: ${error.message}`);
   });
   return async () => {
-    // Another process may use the directory by now, and have its own id in the file.
+    // Another process may have taken over the directory and written its own pid.
     const present = await readFile(path, 'utf8').catch(() => text);
     if (present === text || present === '') await rm(path, { force: true });
   };

@@ -1,4 +1,4 @@
-/** Starts the program again in another process, as a lock's watcher or as a server of a lab. */
+/** Spawns another instance of this program, such as a lock's watcher or a lab server. */
 
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import process from 'node:process';

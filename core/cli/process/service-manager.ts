@@ -1,10 +1,9 @@
 /**
- * Tells systemd about this process (sd_notify(3)): that it is ready, that it stops and, for a unit with WatchdogSec,
- * that it still works. Node has no unix datagram sockets, so the program `systemd-notify` sends the message. Therefore
- * the unit needs NotifyAccess=all.
+ * Sends systemd notifications (sd_notify(3)): readiness, shutdown and, for a unit with WatchdogSec, watchdog
+ * keep-alives. Node has no Unix datagram sockets, so `systemd-notify` sends them, and the unit needs NotifyAccess=all.
  *
- * Invariant: this process says "still works" only after a check of what a restart could repair. The check does not need
- * a quorum. If the network cuts the cluster in two, systemd must not restart the servers as well.
+ * Invariant: a keep-alive follows a health check that covers only what a restart could fix. The check needs no quorum,
+ * so a network partition does not make systemd restart the servers.
  */
 
 import { execFile } from 'node:child_process';
@@ -13,8 +12,8 @@ import type { Logger } from '../../base/ports.ts';
 
 export interface ServiceManager {
   /**
-   * Says that the process is ready. From then on, `check` is called several times in each period of the watchdog. It
-   * resolves to what is wrong, or to null.
+   * Reports readiness, then calls `check` several times per watchdog period. `check` resolves to a description of the
+   * problem, or to null if the process is healthy.
    */
   ready(check: () => Promise<string | null>): void;
   stopping(): void;
@@ -35,7 +34,11 @@ export function serviceManager(
 
   function tell(message: string): void {
     execFile('systemd-notify', [message], (error) => {
-      if (error !== null) logger.log('warn', `Cannot tell systemd ${message}: ${error.message}`);
+      if (error !== null)
+        logger.log(
+          `Cannot send ${message} to systemd: ${error.message}`,
+          `Cannot tell systemd ${message}: ${error.message}`,
+        );
     });
   }
   async function checkNow(check: () => Promise<string | null>): Promise<void> {
@@ -44,7 +47,7 @@ export function serviceManager(
     try {
       const problem = await check();
       if (problem === null) tell('WATCHDOG=1');
-      else logger.log('error', `The check of this process by itself failed: ${problem}`);
+      else logger.log('error', `Health check failed: ${problem}`);
     } finally {
       checking = false;
     }

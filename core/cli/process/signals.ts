@@ -1,21 +1,21 @@
-/** The signals that end a wait or a hold, or that are meant for CMD. `take` sets the function that gets them. */
+/** Routes the signals that cancel a wait, release a lock or are forwarded to CMD to one replaceable handler. */
 
 import process from 'node:process';
 
 export const FORWARDED = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 export class Signals {
-  #take: (signal: NodeJS.Signals) => void = () => {};
+  #handler: (signal: NodeJS.Signals) => void = () => {};
 
-  take(take: (signal: NodeJS.Signals) => void): void {
-    this.#take = take;
+  take(handler: (signal: NodeJS.Signals) => void): void {
+    this.#handler = handler;
   }
 
   give(signal: NodeJS.Signals): void {
-    this.#take(signal);
+    this.#handler(signal);
   }
 
-  /** Passes on the signals that this process gets. Returns a function that stops it. */
+  /** Dispatches the signals that this process receives. Returns a function that stops listening. */
   listen(): () => void {
     const listeners = FORWARDED.map((signal) => [signal, () => this.give(signal)] as const);
     for (const [signal, listener] of listeners) process.on(signal, listener);

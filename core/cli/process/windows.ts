@@ -1,16 +1,16 @@
-/** Refuses what does not work on Windows itself, and says how it works there: in WSL2. */
+/** Rejects commands that do not work on native Windows, and points the user to WSL2. */
 
 import process from 'node:process';
 import type { Command, Family } from '../parsing/command.ts';
 import { type CommandError, wrongUsage } from './exit.ts';
 
-/** What runs servers needs directories that can be synced, signals, and locks of the kernel. */
+/** These commands need directory fsync, signals and kernel file locks. */
 const FOR_UNIX: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
 
-/** `what` is the command as the user types it. */
+/** `commandLine` is the command as the user types it. */
 export function needsWsl(what: string): CommandError {
   return wrongUsage(
-    `${what} does not work on Windows itself, but in WSL2: run wsl --install, and bramble in the terminal that this gives you`,
+    `${what} does not work on native Windows; use WSL2: run wsl --install, then run bramble in the WSL terminal`,
   );
 }
 

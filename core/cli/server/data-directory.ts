@@ -1,11 +1,9 @@
 /**
- * Opens a server's data directory. The server refuses to start if the directory is damaged or belongs to another
- * server, and says why.
+ * Opens a server's data directory, and refuses to start if it belongs to another server or cannot be recovered.
  *
- * If the server is the only one, it refuses to start on damaged data, since there is no other copy. If there are other
- * servers, it moves the damaged data aside and comes back with an empty disk. It then gets everything from the others,
- * and removes the damaged data once it votes again. Until then it may only join a cluster. It once held data, so it
- * must not count as empty when a new cluster forms.
+ * A server without peers refuses to start on corrupt data, since there is no other replica. A server with peers
+ * quarantines the corrupt data, starts empty and recovers from them. It deletes the quarantined data once it is a voter
+ * again. Until then it may only join a cluster: it once held data, so it must not help bootstrap a new one.
  */
 
 import { readdir, rm } from 'node:fs/promises';
@@ -29,39 +27,39 @@ import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /**
- * The highest cluster version that this program supports. A bundler may replace the variable by its value, and so build
- * a program that always supports another version.
+ * The highest cluster version that this program supports. A bundler may inline the variable to build a program with a
+ * different fixed maximum.
  */
 export const VERSION_MAX = Number(process.env.BRAMBLE_CLUSTER_VERSION_MAX ?? CLUSTER_VERSION);
 
 /**
- * While `bramble restore` copies a backup into a directory, the directory has a file of this name. So no server starts
- * a new cluster on half a copy.
+ * A marker file that exists while `bramble restore` fills a directory, so that no server bootstraps a cluster on a
+ * partial restore.
  */
 export const HALF_RESTORED = 'restoring';
 
-/** Whether the flags name no other server that a new server would have to wait for. */
+/** Whether the configuration lists no other server. */
 export function isAlone(config: ServerConfig): boolean {
   return (config.peers?.length ?? 1) === 1 && (config.join?.length ?? 0) === 0;
 }
 
-/** The folders with damaged data that this server has set aside. */
+/** The folders in which this server has quarantined corrupt data. */
 export async function damagedFolders(config: ServerConfig): Promise<string[]> {
   return (await readdir(config.dataDir)).filter(isSetAside).map((name) => join(config.dataDir, name));
 }
 
 /**
- * Removes the damaged data. Call this once the server votes again: the others then have everything that it ever
- * acknowledged.
+ * Deletes quarantined data. Call this once the server is a voter again, when the cluster has everything that this
+ * server ever acknowledged.
  */
 export async function forgetDamaged(folders: readonly string[], logger: Logger): Promise<void> {
   try {
     for (const folder of folders) {
       await rm(folder, { recursive: true, force: true });
-      logger.log('info', 'removed what was damaged: this server has everything again', { folder });
+      logger.log('info', 'removed quarantined data: this server has fully recovered', { folder });
     }
   } catch (error) {
-    logger.log('warn', 'what was damaged is still there', { problem: (error as Error).message });
+    logger.log('warn', 'cannot remove quarantined data', { problem: (error as Error).message });
   }
 }
 
@@ -86,7 +84,7 @@ export async function openData(
     if (error instanceof DirectoryInUseError) throw new CommandError(error.message, EXIT.no);
     if (error instanceof OtherThingsError) {
       throw badConfiguration(
-        `Cannot start server ${config.node}: ${error.message}; give --data an empty directory`,
+        `Cannot start server ${config.node}: ${error.message}; set --data to an empty directory`,
       );
     }
     if (error instanceof DamageError) {
@@ -97,29 +95,30 @@ export async function openData(
     }
     const { code, message } = error as NodeJS.ErrnoException;
     if (code !== undefined) {
-      // If root started a server by hand in the service's directory, it left files that the service's user cannot open.
-      const advice = code === 'EACCES' ? '. Give everything in it to this server’s user (chown -R)' : '';
+      // Running a server manually as root in the service's directory leaves files that the service's user cannot open.
+      const advice =
+        code === 'EACCES' ? '. Make the server’s user the owner of all its files (chown -R)' : '';
       throw new CommandError(`Cannot use data directory ${config.dataDir}: ${message}${advice}`, EXIT.no);
     }
     throw error;
   }
 }
 
-/** Refuses a directory that belongs to another server or another cluster than the flags say. */
+/** Rejects a directory that belongs to a different server or cluster than the configured one. */
 async function checkIdentity(config: ServerConfig, storage: Storage, logger: Logger): Promise<void> {
   const stored = storedConfiguration(storage.recovered);
   if (stored === null) {
     if ((await readdir(config.dataDir)).includes(HALF_RESTORED)) {
       await storage.close();
       throw badConfiguration(
-        `${config.dataDir} holds half of a copy, since bramble restore was stopped on the way: remove the directory, and restore again`,
+        `${config.dataDir} contains a partial restore, because bramble restore was interrupted: remove the directory and restore again`,
       );
     }
     const [folder] = isAlone(config) ? await damagedFolders(config) : [];
     if (folder === undefined) return;
     await storage.close();
     throw badConfiguration(
-      `${config.dataDir} was damaged, and what it held is in ${folder}: give --join host:port of the other servers, or remove that folder to begin with nothing`,
+      `${config.dataDir} was corrupt, and its data is quarantined in ${folder}: pass --join host:port of the other servers, or remove that folder to start empty`,
     );
   }
   const member = stored.members.find((one) => one.storageId === storage.recovered.storageId);
@@ -136,7 +135,7 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
     throw badConfiguration(problem);
   }
   if (config.peers === null) return;
-  // A name in --peers may lead to another address by now, so the address that the cluster knows is compared instead.
+  // A host name in --peers may now resolve differently, so substitute the stored address before comparing.
   const addressOf = new Map(stored.members.map((one) => [one.node, one.address]));
   const told = peerList(
     config.peers.map(({ id, address }) => ({
@@ -146,7 +145,7 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
   );
   const known = peerList(stored.members.map((one) => ({ id: one.node, address: one.address })));
   if (told.join() === known.join()) return;
-  logger.log('warn', '--peers is not read: the directory already belongs to a cluster with other members', {
+  logger.log('warn', 'ignoring --peers: the directory already belongs to a cluster with other members', {
     peers: told.join(','),
     members: known.join(','),
     do: 'change members with bramble members',
@@ -155,6 +154,6 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
 
 function remedy(config: ServerConfig): string {
   if (!isAlone(config))
-    return 'It was damaged again and again: replace the disk, and start with an empty directory';
-  return `If there are other servers, give --join host:port of one, and it gets everything from them. Else this is the only copy: restore ${config.dataDir} from a backup`;
+    return 'The data was corrupted repeatedly: replace the disk, and start with an empty directory';
+  return `If there are other servers, pass --join host:port of one to recover from them. Otherwise this is the only replica: restore ${config.dataDir} from a backup`;
 }

@@ -1,7 +1,7 @@
 /**
- * Limits the garbage beside a large state. V8 lets the heap grow to as much as four times its live size before it
- * collects, and its young generation to more than 100 MB. A Raspberry Pi cannot afford that with 200 MB of values. A
- * small heap keeps V8's own policy, since collecting more often would only cost CPU time.
+ * Limits heap growth when the state is large. V8 lets the heap reach four times its live size before collecting, and
+ * the young generation more than 100 MB, which a Raspberry Pi with 200 MB of values cannot afford. A small heap keeps
+ * V8's defaults, since more frequent collections would only cost CPU time.
  */
 
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';

@@ -1,6 +1,6 @@
 /**
- * Finds the address at which the other servers reach this one. If there are others, it is an IP address, even if
- * --peers has a name.
+ * Determines the address that this server advertises. If it has peers, this is an IP address, even if --peers uses a
+ * host name.
  */
 
 import { networkInterfaces } from 'node:os';
@@ -9,11 +9,11 @@ import type { Address } from '../../transport/interface.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /**
- * Returns the address of --advertise, else the IP address that --peers has for this server, else the one that it
- * listens on. If that is a wildcard, returns the machine's first address that others can reach.
+ * Returns --advertise, or else this server's IP address in --peers, or else its listen address. For a wildcard listen
+ * address, returns the machine's first external address.
  *
- * `named` is the address to which the server's own name in --peers leads. It comes before the machine's first address,
- * but only if the machine has it and others can reach it: often it is 127.0.1.1.
+ * `resolved` is what this server's host name in --peers resolves to. It is preferred only if it is one of the machine's
+ * external addresses, because it is often 127.0.1.1.
  */
 export function ownAddress(config: ServerConfig, listens: Address, named: Address | null): Address {
   if (config.advertise !== null) return config.advertise;

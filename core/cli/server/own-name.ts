@@ -1,6 +1,4 @@
-/**
- * Finds the name of a server that was started without --node: it is the one in --peers with the server's own address.
- */
+/** Infers the name of a server started without --node, by finding its address in --peers. */
 
 import { networkInterfaces } from 'node:os';
 import { formatAddress, parseAddress } from '../../transport/address.ts';
@@ -14,8 +12,8 @@ interface Peer {
 }
 
 /**
- * Returns null if no peer has an address of this server, or if more than one has. `addresses` are those that the server
- * listens on and advertises.
+ * Returns the name of the only peer with one of `addresses` (the listen and advertised addresses). Null if there is
+ * none, or more than one.
  */
 export function ownName(peers: readonly Peer[], addresses: readonly (string | null)[]): string | null {
   const own = new Set(addresses.flatMap((address) => (address === null ? [] : reachedAt(address))));
@@ -23,7 +21,7 @@ export function ownName(peers: readonly Peer[], addresses: readonly (string | nu
   return one === undefined || more.length > 0 ? null : one.id;
 }
 
-/** A server that listens on a wildcard is reached at every address of its machine. */
+/** Expands a wildcard address to all addresses of this machine. */
 function reachedAt(address: string): readonly string[] {
   const { host = '', port = 0 } = parseAddress(address) ?? {};
   if (!WILDCARDS.includes(host)) return [parsePeerAddress(address) ?? address];

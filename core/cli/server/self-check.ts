@@ -1,6 +1,6 @@
 /**
- * Checks whether a server answers on its own address. This tests its socket, its keys and its loop, and does not depend
- * on other servers.
+ * A server's health check: pings its own address, which tests the socket, the encryption keys and the event loop
+ * without depending on other servers.
  */
 
 import { parseAddress } from '../../transport/address.ts';
@@ -8,7 +8,7 @@ import type { ServerConfig } from './server-config.ts';
 
 const ANSWER_MS_MAX = 10_000;
 
-/** Resolves to what is wrong, or to null. `address` is the one that the server listens on. */
+/** Resolves to a description of the problem, or to null if healthy. `address` is the listen address. */
 export async function checkServer(
   config: Pick<ServerConfig, 'keyFile' | 'insecure'>,
   address: string,
@@ -32,7 +32,7 @@ export async function checkServer(
   }
 }
 
-/** A server that listens on all addresses is asked on the loopback address. */
+/** Maps a wildcard listen address to the loopback address. */
 export function checkableAddress(address: string): string {
   const parsed = parseAddress(address);
   if (parsed?.host === '0.0.0.0') return `127.0.0.1:${parsed.port}`;

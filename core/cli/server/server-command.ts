@@ -1,10 +1,9 @@
 /**
- * Puts one server together from its keys, disk, socket, endpoint and clock, runs it, and ends it again.
+ * Assembles a server from its keys, disk, socket, endpoint and clock, runs it, and shuts it down.
  *
- * The order matters. The server reads its disk and finds it sound before it sends anything. A server without others
- * says "listening" only when it serves; a server with others says it when it can take part. A clean end (SIGTERM,
- * SIGINT, SIGHUP, or the parent's pipe closes) seals the log. A disk that has failed for good does not get a sealed
- * log.
+ * The order matters. The server reads and verifies its disk before it sends anything. A single server reports
+ * "listening" once it serves requests; a server with peers does so once it can participate. A graceful shutdown
+ * (SIGTERM, SIGINT, SIGHUP, or the parent's pipe closing) seals the WAL. A fatal disk error does not.
  */
 
 import process from 'node:process';
@@ -50,17 +49,15 @@ import { ownAddress } from './own-address.ts';
 import { checkServer } from './self-check.ts';
 import type { ServerConfig } from './server-config.ts';
 
-/** Runs the server until it is told to stop or its disk fails. Resolves to the exit code. */
+/** Runs the server until shutdown is requested or its disk fails. Resolves to the exit code. */
 export async function runServer(config: ServerConfig, context: Context): Promise<number> {
   const logger = createLogger({ node: config.node });
   const stopAsked = whenStopAsked();
   const keys = await readKeys(config, logger);
-  // Only a server for experiments has a disk that can be made to fail.
   const disk = config.allowFaultInjection ? new FaultyDisk(realFileSystem, nodeClock) : null;
   limitHeapGrowth();
   const storage = await openData(config, logger, disk);
-  // This is read only once, at the start. Reading a directory changes its access time on the disk, and an idle server
-  // must write nothing.
+  // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
   const damaged = await damagedFolders(config);
   const socket = await listen(config.listen, storage);
   const names = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
@@ -68,7 +65,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   if (own !== undefined) await names.lookUp(own.address);
   const surroundings = { config, context, storage, keys, logger, disk, damaged, names };
   const manager = serviceManager(logger);
-  // While the server waits for the others of a new cluster, it answers no client.
+  // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let answers = false;
   const removePidFile = await writePidFile(config.dataDir, logger);
   const announce = async (): Promise<void> => {
@@ -79,8 +76,8 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   };
   const stored = storedConfiguration(storage.recovered);
   const alone = stored === null ? isAlone(config) : votersOf(stored).length === 1;
-  // If there are other servers, "listening" means that this one can take part. A script that starts the servers one by
-  // one must not wait for a quorum, which the first server cannot have.
+  // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
+  // must not wait for a quorum, which the first server cannot have.
   if (!alone) await announce();
   const cluster = await belong(surroundings, socket, stopAsked);
   if (cluster === null) {
@@ -98,8 +95,8 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const serving = server.start().then(() => null);
   answers = true;
   if (alone && (await Promise.race([serving, failure, stopAsked])) === null) {
-    // A program that reads "listening" may open the logs' files at once, unless there are so many that this would take
-    // long.
+    // Write the log files first, so that a program can open them as soon as it reads "listening". Skip this if the
+    // backlog is large.
     if (!storage.isBehind) await Promise.race([storage.filesWritten(), failure, stopAsked]);
     await announce();
   }
@@ -108,9 +105,9 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   clearInterval(watch);
   if (end instanceof ClusterVersionError) throw badConfiguration(end.message);
   if (end instanceof Error) {
-    // The state in memory is ahead of the disk, so this process must not go on. The service manager starts a new one,
-    // which continues from what is durable.
-    logger.log('error', `The disk failed: ${end.message}`, { do: 'check the card or the file system' });
+    // The in-memory state is ahead of the disk, so this process must exit. The service manager restarts it from the
+    // durable state.
+    logger.log('error', `The disk failed: ${end.message}`, { do: 'check the disk and the file system' });
     return EXIT.no;
   }
   logger.log('info', 'stopping', { because: end });
@@ -120,7 +117,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   return EXIT.fine;
 }
 
-/** Calls `then` once this server is a voter that knows its leader. */
+/** Calls `callback` once this server is a voter that knows its leader. */
 function whenVoting(server: Server, then: () => Promise<void>): NodeJS.Timeout {
   const timer = setInterval(() => {
     if (server.role !== 'leader' && server.role !== 'follower') return;
@@ -136,24 +133,24 @@ interface Surroundings {
   readonly storage: Storage;
   readonly keys: KeyRing | null;
   readonly logger: Logger;
-  /** Null unless the flags allow faults. */
+  /** Null unless fault injection is enabled. */
   readonly disk: FaultyDisk | null;
-  /** The folders with damaged data that was set aside, at this start or an earlier one. */
+  /** The folders with corrupt data, quarantined at this start or an earlier one. */
   readonly damaged: readonly string[];
-  /** The addresses to which the names in --peers and --join lead. */
+  /** Resolves the host names in --peers and --join. */
   readonly names: AddressBook;
 }
 
 interface Belonging {
   readonly socket: UdpSocket;
   readonly clusterId: string;
-  /** The log's first entry, if this server has just founded the cluster. */
+  /** The first Raft log entry, if this server has just bootstrapped the cluster. */
   readonly founding: LogEntry | null;
 }
 
 /**
- * Finds out which cluster this server belongs to, and founds the cluster if this server has to. Null if the server was
- * told to stop meanwhile.
+ * Determines which cluster this server belongs to, bootstrapping one if necessary. Null if shutdown was requested
+ * meanwhile.
  */
 async function belong(
   surroundings: Surroundings,
@@ -169,7 +166,7 @@ async function belong(
     const address = advertised(surroundings, socket);
     return { socket, ...(await found(surroundings, [{ ...self, address, voter: true }])) };
   }
-  // If data was damaged here, the server once held data. It must not count as empty, so it may only join.
+  // A server with quarantined data is not really empty, so it may join a cluster but not bootstrap one.
   const hadPast = damaged.length > 0;
   const peers = hadPast ? [] : (config.peers ?? []);
   const endpoint = openEndpoint(surroundings, socket, null);
@@ -193,10 +190,10 @@ async function belong(
       `--cluster is ${config.cluster}, but ${result.node} belongs to cluster ${result.clusterName}`,
     );
   }
-  // From now on every key depends on the cluster's id, so the endpoint is made anew, on the same port.
+  // From here on, encryption keys depend on the cluster id, so recreate the endpoint on the same port.
   const again = await listen(address, storage);
   if (result.type === 'join') {
-    logger.log('info', 'joining a cluster that exists', { clusterId: result.clusterId });
+    logger.log('info', 'joining an existing cluster', { clusterId: result.clusterId });
     return { socket: again, clusterId: result.clusterId, founding: null };
   }
   const members = peers.map((peer) => ({
@@ -209,8 +206,8 @@ async function belong(
 }
 
 /**
- * Writes the first entry of a new cluster's log. Resolves only when the entry is durable, since no other server could
- * write the same entry again.
+ * Writes the first entry of a new cluster's Raft log. Resolves only when it is durable, since no other server could
+ * recreate that entry.
  */
 async function found(
   { config, storage, logger }: Surroundings,
@@ -228,7 +225,7 @@ async function found(
   return { clusterId, founding };
 }
 
-/** Resolves to the reason for the end: a signal's name, or that the parent is gone. */
+/** Resolves to the reason for shutdown: a signal's name, or the parent's exit. */
 function whenStopAsked(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));
@@ -238,8 +235,8 @@ function whenStopAsked(): Promise<string> {
 
 async function readKeys(config: ServerConfig, logger: Logger): Promise<KeyRing | null> {
   if (config.keyFile === null) {
-    logger.log('warn', 'insecure: anybody who can send a datagram here can do anything', {
-      do: 'give --key-file; bramble key new makes one',
+    logger.log('warn', 'insecure: anyone who can send a datagram to this server has full access', {
+      do: 'pass --key-file; create a key with bramble key new',
     });
     return null;
   }
@@ -271,7 +268,7 @@ function openEndpoint(
   clusterId: string | null,
 ): Endpoint {
   return createEndpoint({
-    // With names, every datagram needs a look at the address book. Without names, the book is left out.
+    // Host names cost an address book lookup per datagram, so bypass it if all addresses are numeric.
     socket: othersOf(config).every(isNumeric) ? socket : withNames(socket, names),
     clock: nodeClock,
     entropy: nodeEntropy,
@@ -327,7 +324,7 @@ function processNumbers({ buffers, errors }: UdpSocket): readonly (readonly [str
   ];
 }
 
-/** Returns the addresses of the other servers that the flags have. */
+/** Returns the addresses of the other servers in --peers and --join. */
 function othersOf(config: ServerConfig): readonly string[] {
   const peers = (config.peers ?? []).filter((peer) => peer.id !== config.node).map((peer) => peer.address);
   return [...peers, ...(config.join ?? [])];
@@ -341,7 +338,7 @@ function advertised(
   return ownAddress(config, address, own === undefined ? null : names.at(own.address));
 }
 
-/** Returns the address to which a member's name in --peers leads now; null if --peers has no name for it. */
+/** Returns the current address of a member's host name in --peers; null if --peers has no host name for it. */
 function homeOf(
   parts: Pick<Surroundings, 'config' | 'names'>,
   socket: UdpSocket,

@@ -1,7 +1,6 @@
 /**
- * The configuration of `bramble server`: its flags and their rules. Each mistake here ends with exit code 78, so that a
- * service manager does not start the server again and again. The message names the flag, its value and what would be
- * right.
+ * The flags of `bramble server` and their validation. Every error here exits with 78, so that a service manager does
+ * not restart the server in a loop. Messages name the flag, its value and what was expected.
  */
 
 import { CLUSTER_NAME_PATTERN, LOGS_MAX, NODE_ID_PATTERN } from '../../base/limits.ts';
@@ -23,23 +22,23 @@ export interface ServerConfig {
   readonly node: string;
   /** `host:port`; port 0 lets the system choose. */
   readonly listen: string;
-  /** The address that other servers and clients should use; null: the one that this server listens on. */
+  /** The address that peers and clients should use; null to use the listen address. */
   readonly advertise: string | null;
   /**
-   * All servers of a new cluster, including this one. Null: this server is alone, or its disk says which cluster it
-   * has.
+   * All servers of a new cluster, including this one. Null for a single server, or if the membership is already on
+   * disk.
    */
   readonly peers: readonly { readonly id: string; readonly address: string }[] | null;
-  /** Servers of an existing cluster that this server wants to join; null: none. */
+  /** Servers of an existing cluster to join, or null. */
   readonly join: readonly string[] | null;
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataDir: string;
   readonly cluster: string;
-  /** How many logs file_0, file_1, … a new cluster begins with. */
+  /** The number of logs (file_0, file_1, …) that a new cluster starts with. */
   readonly files: number;
-  /** Absolute; null exactly if `insecure`. */
+  /** An absolute path; null if and only if `insecure`. */
   readonly keyFile: string | null;
-  /** A cluster key that is accepted as well, while keys are changed. Absolute. */
+  /** The absolute path of a second cluster key, accepted during key rotation. */
   readonly previousKeyFile: string | null;
   readonly insecure: boolean;
   readonly allowFaultInjection: boolean;
@@ -50,84 +49,81 @@ export const SERVER_FLAGS: readonly Flag[] = [
     name: 'node',
     type: 'text',
     placeholder: 'ID',
-    help: 'this server’s name: 1 to 32 of a-z, 0-9 and -; with --peers, the name that the list has for its address',
+    help: 'this server’s name: 1 to 32 characters of a-z, 0-9 and -; with --peers, defaults to the entry with this server’s address',
     default: 'n1',
   },
   {
     name: 'listen',
     type: 'text',
     placeholder: 'HOST:PORT',
-    help: 'the UDP address to listen on; port 0 takes any free port',
+    help: 'the UDP address to listen on; port 0 picks a free port',
     default: '127.0.0.1:7700',
   },
   {
     name: 'advertise',
     type: 'text',
     placeholder: 'HOST:PORT',
-    help: 'the address at which others reach this server, if it is not that of --listen',
+    help: 'the address at which peers and clients reach this server, if it differs from --listen',
   },
   {
     name: 'peers',
     type: 'list',
     placeholder: 'ID=HOST:PORT,…',
-    help: 'all servers of a new cluster, including this one. Once the cluster exists, the server uses only the host names in the list, to find servers that have moved',
+    help: 'all servers of a new cluster, including this one. After bootstrap, only the host names in the list are used, to find servers whose address has changed',
   },
   {
     name: 'join',
     type: 'list',
     placeholder: 'HOST:PORT,…',
-    help: 'join an existing cluster: its servers. Start with an empty directory, then run bramble members add',
+    help: 'servers of an existing cluster to join. Start with an empty data directory, then run bramble members add',
   },
   {
     name: 'data',
     type: 'text',
     placeholder: 'DIR',
-    help: 'the server’s directory; it must be new, empty or this server’s own',
+    help: 'the data directory; it must be new, empty or this server’s own',
     default: 'bramble-data',
   },
   {
     name: 'cluster',
     type: 'text',
     placeholder: 'NAME',
-    help: 'the cluster’s name: 1 to 64 of A-Z, a-z, 0-9, ., _ and -',
+    help: 'the cluster’s name: 1 to 64 characters of A-Z, a-z, 0-9, ., _ and -',
     default: 'bramble',
   },
   {
     name: 'files',
     type: 'integer',
     placeholder: 'N',
-    help: 'a new cluster begins with N logs, file_0, file_1 and so on, guarded by the lock "files"',
+    help: 'the number of logs that a new cluster starts with: file_0, file_1 and so on, guarded by the lock "files"',
     default: '100',
   },
   {
     name: 'key-file',
     type: 'text',
     placeholder: 'FILE',
-    help: 'the cluster’s key (bramble key new makes one)',
+    help: 'the cluster’s encryption key (create it with bramble key new)',
   },
   {
     name: 'previous-key-file',
     type: 'text',
     placeholder: 'FILE',
-    help: 'a second cluster key that the server accepts while you change keys',
+    help: 'a second cluster key to accept during key rotation',
   },
   {
     name: 'insecure',
     type: 'switch',
-    help: 'use no keys: every machine that can reach this server has full control',
+    help: 'disable encryption and authentication: anyone who can reach this server has full access',
   },
   {
     name: 'allow-fault-injection',
     type: 'switch',
-    help: 'for experiments: let agents inject faults into this server’s network and disk',
+    help: 'for testing: let agents inject faults into this server’s network and disk',
   },
   CONFIG_FLAG,
 ];
 
-/**
- * Reads a server's name, its cluster and its address, for `bramble restore`, which fills the directory before the
- * server runs.
- */
+/** Reads a server's name, cluster and address for `bramble restore`, which runs before the server does. */
 export function readIdentity(settings: Settings): { node: string; cluster: string; address: string } {
   return {
     ...readNames(settings),
@@ -137,12 +133,17 @@ export function readIdentity(settings: Settings): { node: string; cluster: strin
 
 function readNames(settings: Settings): { node: string; cluster: string } {
   return {
-    node: matching(settings, 'node', NODE_ID_PATTERN, '1 to 32 of a-z, 0-9 and -'),
-    cluster: matching(settings, 'cluster', CLUSTER_NAME_PATTERN, '1 to 64 of A-Z, a-z, 0-9, ., _ and -'),
+    node: matching(settings, 'node', NODE_ID_PATTERN, '1 to 32 characters of a-z, 0-9 and -'),
+    cluster: matching(
+      settings,
+      'cluster',
+      CLUSTER_NAME_PATTERN,
+      '1 to 64 characters of A-Z, a-z, 0-9, ., _ and -',
+    ),
   };
 }
 
-/** Throws a CommandError with exit code 78 for the first mistake. */
+/** Throws a CommandError with exit code 78 for the first invalid setting. */
 export function readServerConfig(settings: Settings, folder: string): ServerConfig {
   const names = readNames(settings);
   const { cluster } = names;
@@ -153,13 +154,13 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const node = found ?? names.node;
   if (peers !== null && !peers.some((peer) => peer.id === node)) {
     throw badConfiguration(
-      `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; give --node`,
+      `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node`,
     );
   }
   const join = readJoin(settings);
   if (join !== null && peers !== null) {
     throw badConfiguration(
-      'Both --peers (a new cluster) and --join (one that exists) are given; give one of them',
+      '--peers (for a new cluster) and --join (for an existing one) are mutually exclusive',
     );
   }
   const hasOthers = join !== null || (peers?.length ?? 0) > 1;
@@ -192,14 +193,13 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   };
 }
 
-const KEY_OF_SERVERS = 'bramble key new makes one';
-/** A client with a new key would get no answer from the servers. */
-const KEY_OF_OTHERS = 'bramble key derive makes one from the cluster’s';
+const KEY_OF_SERVERS = 'create one with bramble key new';
+/** A client needs a derived key: the servers would not respond to a newly generated one. */
+const KEY_OF_OTHERS = 'create one with bramble key derive';
 
 /**
- * Whether the user wants no key. A flag beats a variable, and a variable beats the file. So `--insecure` on the command
- * line wins over BRAMBLE_KEY_FILE. If both have the same rank, they contradict each other, and that is bad
- * configuration.
+ * Whether to run without encryption. If both `insecure` and a key file are set, the source with higher precedence wins,
+ * so `--insecure` overrides BRAMBLE_KEY_FILE. Setting both in the same source is a configuration error.
  */
 export function readInsecure(settings: Settings, keySource = KEY_OF_OTHERS): boolean {
   const insecure = settings.switch('insecure');
@@ -210,13 +210,13 @@ export function readInsecure(settings: Settings, keySource = KEY_OF_OTHERS): boo
     throw badConfiguration(
       settings.source('insecure') === 'environment'
         ? `Both BRAMBLE_KEY_FILE (${keyFile}) and BRAMBLE_INSECURE are set; unset one of them`
-        : `Both --key-file (${keyFile}) and --insecure are given; give one of them`,
+        : `Both --key-file (${keyFile}) and --insecure are given; use only one`,
     );
   }
   if (!insecure && keyFile === null) {
     throw badConfiguration(
-      `There is no key: give --key-file FILE (BRAMBLE_KEY_FILE; ${keySource}), ` +
-        'or --insecure (BRAMBLE_INSECURE=1) to do without on a network that you trust',
+      `No encryption key: pass --key-file FILE (BRAMBLE_KEY_FILE; ${keySource}), ` +
+        'or --insecure (BRAMBLE_INSECURE=1) on a trusted network',
     );
   }
   return insecure;
@@ -256,22 +256,21 @@ function readPeers(settings: Settings): ServerConfig['peers'] {
   const peers = items.map((item) => {
     const separator = item.indexOf('=');
     const id = item.slice(0, Math.max(0, separator));
-    // A server that is alone keeps `localhost`, since no other server has to agree on its address.
+    // A single server keeps `localhost`, since no peer has to agree on its address.
     const parsed = (items.length > 1 ? parsePeerAddress : parseAddress)(item.slice(separator + 1));
     if (!NODE_ID_PATTERN.test(id) || parsed === null) {
       throw badConfiguration(
-        `--peers has ${JSON.stringify(item)}; each must be ID=HOST:PORT, such as n1=10.0.0.11:7700, the ID 1 to 32 of a-z, 0-9 and -`,
+        `--peers has ${JSON.stringify(item)}; each must be ID=HOST:PORT, such as n1=10.0.0.11:7700, where ID is 1 to 32 characters of a-z, 0-9 and -`,
       );
     }
     return { id, address: parsed };
   });
   const twice = peers.find((peer, index) => peers.findIndex((other) => other.id === peer.id) !== index);
-  if (twice !== undefined)
-    throw badConfiguration(`--peers names ${twice.id} twice; each server is named once`);
+  if (twice !== undefined) throw badConfiguration(`--peers names ${twice.id} twice; names must be unique`);
   const same = peers.find(
     (peer, index) => peers.findIndex((other) => other.address === peer.address) !== index,
   );
   if (same !== undefined)
-    throw badConfiguration(`--peers has the address ${same.address} twice; each has its own`);
+    throw badConfiguration(`--peers has the address ${same.address} twice; addresses must be unique`);
   return peers;
 }
