@@ -44,7 +44,7 @@ export function deriveKey(options: { crypto: Crypto; key: Key; role: KeyRole }):
   const { crypto, key, role } = options;
   if (key.role === role) return key;
   if (role === 'cluster' || key.role !== 'cluster')
-    return `a ${role} key cannot be derived from a ${key.role} key`;
+    return `${role} keys cannot be derived from ${key.role} keys`;
   return { role, bytes: classKey(crypto, key.bytes, role) };
 }
 

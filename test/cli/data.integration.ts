@@ -16,7 +16,7 @@ import {
 
 const server = sharedServer(test, { secure: true });
 
-/** Runs a command that must succeed and gives its stdout. */
+/** Runs a command that must succeed and returns its stdout. */
 async function ok(t: ExecutionContext, args: readonly string[], options: RunOptions = {}): Promise<Buffer> {
   const ended = await server().run(args, options);
   t.is(ended.code, 0, `${args.join(' ')}: ${ended.stderr}`);
@@ -62,7 +62,7 @@ test.serial('append of stdin keeps every byte, and the plain file holds them', a
   await eventually(() => readFileSync(file).equals(data), 'the plain file holds the record');
 });
 
-// Other systems do not tell a program the bytes of its arguments.
+// Other systems do not expose the raw bytes of arguments.
 const onLinux = process.platform === 'linux' ? test.serial : test.serial.skip;
 onLinux('kv refuses a key that is not UTF-8', async (t) => {
   const script = `"$0" "$1" kv put $'a\\xff' x`;
@@ -97,11 +97,11 @@ test.serial('append accepts 1 MiB, and refuses one byte more with a clear error'
   t.regex(refused.stderr, /more than 1 MiB/);
 });
 
-test.serial('append of an empty stdin is wrong usage', async (t) => {
+test.serial('append of an empty stdin is a usage error', async (t) => {
   t.is((await server().run(['append', 'offsets'], { input: '' })).code, 2);
 });
 
-test.serial('append takes a text that begins with a dash after --', async (t) => {
+test.serial('append accepts a record that begins with a dash after --', async (t) => {
   await ok(t, ['log', 'create', 'dash']);
   await ok(t, ['append', 'dash', '--', '--json']);
   t.is((await ok(t, ['read', 'dash'])).toString(), '--json\n');
@@ -148,7 +148,7 @@ test.serial('read --stale needs no leader', async (t) => {
   const [first, second] = cluster.members as [Member, Member];
   const environment = { BRAMBLE_SERVERS: first.address, BRAMBLE_INSECURE: '1' };
   const read = (...flags: string[]) => bramble(t, ['read', 'old', ...flags], { environment });
-  await eventually(async () => (await read('--stale')).stdout.length > 0, 'this one has it too');
+  await eventually(async () => (await read('--stale')).stdout.length > 0, 'the follower has the record');
   await cluster.kill(second);
   t.is((await read('--from', '1', '--timeout', '500ms')).code, 5);
   t.is((await read('--stale')).stdout.toString(), 'kept\n');
@@ -174,11 +174,11 @@ test.serial('read and tail take --last; --last 0 --follow prints only new record
   await eventually(async () => {
     await ok(t, ['append', 'recent', 'e']);
     return tail.stdout !== '';
-  }, 'it prints what comes');
+  }, 'tail prints new records');
   t.regex(tail.stdout, /^(e\n)+$/);
 });
 
-test.serial('append --lines: each line is a record as soon as it comes', async (t) => {
+test.serial('append --lines: appends each line as it arrives', async (t) => {
   await ok(t, ['log', 'create', 'stream']);
   const append = server().start(['append', 'stream', '--lines'], { keepStdin: true });
   append.child.stdin?.write('one\n\ntw');
@@ -259,7 +259,7 @@ test.serial('append --lock of another lock does not use the token in the environ
   await ok(t, ['lock', 'other', '--try', '--', 'true']);
 });
 
-test.serial('log list shows guards and counts; delete takes a log away', async (t) => {
+test.serial('log list shows guards and counts; delete removes a log', async (t) => {
   await ok(t, ['log', 'create', 'listed', '--guard', 'keeper']);
   const find = async () =>
     (jsonLines(await ok(t, ['log', 'list', '--json'])) as { log: string }[]).find(
@@ -308,7 +308,7 @@ test.serial('kv: a write inside bramble lock … -- CMD uses the lock’s token'
   await ok(t, ['kv', 'cas', 'fenced', 'held', 'anew', '--lock', 'painter']);
 });
 
-test.serial('kv: a write inside a shared lock’s CMD goes through without the token', async (t) => {
+test.serial('kv: a write inside a shared lock’s CMD succeeds without the token', async (t) => {
   const script = 'exec "$0" "$1" kv put shared yes';
   await ok(t, ['lock', 'reader', '--shared', '--', 'sh', '-c', script, process.execPath, ENTRY]);
   const asked = `${script} --lock reader`;
@@ -316,11 +316,11 @@ test.serial('kv: a write inside a shared lock’s CMD goes through without the t
     ...['lock', 'reader', '--shared', '--', 'sh', '-c', asked],
     ...[process.execPath, ENTRY],
   ]);
-  t.is(refused.code, 4, 'one that asks for it is not made without');
+  t.is(refused.code, 4, 'an explicitly fenced write is not retried without the token');
   t.regex(refused.stderr, /\[token-is-shared\]/);
 });
 
-test.serial('kv put of stdin that is too long or not UTF-8 is wrong usage', async (t) => {
+test.serial('kv put of stdin that is too long or not UTF-8 is a usage error', async (t) => {
   t.is((await server().run(['kv', 'put', 'k'], { input: 'x'.repeat(65_537) })).code, 2);
   t.is((await server().run(['kv', 'put', 'k'], { input: Buffer.from([0xff, 0xfe]) })).code, 2);
   t.is((await server().run(['kv', 'put', 'k'], { input: 'x'.repeat(65_536) })).code, 0);
@@ -373,7 +373,7 @@ test.serial('status --json is one object with leader, term and members', async (
   t.true(member?.reachable);
 });
 
-test.serial('ping --json says node and round trip', async (t) => {
+test.serial('ping --json reports the node and round-trip time', async (t) => {
   const [pong] = jsonLines(await ok(t, ['ping', '--json'])) as { node: string; roundTripMs: number }[];
   t.is(pong?.node, 'n1');
   t.true((pong?.roundTripMs ?? 0) > 0);
@@ -398,7 +398,7 @@ test.serial('an observer’s key can read the cluster’s state, but not the sto
   }
 });
 
-test.serial('a client with another cluster’s key gets no answer', async (t) => {
+test.serial('a client with another cluster’s key gets no response', async (t) => {
   const other = `${server().environment.BRAMBLE_KEY_FILE as string}.other`;
   await ok(t, ['key', 'new', other]);
   const ended = await server().run(['ping', '--timeout', '1s'], { environment: { BRAMBLE_KEY_FILE: other } });
@@ -412,7 +412,7 @@ test.serial(
       (await server().run(['members', 'add', `n1=${server().address}`])).stderr,
       /^n1 was a member already\.$/m,
     );
-    t.regex((await server().run(['members', 'remove', 'n7'])).stderr, /^n7 was no member\.$/m);
+    t.regex((await server().run(['members', 'remove', 'n7'])).stderr, /^n7 is not a member\.$/m);
     const removed = await ok(t, ['members', 'remove', 'n7', '--json']);
     t.deepEqual(jsonLines(removed), [{ member: 'n7', removed: false }]);
     t.regex((await server().run(['transfer-leader', 'n1'])).stderr, /^n1 leads now\.$/m);

@@ -52,12 +52,16 @@ test('doctor: reports a healthy server, a key that others can read, and a server
   await bramble(t, ['key', 'derive', `${server.dataDir}.key`, clientKey, '--role', 'client']);
   const forClients = { ...environment, BRAMBLE_KEY_FILE: clientKey };
   const confused = read((await doctor({ environment: forClients })).stdout);
-  t.regex(confused.get('key')?.remedy ?? '', /BRAMBLE_KEY_FILE.*unset it/, 'a new key would help nobody');
+  t.regex(
+    confused.get('key')?.remedy ?? '',
+    /BRAMBLE_KEY_FILE.*unset it/,
+    'the remedy is not to create a new key',
+  );
 
   await server.kill();
   const gone = await doctor({ environment });
   t.is(gone.exit, 1);
-  t.regex(read(gone.stdout).get('server')?.text ?? '', /does not answer/);
+  t.regex(read(gone.stdout).get('server')?.text ?? '', /does not respond/);
 });
 
 test('doctor: examines the cluster in BRAMBLE_SERVERS if no server is configured', async (t) => {
@@ -68,11 +72,11 @@ test('doctor: examines the cluster in BRAMBLE_SERVERS if no server is configured
   t.is(well.exit, 0, well.stdout);
   const found = read(well.stdout);
   for (const about of ['server', 'leader', 'version']) t.is(found.get(about)?.state, 'ok');
-  t.false(found.has('data'), 'there is no directory of a server to look at');
+  t.false(found.has('data'), 'there is no data directory to check');
   await server.kill();
   const gone = await doctor({ environment });
   t.is(gone.exit, 1);
-  t.is(read(gone.stdout).get('servers')?.text, `none answers at ${server.address}`);
+  t.is(read(gone.stdout).get('servers')?.text, `none responds at ${server.address}`);
 });
 
 test('doctor: names what is wrong in a configuration file', async (t) => {
@@ -90,7 +94,7 @@ test('doctor: leaves no trace in an empty data directory, and reports one that h
   t.true((await examine()).includes('data wrong'));
 });
 
-test('doctor: rates the facts that a machine reports about itself', (t) => {
+test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
   const states = (...findings: readonly (Finding | readonly Finding[])[]): string[] =>
     findings.flat().map((finding) => finding.state);
   t.deepEqual(states(judgeSpace('/d', 2e9, 9e9), judgeSpace('/d', 1e8, 9e9)), ['ok', 'warning']);
@@ -112,7 +116,7 @@ test('doctor: rates the facts that a machine reports about itself', (t) => {
   t.deepEqual(states(judgePower(0), judgePower(0x5_0000), judgePower(null)), ['ok', 'warning']);
 });
 
-test('doctor: names a member that does not answer, one with another version, and the lack of a leader', (t) => {
+test('doctor: reports an unresponsive member, a version mismatch and a missing leader', (t) => {
   const metrics = [
     { name: 'peer_datagram_bytes.n3', value: 1_232 },
     { name: 'peer_datagram_lost_bytes.n3', value: 1_372 },
@@ -130,11 +134,11 @@ test('doctor: names a member that does not answer, one with another version, and
   const lines = judgeCluster(status, 'n1', '2').map((finding) => `${finding.state} ${finding.text}`);
   t.deepEqual(lines, [
     'ok n1 is well',
-    'wrong there is none, so nothing can be written',
+    'wrong no leader, so writes are unavailable',
     'warning n3 (c:1): no answer',
-    'ok datagrams of 1232 bytes arrive, of 1372 bytes get lost: n1 → n3 (a tunnel or a DSL line is on the way; servers send smaller ones)',
+    'ok datagrams of 1232 bytes arrive, of 1372 bytes get lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
     'warning n2 runs 1, this program is 2',
   ]);
   const removed = judgeCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);
-  t.true(removed.includes("n4 is none of the cluster's"));
+  t.true(removed.includes('n4 is not a member of the cluster'));
 });

@@ -48,7 +48,12 @@ const cases: readonly {
   { what: 'trim without --before', args: ['log', 'trim', 'file_0'], exit: 2, stderr: /--before/ },
   { what: 'cas without NEW', args: ['kv', 'cas', 'a', 'b'], exit: 2 },
   { what: 'an invalid server address', args: ['ping', '--servers', 'a:b:c'], exit: 2 },
-  { what: 'a log that is not there', args: ['read', 'nowhere'], exit: 4, stderr: /code 1.*\[no-such-log\]/s },
+  {
+    what: 'a log that does not exist',
+    args: ['read', 'nowhere'],
+    exit: 4,
+    stderr: /code 1.*\[no-such-log\]/s,
+  },
   { what: 'an append to file_100', args: ['append', 'file_100', 'x'], exit: 4, stderr: /code 1/ },
   {
     what: 'an append to a guarded log without a token',
@@ -63,18 +68,18 @@ const cases: readonly {
     stderr: /code 2.*\[token-not-current\]/s,
   },
   {
-    what: 'creating a log that is there',
+    what: 'creating a log that already exists',
     args: ['log', 'create', 'file_0'],
     exit: 4,
     stderr: /\[log-exists\]/,
   },
   {
-    what: 'a server that does not answer',
+    what: 'an unresponsive server',
     args: ['append', 'file_0', 'x', '--servers', '127.0.0.1:9', '--timeout', '300ms'],
     exit: 5,
   },
   {
-    what: 'ping when no server answers',
+    what: 'ping when no server responds',
     args: ['ping', '--servers', '127.0.0.1:9', '--timeout', '300ms'],
     exit: 5,
   },
@@ -93,7 +98,7 @@ const cases: readonly {
     stderr: /There is no key: .*bramble key derive/,
   },
   {
-    what: 'a key file that is not there',
+    what: 'a key file that does not exist',
     args: ['ping', '--key-file', 'none.key'],
     exit: 78,
     stderr: /none\.key/,
@@ -105,13 +110,13 @@ const cases: readonly {
       ['lab', '--dir', NOWHERE],
     ] as const
   ).map((args) => ({
-    what: `${args[0]} in a directory that cannot be made`,
+    what: `${args[0]} in a directory that cannot be created`,
     args,
     exit: 1,
     stderr: new RegExp(`^Cannot use .*directory ${NOWHERE}: `, 'm'),
   })),
   {
-    what: 'lab without a place for temporary files',
+    what: 'lab without a temporary directory',
     args: ['lab'],
     exit: 78,
     stderr:
@@ -136,7 +141,7 @@ test.serial('an invalid key file: exit 78, and the error does not quote its cont
   t.false(ended.stderr.includes('secret'));
 });
 
-test.serial('an append whose answer is lost: exit 3', async (t) => {
+test.serial('an append whose response is lost: exit 3', async (t) => {
   const { address } = await relayThatFallsSilent(t, server().address, 'needle');
   const ended = await server().run(['append', 'unknown-outcome', 'needle', '--timeout', '5s'], {
     environment: { BRAMBLE_SERVERS: address },
@@ -145,7 +150,7 @@ test.serial('an append whose answer is lost: exit 3', async (t) => {
   t.regex(ended.stderr, /may or may not have happened/);
 });
 
-test.serial('a lock whose answer is lost: with --wait the client asks again, and CMD runs', async (t) => {
+test.serial('a lock whose response is lost: with --wait the client retries, and CMD runs', async (t) => {
   const { address, speak } = await relayThatFallsSilent(t, server().address, 'lost-answer');
   const args = ['lock', 'lost-answer', '--wait', '10m', '--timeout', '3s', '--', 'echo', 'ran'];
   const wrapper = server().start(args, { environment: { BRAMBLE_SERVERS: address } });
@@ -186,7 +191,7 @@ test.serial(
   },
 );
 
-/** Relays datagrams both ways. Once a request contains `text`, it drops all answers until `speak` is called. */
+/** Relays datagrams both ways. Once a request contains `text`, it drops all responses until `speak` is called. */
 async function relayThatFallsSilent(
   t: Teardown,
   target: string,

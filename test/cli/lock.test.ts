@@ -2,7 +2,7 @@ import test from 'ava';
 import { LOCK } from '#core/cli/commands/lock.ts';
 import { say } from './support.ts';
 
-test('lock: on a terminal it says that it is waiting, even with --try and while no server answers', async (t) => {
+test('lock: shows a progress line on a terminal, even with --try and while no server responds', async (t) => {
   const words = ['lock', 'a', '--try', '--servers', '127.0.0.1:1', '--insecure', '--timeout', '1500ms'];
   const { exit, stderr } = await say(words, { commands: [LOCK], isTerminal: true });
   t.is(exit, 5);

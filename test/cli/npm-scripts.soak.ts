@@ -1,4 +1,4 @@
-// The program as people start it in a checkout: through npm, from any folder.
+// Running the program in a checkout through npm, from any folder.
 
 import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -33,7 +33,7 @@ test('outages: an unknown outcome is retried only with an idempotency key', asyn
   t.is(await retry([UNKNOWN], { isKeyed: false }), 3);
 });
 
-test('outages: a success reports a possible duplicate if the doubt is older than the idempotency key', async (t) => {
+test('outages: a success reports a possible duplicate if an indefinite attempt has outlived its idempotency key', async (t) => {
   const attemptMs = FIRST_ANSWER_KEPT_MS / 2;
   t.like(await retry([UNKNOWN, UNREACHABLE], { attemptMs }), { mayBeDuplicate: true });
   t.like(await retry([UNREACHABLE, UNREACHABLE], { attemptMs }), { mayBeDuplicate: false });

@@ -3,7 +3,7 @@ import type { TableUse } from '#core/cli/io/tables.ts';
 import { connect } from '#core/index.ts';
 import { startServer } from '../support/processes.ts';
 
-test('bramble status: shows the use and the limit of every table, as text and as JSON', async (t) => {
+test('bramble status: shows the usage and limit of every table, as text and as JSON', async (t) => {
   const server = await startServer(t, { flags: ['--files', '3'] });
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());

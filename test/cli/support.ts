@@ -24,7 +24,7 @@ class MemoryStream {
   on(): void {}
 }
 
-/** Default surroundings, without the output and the commands. */
+/** The default environment, without the output and the commands. */
 export const SURROUNDINGS: Omit<Surroundings, 'output' | 'commands'> = {
   environment: {},
   folder: '/',
@@ -74,7 +74,7 @@ export function probe(
   return {
     words: ['probe'],
     family: 'client',
-    summary: 'Look at what arrives',
+    summary: 'Record the parsed arguments',
     positionals: [{ name: 'NAME', optional: true }],
     flags: [],
     examples: ['bramble probe'],

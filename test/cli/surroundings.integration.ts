@@ -1,4 +1,4 @@
-// Commands in odd but legal surroundings: a removed folder, an unreadable stdin, and nested npm scripts.
+// Commands in unusual but valid environments: a removed folder, an unreadable stdin, and nested npm scripts.
 
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -13,7 +13,7 @@ test.serial('three servers: a leader with a damaged log rejoins by itself as a n
 for (const whose of ['leader', 'follower'] as const) {
   for (const trouble of ['slow-disk', 'full-disk'] as const) {
     test.serial(
-      `three servers: a ${whose} with a ${trouble} does not stop the cluster, and takes part again afterwards`,
+      `three servers: a ${whose} with a ${trouble} does not stop the cluster, and rejoins afterwards`,
       (t) => goesOnWithout(t, whose, trouble),
     );
   }

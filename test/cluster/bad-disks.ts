@@ -1,5 +1,4 @@
-// Three real servers of which one has trouble with its disk: damage, stalls, no room. The others go on, and it comes
-// back.
+// Three real servers, one with a faulty disk: corruption, stalls or no space. The others keep serving, and it recovers.
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +23,7 @@ export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' |
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);
-  await eventually(() => work.ledger.acknowledged > 50, 'some work is done');
+  await eventually(() => work.ledger.acknowledged > 50, 'the workload makes progress');
   const leader = await cluster.leader(client);
   const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
   await cluster.kill(victim);
@@ -38,7 +37,7 @@ export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' |
   t.log(
     `the ${whose}, ${victim.id}: a voter again ${Math.round(performance.now() - since)} ms after its start`,
   );
-  await eventually(() => !existsSync(join(victim.dataDir, 'damaged-1')), 'what was damaged is removed');
+  await eventually(() => !existsSync(join(victim.dataDir, 'damaged-1')), 'the quarantined data is removed');
   t.deepEqual(await work.stop(), []);
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
 }
@@ -50,8 +49,8 @@ const TROUBLE = {
 const DISK_ALONE = { peer: null, direction: 'both', jitterMs: 0, percent: 0, kilobitsPerSecond: 0 } as const;
 
 /**
- * A server's disk stalls or is full. A leader must hand over, and a follower must not delay the others. Afterwards the
- * server takes part again.
+ * A server's disk stalls or fills up. A leader must transfer leadership, and a follower must not delay the others.
+ * Afterwards the server participates again.
  */
 export async function goesOnWithout(
   t: ExecutionContext,
@@ -61,7 +60,7 @@ export async function goesOnWithout(
   const cluster = await Cluster.start(t, 3, { flags: ['--allow-fault-injection'] });
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);
-  await eventually(() => work.ledger.acknowledged > 50, 'some work is done');
+  await eventually(() => work.ledger.acknowledged > 50, 'the workload makes progress');
   const leader = await cluster.leader(client);
   const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
   const own = await connect({ servers: [victim.address], insecure: true });
@@ -71,13 +70,13 @@ export async function goesOnWithout(
   await own.faults.add('disk', 120_000, { ...DISK_ALONE, ...TROUBLE[trouble] });
   if (whose === 'leader') {
     await cluster.until(client, 'another leads', (status) => ![null, victim.id].includes(status.leader));
-    t.log(`${trouble}: another led after ${Math.round(performance.now() - since)} ms`);
+    t.log(`${trouble}: leadership moved after ${Math.round(performance.now() - since)} ms`);
   }
   const before = work.ledger.acknowledged;
-  await eventually(() => work.ledger.acknowledged > before + 100, 'work goes on');
+  await eventually(() => work.ledger.acknowledged > before + 100, 'the workload continues');
   t.log(`the slowest append meanwhile took ${Math.round(work.slowestMs())} ms`);
   const [fault] = await own.faults.list();
-  t.true((fault?.hits ?? 0) > 0, 'the disk was in trouble');
+  t.true((fault?.hits ?? 0) > 0, 'the fault was triggered');
   await own.faults.clear();
   const goal = Math.max(...(await client.status()).members.map((member) => member.commitIndex));
   await cluster.until(client, `${victim.id} catches up`, ({ members }) =>

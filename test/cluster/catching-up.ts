@@ -1,5 +1,5 @@
-// A server was away while a large log grew. It gets only what it lacks, even if it dies while it catches up, and
-// clients do not wait for it.
+// A server was down while a large log grew. It fetches only the missing records, even if it crashes while catching up,
+// and clients do not wait for it.
 
 import type { ExecutionContext } from 'ava';
 import { type Client, connect } from '#core/index.ts';
@@ -22,7 +22,7 @@ async function fill(client: Client, bytes: number): Promise<void> {
   await Promise.all(Array.from({ length: 8 }, one));
 }
 
-/** Bytes that have come to the one server that this client knows, since it started; null while it does not answer. */
+/** The bytes that this client's only server has received since it started; null while it is unresponsive. */
 async function receivedBytes(own: Client): Promise<number | null> {
   const status = await own.status().catch(() => null);
   return (
@@ -35,7 +35,7 @@ interface Latencies {
   stop(): Promise<void>;
 }
 
-/** Makes small appends one after the other, as an unrelated client would, and times them. */
+/** Runs sequential small appends as an unrelated client, and measures their latency. */
 function measure(client: Client): Latencies {
   const ms: number[] = [];
   let stopping = false;
@@ -80,26 +80,26 @@ export async function catchingUp(
     const index = own?.metrics.find(({ name }) => name === 'snapshot_index')?.value ?? 0;
     return index > (status.members.find(({ id }) => id === away.id)?.durableIndex ?? 0);
   };
-  await eventually(compacted, 'the others have compacted what it lacks');
+  await eventually(compacted, 'the others have compacted the missing entries');
   const { count } = await client.read(LOG, { from: 0, limit: 1 });
 
   const work = measure(await cluster.connect(60_000));
   t.teardown(() => work.stop());
-  await eventually(() => work.ms.length >= 100, 'others are at work');
+  await eventually(() => work.ms.length >= 100, 'the background appends are running');
   const quiet = work.ms.splice(0);
   const since = performance.now();
   await cluster.launch(away);
-  // Ask only this server. If the client also waited for the others, the transfer would be over before the kill.
+  // Query only this server. If the client also waited for the others, the transfer would be over before the kill.
   const own = await connect({ servers: [away.address], insecure: true });
   t.teardown(() => own.close());
   let first = 0;
   await eventually(async () => {
     first = (await receivedBytes(own)) ?? first;
     return first > sizes.missed / 3;
-  }, 'a third has come');
+  }, 'a third has been transferred');
   await cluster.kill(away);
   await cluster.launch(away);
-  await cluster.until(client, 'it has everything', ({ leader: node, members }) => {
+  await cluster.until(client, 'the server has caught up', ({ leader: node, members }) => {
     const [goal, at] = [node, away.id].map((id) => members.find((one) => one.id === id)?.appliedIndex ?? 0);
     return at !== undefined && goal !== undefined && at > 0 && goal - at < 50;
   });
@@ -107,16 +107,21 @@ export async function catchingUp(
   await eventually(async () => {
     second = (await receivedBytes(own)) ?? 0;
     return second > 0;
-  }, 'it says what has come');
+  }, 'the server reports the bytes received');
   const seconds = ((performance.now() - since) / 1_000).toFixed(1);
   await work.stop();
   const travelled = first + second;
   t.log(
     `${LOG} has ${count} records, ${megabytes(count * RECORD_BYTES)}; missing ${megabytes(sizes.missed)}`,
   );
-  t.log(`${megabytes(travelled)} travelled, ${megabytes(first)} of these before it was killed; ${seconds} s`);
+  t.log(
+    `${megabytes(travelled)} transferred, ${megabytes(first)} of these before it was killed; ${seconds} s`,
+  );
   t.log(`others' appends before: ${summary(quiet)}; meanwhile: ${summary(work.ms)}`);
   // What the server had received before the kill was in no snapshot yet, so that part is sent again.
-  t.true(second < 0.8 * (sizes.before + sizes.missed), 'what it has does not travel again');
+  t.true(
+    second < 0.8 * (sizes.before + sizes.missed),
+    'records that it already has are not transferred again',
+  );
   t.log(await cluster.verifyFiles([LOG, 'others']));
 }

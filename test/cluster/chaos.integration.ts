@@ -3,5 +3,5 @@
 import test from 'ava';
 import { chaos } from './chaos.ts';
 
-test('three servers: a few leaders killed, paused and cut off one way leave a linearizable history', (t) =>
+test('three servers: a few leaders killed, paused and asymmetrically partitioned leave a linearizable history', (t) =>
   chaos(t, { kills: 3, pauses: 1, cuts: 2 }));

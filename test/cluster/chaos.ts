@@ -1,5 +1,5 @@
-// Three real servers with relays between them, under recorded work: leaders killed, stopped past their leases and cut
-// off one way. Afterwards the program's own checker judges the history, and the plain files are compared with it.
+// Three real servers behind relays, under a recorded workload. Leaders are killed, paused past their leases and
+// asymmetrically partitioned. Afterwards `bramble check` verifies the history, and the log files are compared with it.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -85,7 +85,9 @@ async function pause(scene: Scene): Promise<number> {
   return ms;
 }
 
-/** Cuts one way, by round: all messages from the leader, all messages to it, or its messages to one follower. */
+/**
+ * Partitions one direction, depending on the round: all messages from the leader, all to it, or those to one follower.
+ */
 async function cut(scene: Scene, round: number): Promise<number> {
   const { cluster, work } = scene;
   const leader = await settled(scene);
@@ -112,7 +114,7 @@ async function compareFiles(t: ExecutionContext, { cluster, client, work }: Scen
     const text = records.map((record) => record.text).join('');
     const appended = work.appended.get(log) as readonly Append[];
     const misplaced = appended.filter(({ data, offset }) => records[offset]?.text !== data);
-    t.deepEqual(misplaced, [], `${log}: each acknowledged record stands at its offset`);
+    t.deepEqual(misplaced, [], `${log}: each acknowledged record is at its offset`);
     t.true(records.length - appended.length <= work.counts.unknown, `${log}: nothing else is there`);
     for (const { id, dataDir } of cluster.members) {
       const path = join(dataDir, 'files', log);

@@ -6,7 +6,7 @@ import { Cluster, type Member, startWorkload } from '../support/cluster.ts';
 import { eventually } from '../support/processes.ts';
 import { scale } from '../support/scale.ts';
 
-test.serial('three servers: kill -9 of leaders under load loses and repeats nothing', async (t) => {
+test.serial('three servers: kill -9 of leaders under load neither loses nor duplicates writes', async (t) => {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   await cluster.leader(client);
@@ -14,12 +14,15 @@ test.serial('three servers: kill -9 of leaders under load loses and repeats noth
   const gaps: number[] = [];
   for (let kill = 0; kill < scale(20); kill++) {
     const before = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > before + 10, 'some work is done');
+    await eventually(() => work.ledger.acknowledged > before + 10, 'the workload makes progress');
     work.slowestMs();
     const leader = await cluster.leader(client);
     await cluster.kill(leader);
     const dead = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > dead + 10, 'work goes on without it');
+    await eventually(
+      () => work.ledger.acknowledged > dead + 10,
+      'the workload continues without the killed server',
+    );
     gaps.push(Math.round(work.slowestMs()));
     await cluster.launch(leader);
     await cluster.until(client, `${leader.id} follows again`, ({ members }) =>
@@ -38,7 +41,7 @@ test.serial('three servers: a rolling restart by SIGTERM fails no request', asyn
   const work = await startWorkload(cluster, 4);
   for (const member of cluster.members) {
     const before = work.ledger.acknowledged;
-    await eventually(() => work.ledger.acknowledged > before + 10, 'some work is done');
+    await eventually(() => work.ledger.acknowledged > before + 10, 'the workload makes progress');
     t.is(await cluster.stop(member), 0);
     await cluster.launch(member);
     await cluster.until(client, `${member.id} follows again`, ({ members }) =>
@@ -70,7 +73,7 @@ test.serial('members: one server becomes three, five and three again, under load
     );
   }
   const before = work.ledger.acknowledged;
-  await eventually(() => work.ledger.acknowledged > before + 20, 'the others go on');
+  await eventually(() => work.ledger.acknowledged > before + 20, 'the remaining servers make progress');
   for (const member of gone) await cluster.kill(member);
   t.deepEqual(await work.stop(), [], 'no request failed');
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));

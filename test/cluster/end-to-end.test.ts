@@ -1,4 +1,5 @@
-// One pass over each main job with real processes: three servers, the command line, the library, a gateway and an agent.
+// A smoke test of each main feature with real processes: three servers, the command line, the library, a gateway and an
+// agent.
 
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -38,7 +39,7 @@ test.serial('command line: a lock excludes others, and its command appends to th
   t.is(await output(t, 'read', 'file_0'), 'hello\n');
 });
 
-test.serial('command line: a key comes back from a backup in a new cluster', async (t) => {
+test.serial('command line: a key survives backup and restore into a new cluster', async (t) => {
   const folder = temporaryFolder(t);
   const [file, dataDir] = [join(folder, 'backup'), join(folder, 'data')];
   await output(t, 'kv', 'put', 'colour', 'red');

@@ -9,7 +9,7 @@ import { bramble, eventually, type Running, startBramble, temporaryFolder } from
 
 const IDS = ['n1', 'n2', 'n3'] as const;
 
-test('three servers: a new key in three steps fails no request of clients that change in time', async (t) => {
+test('three servers: a three-step key rotation fails no request of clients that switch in time', async (t) => {
   t.timeout(10 * 60_000);
   const folder = temporaryFolder(t);
   const [old, fresh] = [join(folder, 'old.key'), join(folder, 'new.key')];
@@ -69,5 +69,5 @@ test('three servers: a new key in three steps fails no request of clients that c
   await restartAll(after, ['--key-file', fresh]);
   t.deepEqual(await stopAfter(), []);
   const late = ['kv', 'get', 'after', '--servers', addresses.join(), '--key-file', old, '--timeout', '2s'];
-  t.is((await bramble(t, late)).code, 5, 'the old key no longer counts');
+  t.is((await bramble(t, late)).code, 5, 'the old key is no longer accepted');
 });

@@ -38,7 +38,7 @@ export class Upgrade {
     this.#version = old.version;
   }
 
-  /** Founds a cluster with the earlier release, and starts a worker with each library. */
+  /** Bootstraps a cluster with the earlier release, and starts a worker with each library. */
   static async start(t: ExecutionContext, old: Program): Promise<Upgrade> {
     const cluster = await Cluster.start(t, 3, { run: { entry: old.entry }, flags: ['--files', '2'] });
     const upgrade = new Upgrade(t, old, cluster, await cluster.connect(PATIENCE_MS));

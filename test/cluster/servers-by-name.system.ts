@@ -1,4 +1,4 @@
-// Servers whose addresses change and whose names do not, as containers have them.
+// Servers with stable host names and changing addresses, as in containers.
 
 import { execFile } from 'node:child_process';
 import process from 'node:process';

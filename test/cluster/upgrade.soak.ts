@@ -4,6 +4,6 @@ import test from 'ava';
 import { upgrade } from './upgrade.ts';
 
 test(
-  'three servers: an upgrade can be taken back until the cluster version is raised, and fails no request',
+  'three servers: an upgrade can be rolled back until the cluster version is raised, and fails no request',
   upgrade,
 );

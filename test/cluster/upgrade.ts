@@ -1,5 +1,5 @@
-// An upgrade as people do it, with a program that supports no more than the first cluster version and this one: one
-// server after the other, back again, forward again, and the raise that makes it final.
+// A rolling upgrade from a program limited to cluster version 1 to the current one: upgrade each server, roll back,
+// upgrade again, and finalize by raising the cluster version.
 
 import type { ExecutionContext } from 'ava';
 import { CLUSTER_VERSION } from '#core/base/cluster-version.ts';
@@ -36,7 +36,7 @@ export async function upgrade(t: ExecutionContext): Promise<void> {
   t.regex(refused.stderr, /not every member supports a higher one/);
   await restart(OLD, ['n1', 'n2']);
   await restart(NEW, ['n1', 'n2', 'n3']);
-  // A busy server may be late with its answer.
+  // A busy server may respond late.
   const shows = (pattern: RegExp) =>
     eventually(async () => pattern.test((await run('cluster-version')).stdout), `it shows ${pattern}`);
   await shows(new RegExp(`^cluster version 1\\n(n\\d: supports up to ${CLUSTER_VERSION}\\n){3}$`));

@@ -417,7 +417,7 @@ function responseBody(prng: Prng, type: ResponseBody['type']): ResponseBody {
     case 'raft-notes':
       return { type, page: raftNotes(prng) };
     case 'lock-incidents': {
-      // A client without a name has none on the wire, either.
+      // An empty client name decodes as absent.
       const named = (): { client?: string } => (prng.chance(0.5) ? { client: `c${text(prng)}` } : {});
       return {
         type,
@@ -542,7 +542,7 @@ export function response(prng: Prng, type: ResponseBody['type'] = prng.pick(RESP
   return { request: counter(prng), attempt: counter(prng), body: responseBody(prng, type) };
 }
 
-/** Corrupts `bytes`: flips bits, cuts them off, inserts some, puts in a large number, or makes them all random. */
+/** Corrupts `bytes`: flips bits, truncates, inserts bytes or a large number, or randomizes everything. */
 export function mutated(prng: Prng, bytes: Uint8Array): Uint8Array {
   const copy = bytes.slice();
   switch (prng.between(0, 5)) {

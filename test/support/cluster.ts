@@ -1,4 +1,4 @@
-// Several real server processes on loopback, founded together, killed, stopped and started again one by one.
+// A cluster of real server processes on loopback, which tests can kill, stop and restart individually.
 
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,9 +17,9 @@ import { Relay } from './relay.ts';
 
 export interface Member {
   readonly id: string;
-  /** Where others reach it. */
+  /** The advertised address. */
   readonly address: string;
-  /** Where it listens. This differs from `address` only if a relay is in front of it. */
+  /** The listen address. It differs from `address` only if the server is behind a relay. */
   readonly listen: string;
   readonly relay: Relay | null;
   readonly dataDir: string;
@@ -103,7 +103,7 @@ export class Cluster {
     return member.running;
   }
 
-  /** Starts another server, which asks the servers in `known` to let it join. */
+  /** Starts another server, which sends its join request to the given servers. */
   async join(id: string, known: readonly string[] = this.addresses): Promise<Member> {
     const contacts = known.join(',');
     const member = await this.#make(id);
@@ -169,7 +169,7 @@ export class Cluster {
     }
   }
 
-  /** Checks that all running servers have the same files, and compares them with what clients were told. */
+  /** Checks that all running servers have the same files, and compares them with the acknowledged writes. */
   async verify(ledger: Ledger, logs: readonly string[]): Promise<string> {
     const client = await this.connect();
     const running = this.members.filter((member) => member.running !== null);

@@ -1,6 +1,6 @@
-// Records what clients did and were told, and checks the server against it. Each acknowledged record must be there
-// once, at its offset, also in the plain file. A record with an unknown outcome may be there at most once. No lock may
-// be held twice at a time, and tokens must only grow.
+// Records the clients' operations and their results, and checks the server against them. Each acknowledged record must
+// appear exactly once at its offset, including in the log's file. A record with an unknown outcome may appear at most
+// once. No lock may have two holders at once, and fencing tokens must increase.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ interface Hold {
   readonly shared: boolean;
   readonly askedMs: number;
   readonly grantedMs: number;
-  /** Until when its holder counted on it. */
+  /** When the holder stopped relying on the lock. */
   untilMs: number;
 }
 
@@ -35,7 +35,7 @@ export interface Findings {
   readonly lost: readonly string[];
   readonly duplicates: readonly string[];
   readonly doubleHolders: readonly string[];
-  /** Everything else that is wrong. */
+  /** All other violations. */
   readonly others: readonly string[];
 }
 
@@ -52,7 +52,7 @@ export class Ledger {
     return this.#holds.length;
   }
 
-  /** Appends a unique record. If the append fails, this rejects and notes whether it was refused or is unknown. */
+  /** Appends a unique record. If the append fails, this rejects and records whether it was refused or indefinite. */
   async append(client: Client, log: string, options: { lock?: LockHandle; padding?: number } = {}) {
     this.#serial += 1;
     const data = `record ${this.#serial} ${'.'.repeat(options.padding ?? 0)}\n`;
@@ -90,7 +90,7 @@ export class Ledger {
     const grantedMs = performance.now();
     const hold: Hold = { lock: name, token: handle.token, shared, askedMs, grantedMs, untilMs: Infinity };
     this.#holds.push(hold);
-    // The signal comes at the deadline or when a server said that the lock is gone: whichever was first ends the hold.
+    // The hold ends when the signal fires: at the deadline, or earlier if a server reports the lock as lost.
     handle.signal.addEventListener('abort', () => end(), { once: true });
     const end = (): void => {
       const clockOffsetMs = performance.now() - client.clock.now();
@@ -150,10 +150,10 @@ export class Ledger {
       const name = `${log}: ${data.trim()}`;
       if (at.length > 1) found.duplicates.push(`${name} stands at ${at.join(', ')}`);
       if (state === 'acknowledged' && at[0] !== offset) {
-        found.lost.push(`${name} was acknowledged at ${offset} and stands at ${at.join(', ') || 'no place'}`);
+        found.lost.push(`${name} was acknowledged at ${offset} but is at ${at.join(', ') || 'no offset'}`);
       }
       if (state === 'refused' && at.length > 0) {
-        found.others.push(`${name} was refused and stands at ${at.join(', ')}`);
+        found.others.push(`${name} was refused but is at ${at.join(', ')}`);
       }
     }
     for (const [data, at] of places) {
@@ -196,7 +196,7 @@ export class Ledger {
     return problems;
   }
 
-  /** One counter gives all tokens: a grant that was asked for after another was there has a higher one. */
+  /** All tokens come from one counter, so a lock requested after another was granted has a higher token. */
   #tokens(): string[] {
     const problems: string[] = [];
     const seen = new Set<number>();

@@ -1,5 +1,5 @@
-// What the kernel counts of a process: bytes that it made the disk write, and memory. Only Linux counts what is written
-// (proc(5)); elsewhere that is always 0, and the server's own counters have to do.
+// A process's kernel counters for disk writes and memory. Only Linux counts writes (proc(5)); elsewhere they are 0, and
+// tests rely on the server's own counters.
 
 import { readFileSync } from 'node:fs';
 import { processRow } from './process-table.ts';
@@ -22,7 +22,7 @@ export function writeCalls(pid: number): number {
   return isCounted ? field(pid, 'io', 'syscw') : 0;
 }
 
-/** Resident memory in bytes, now and at its highest; the second only where the system keeps it. */
+/** Current and peak resident memory in bytes. The peak is available only where the system tracks it. */
 export function residentBytes(pid: number): { readonly now: number; readonly highest: number } {
   if (isCounted) {
     return { now: field(pid, 'status', 'VmRSS') * 1_024, highest: field(pid, 'status', 'VmHWM') * 1_024 };

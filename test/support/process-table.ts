@@ -1,11 +1,11 @@
-// What `ps` tells of this machine's processes, on Linux and on macOS.
+// This machine's process table from `ps`, on Linux and macOS.
 
 import { spawnSync } from 'node:child_process';
 
 interface Row {
   readonly pid: number;
   readonly parent: number;
-  /** Its first letter: T for stopped, Z for ended and not waited for. */
+  /** The process state. Its first letter is T for stopped, Z for zombie. */
   readonly state: string;
   readonly residentKiB: number;
   readonly command: string;

@@ -20,7 +20,7 @@ export const ENTRY = fileURLToPath(new URL('../../bin/main.js', import.meta.url)
 /** How long a test waits for a condition by default. It is generous, since the machine may be busy. */
 export const PATIENCE_MS = 60_000 * Number(process.env.BRAMBLE_TEST_PATIENCE ?? 1);
 
-/** A folder of its own for one test, gone when the test has ended. */
+/** A temporary folder that is removed when the test ends. */
 export function temporaryFolder(t: Teardown): string {
   const folder = mkdtempSync(join(tmpdir(), 'bramble-test-'));
   t.teardown(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
@@ -37,7 +37,7 @@ export function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): 
   return { ...environment, ...preloaded(), ...extra };
 }
 
-/** The programs that a test starts see the same played machine as the test (test/support/mac, test/support/busy). */
+/** Child processes see the same simulated machine as the test (test/support/mac, test/support/busy). */
 function preloaded(): NodeJS.ProcessEnv {
   const { BRAMBLE_TEST_PRELOAD: preload, BRAMBLE_TEST_STALL_MS } = process.env;
   if (preload === undefined) return {};
@@ -45,11 +45,11 @@ function preloaded(): NodeJS.ProcessEnv {
 }
 
 export interface RunOptions {
-  /** The first file of another bramble program, such as an earlier release (releases.ts). */
+  /** The entry file of another bramble program, such as an earlier release (releases.ts). */
   readonly entry?: string | undefined;
   readonly environment?: Readonly<Record<string, string>>;
   readonly folder?: string;
-  /** Given on stdin; without it stdin is empty. */
+  /** Written to stdin; by default stdin is empty. */
   readonly input?: string | Uint8Array;
   /** Stdin stays open, for the test to write to or to close. */
   readonly keepStdin?: boolean;
@@ -62,7 +62,7 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** One running process with its output kept. */
+/** A running process with captured output. */
 export class Running {
   readonly child: ChildProcess;
   readonly ended: Promise<Ended>;
@@ -170,17 +170,14 @@ export function startProgram(
   return running;
 }
 
-/**
- * Waits until no other test is at `place`, and stays there until the test ends or calls what this resolves to. For what tests in
- * different processes would fight over.
- */
+/** Acquires a mutex shared by all test processes. It is held until the test ends or calls the returned function. */
 export async function takeTurn(t: Teardown, place: string): Promise<() => Promise<void>> {
   const lock = join(tmpdir(), `bramble-test-${place}.lock`);
   const holder = startProgram(t, 'flock', ['--no-fork', lock, 'sh', '-c', 'echo; exec cat'], {
     keepStdin: true,
   });
   await Promise.race([once(holder.child.stdout!, 'data'), holder.ended]);
-  if (holder.hasEnded) throw new Error(`no turn at ${place}: ${holder.stderr}`);
+  if (holder.hasEnded) throw new Error(`cannot acquire mutex ${place}: ${holder.stderr}`);
   return async () => {
     holder.child.stdin!.end();
     await holder.ended;
@@ -192,7 +189,7 @@ export function startBramble(t: Teardown, args: readonly string[], options: RunO
   return startProgram(t, process.execPath, [options.entry ?? ENTRY, ...args], options);
 }
 
-/** Runs `bramble ARGS` to its end. */
+/** Runs `bramble ARGS` to completion. */
 export async function bramble(
   t: Teardown,
   args: readonly string[],
@@ -206,13 +203,13 @@ export interface TestServer {
   readonly pid: number;
   readonly dataDir: string;
   readonly running: Running;
-  /** The environment that makes client commands find it. */
+  /** The environment that points client commands at this server. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Runs a client command against it, to its end. */
+  /** Runs a client command against this server to completion. */
   run(args: readonly string[], options?: RunOptions): Promise<Ended>;
-  /** Starts a client command against it. */
+  /** Starts a client command against this server. */
   start(args: readonly string[], options?: RunOptions): Running;
-  /** kill -9, and resolves when it is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   kill(): Promise<void>;
 }
 
@@ -220,15 +217,15 @@ export interface ServerOptions extends Pick<RunOptions, 'entry'> {
   readonly dataDir?: string;
   /** The address of an earlier server, so that its clients find the new one. */
   readonly listen?: string;
-  /** Makes a key file; without it the server is insecure. */
+  /** Creates a key file; by default the server is insecure. */
   readonly secure?: boolean;
   readonly flags?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
 }
 
 /**
- * A UDP port that was free a moment ago, below those that the kernel gives out by itself: a server that is down for a while
- * must find its port free again.
+ * Returns a UDP port that was just free. It is below the ephemeral range, so that it is still free when a server
+ * restarts.
  */
 export async function freePort(): Promise<number> {
   for (;;) {
@@ -243,7 +240,7 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** A server of one in a temporary folder, ready to be used. */
+/** Starts a single-server cluster in a temporary folder, and waits until it is ready. */
 export async function startServer(t: Teardown, options: ServerOptions = {}): Promise<TestServer> {
   const dataDir = options.dataDir ?? join(temporaryFolder(t), 'data');
   const keyFile = `${dataDir}.key`;
@@ -313,7 +310,7 @@ export function sharedServer(
   };
 }
 
-/** True while a process exists, also one that has ended and that its parent has not waited for. */
+/** True while a process exists, even as a zombie. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -330,7 +327,7 @@ export function isRunning(pid: number): boolean {
   return row !== undefined && !row.state.startsWith('Z');
 }
 
-/** Polls until `condition` holds; fails loudly when patience runs out. */
+/** Polls until `condition` holds; throws on timeout. */
 export async function eventually(
   condition: () => boolean | Promise<boolean>,
   what: string,
@@ -338,7 +335,7 @@ export async function eventually(
 ): Promise<void> {
   const deadline = performance.now() + patienceMs;
   while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`never came true: ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting for condition: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

@@ -1,6 +1,5 @@
-// A small UDP relay between clients and one server: drops, doubles, holds back and delays by a seed, and does so on
-// demand to single datagrams. Each client has an upstream socket of its own, as behind a router that translates
-// addresses.
+// A UDP relay between clients and one server. It drops, duplicates, reorders and delays datagrams, by seed or on
+// demand. Each client gets its own upstream socket, as behind a NAT.
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,7 +9,7 @@ import type { Teardown } from './processes.ts';
 export type Direction = 'up' | 'down';
 
 export interface Weather {
-  /** Shares of datagrams, each way. */
+  /** Fractions of datagrams, in each direction. */
   readonly loss: number;
   readonly duplicate: number;
   /** The share of datagrams that is delayed, so that later ones overtake them. */
@@ -121,7 +120,7 @@ export class Relay {
     this.#tap = tap;
   }
 
-  /** Loses the first request that holds `text`, which must be readable in it. */
+  /** Drops the first request that contains `text` in plaintext. */
   loseRequest(text: string): void {
     let lost = false;
     this.tap(({ direction, datagram }) => {
@@ -131,7 +130,7 @@ export class Relay {
     });
   }
 
-  /** Once a request that holds `text` has passed, drops all answers until that request comes again. */
+  /** Once a request that contains `text` has passed, drops all responses until it is retransmitted. */
   loseAnswer(text: string): void {
     let passed = 0;
     this.tap(({ direction, datagram }) => {
@@ -146,7 +145,7 @@ export class Relay {
     this.tap(() => 'drop');
   }
 
-  /** Lets everything pass and keeps a copy of what matched, to be delivered (again) at will. */
+  /** Passes all datagrams, and records the matching ones for replay. */
   record(direction: Direction): (() => void)[] {
     const copies: (() => void)[] = [];
     this.tap((passing) => {

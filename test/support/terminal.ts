@@ -1,6 +1,6 @@
-// A real terminal with an interactive shell in it, in tmux: what a person types, and what the screen then shows. The
-// shell is that of a user "tester" with the password "secret", who may use sudo and ssh to this machine. The user
-// exists only in this terminal.
+// A real terminal (tmux) with an interactive shell, for sending keys and reading the screen. The shell belongs to a
+// user "tester" with the password "secret", who may use sudo and ssh to this machine. The user exists only in this
+// terminal.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ exec tmux -S ../tmux -f /dev/null new-session -d -x 250 -y 40 \\
   setpriv --reuid tester --regid tester --init-groups bash --norc --noprofile -i`;
 
 export interface Terminal {
-  /** Where the shell is, and what it may write to. */
+  /** The shell's working directory, which it may write to. */
   readonly folder: string;
   /** The port of the ssh server on 127.0.0.1. */
   readonly sshPort: number;

@@ -1,4 +1,4 @@
-// The bytes of requests and responses.
+// The encoding of requests and responses.
 
 import test from 'ava';
 import { Writer } from '#core/base/bytes.ts';
@@ -17,7 +17,7 @@ import { scale } from '../support/scale.ts';
 import { fuzzDecoder } from './fuzz.ts';
 
 for (const type of REQUEST_TYPES) {
-  test(`decodeRequest: ${type} comes back as it was`, (t) => {
+  test(`decodeRequest: ${type} round-trips`, (t) => {
     const prng = new Prng(21);
     for (let round = 0; round < scale(1_000); round++) {
       const one = request(prng, type);
@@ -27,7 +27,7 @@ for (const type of REQUEST_TYPES) {
 }
 
 for (const type of RESPONSE_TYPES) {
-  test(`decodeResponse: ${type} comes back as it was`, (t) => {
+  test(`decodeResponse: ${type} round-trips`, (t) => {
     const prng = new Prng(22);
     for (let round = 0; round < scale(1_000); round++) {
       const one = response(prng, type);
@@ -67,7 +67,7 @@ const PING: ClientRequest = {
   body: { type: 'ping' },
 };
 
-test('decodeRequest: a wrong body behind a sound head keeps the head, so that it can be answered', (t) => {
+test('decodeRequest: a malformed body still yields the header, so that the server can respond', (t) => {
   const { body: _, ...head } = PING;
   const bytes = encodeRequest(PING);
   bytes[bytes.length - 1] = 99;
@@ -85,7 +85,7 @@ test('decodeRequest: a wrong body behind a sound head keeps the head, so that it
   t.like(trailing, { ok: false, problem: '1 bytes too many' });
 });
 
-test('decodeRequest: a request with a truncated head gives no client to answer', (t) => {
+test('decodeRequest: a truncated header yields no header to respond to', (t) => {
   const whole = encodeRequest(PING);
   for (let size = 0; size < whole.length - 1; size++) {
     t.like(decodeRequest(whole.subarray(0, size)), { ok: false, head: null });

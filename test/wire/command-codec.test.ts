@@ -36,7 +36,7 @@ const commands: Command[] = [
 ];
 
 for (const command of commands) {
-  test(`encodeCommand: comes back as it was: ${JSON.stringify(command).slice(0, 90)}`, (t) => {
+  test(`encodeCommand: round-trips: ${JSON.stringify(command).slice(0, 90)}`, (t) => {
     t.deepEqual(decodeCommand(encodeCommand(command)), { ok: true, value: command });
   });
 

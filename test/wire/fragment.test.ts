@@ -1,4 +1,4 @@
-// How messages are cut and put together, and which claims about them are refused.
+// Fragmentation and reassembly, and the rejection of invalid fragments.
 
 import test from 'ava';
 import { FRAGMENT_BYTES_MIN, MESSAGE_BYTES_MAX } from '#core/base/limits.ts';
@@ -39,7 +39,7 @@ test('geometry: consecutive parts cover a message of any size, and claimedGeomet
   }
 });
 
-test('geometry: the largest message is cut; one byte more fails the assertion', (t) => {
+test('geometry: the largest message is fragmented; one byte more fails the assertion', (t) => {
   t.is(geometry(MESSAGE_BYTES_MAX, 1_330).count, Math.ceil(MESSAGE_BYTES_MAX / 1_330));
   t.throws(() => geometry(MESSAGE_BYTES_MAX + 1, 1_330), { name: 'AssertionError' });
 });
@@ -58,7 +58,7 @@ test('claimedGeometry: refuses a false index, count or size', (t) => {
   t.is(claimedGeometry({ ...sound, size: 2 * half.length, part: half }), null);
   t.is(claimedGeometry({ ...sound, count: 9_007_199_254_740_991, size: 1_000 }), null);
   t.is(claimedGeometry({ ...sound, part: new Uint8Array(0) }), null);
-  // The parts before the last one hold more than the whole, and would be written behind its end.
+  // The parts before the last add up to more than the message, and would overflow its buffer.
   const count = 4_000;
   const size = 257 * count + 1;
   t.is(claimedGeometry({ id: 1, index: count - 2, count, size, part: new Uint8Array(258) }), null);
@@ -74,7 +74,7 @@ test('Assembly.add: a fragment of another geometry is refused', (t) => {
   t.false(assembly.add({ ...sound, index: 2, count: 3 }, { count: 3, size: 1_000, partBytes: 334 }));
 });
 
-test('acknowledges: names exactly what arrived, as far as the bitmap reaches', (t) => {
+test('acknowledges: covers exactly the received fragments within the bitmap’s range', (t) => {
   const prng = new Prng(6);
   for (let round = 0; round < 50; round++) {
     const shape = geometry(400 * 512, 512);
@@ -99,7 +99,7 @@ test('acknowledges: names exactly what arrived, as far as the bitmap reaches', (
   }
 });
 
-test('wholeAcknowledgement: names every fragment', (t) => {
+test('wholeAcknowledgement: covers every fragment', (t) => {
   const ack = wholeAcknowledgement(3, 5);
   for (let index = 0; index < 5; index++) t.true(acknowledges(ack, index));
   t.false(acknowledges(ack, 5));

@@ -1,4 +1,4 @@
-// A datagram's header and frames: round trips, each wrong field, and any bytes at all.
+// Datagram headers and frames: round trips, invalid fields and fuzzing.
 
 import test from 'ava';
 import { concatBytes } from '#core/base/bytes.ts';
@@ -30,7 +30,7 @@ const HEADER: Header = {
   hint: Uint8Array.of(1, 2, 3, 4),
 };
 
-test('decodeHeader: every kind, class and counter comes back as it was', (t) => {
+test('decodeHeader: every kind, class and counter round-trips', (t) => {
   for (const keyClass of ['peer', 'client', 'observer', 'gateway', 'insecure'] as const) {
     for (const counter of [1, 2 ** 32 - 1, 2 ** 32, COUNTER_MAX]) {
       const header: Header = { ...HEADER, keyClass, counter };
@@ -45,7 +45,7 @@ test('decodeHeader: every kind, class and counter comes back as it was', (t) => 
   }
 });
 
-test('decodeHeader: names the first thing that is wrong', (t) => {
+test('decodeHeader: reports the first invalid field', (t) => {
   const changed = (at: number, value: number) => {
     const bytes = encodeHeader(HEADER);
     bytes[at] = value;
@@ -76,7 +76,7 @@ test('nonceOf: differs for every counter', (t) => {
   t.is(seen.size, 7);
 });
 
-test('decodeFrames: frames of every kind together come back as they were', (t) => {
+test('decodeFrames: frames of every kind round-trip in one datagram', (t) => {
   const prng = new Prng(2);
   const message = prng.bytes(300);
   const fragment = { id: 9, index: 3, count: 7, size: 2_000, part: prng.bytes(286) };

@@ -1,4 +1,4 @@
-// What every decoder must do with damaged input.
+// The properties that every decoder must satisfy on corrupt input.
 
 import type { ExecutionContext } from 'ava';
 import { concatBytes, type Decoded } from '#core/base/bytes.ts';

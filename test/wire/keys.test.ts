@@ -1,4 +1,4 @@
-// Which key derives from which, and what a key file may contain.
+// Key derivation and the key file format.
 
 import test from 'ava';
 import { hex } from '#core/base/bytes.ts';
@@ -27,9 +27,18 @@ test('deriveKey: derives distinct client and observer keys from the cluster key,
 });
 
 test('deriveKey: client and observer keys derive neither the cluster key nor each other', (t) => {
-  t.is(deriveKey({ crypto, key: CLIENT, role: 'cluster' }), 'no cluster key derives from a client key');
-  t.is(deriveKey({ crypto, key: CLIENT, role: 'observer' }), 'no observer key derives from a client key');
-  t.is(deriveKey({ crypto, key: OBSERVER, role: 'client' }), 'no client key derives from a observer key');
+  t.is(
+    deriveKey({ crypto, key: CLIENT, role: 'cluster' }),
+    'cluster keys cannot be derived from client keys',
+  );
+  t.is(
+    deriveKey({ crypto, key: CLIENT, role: 'observer' }),
+    'observer keys cannot be derived from client keys',
+  );
+  t.is(
+    deriveKey({ crypto, key: OBSERVER, role: 'client' }),
+    'client keys cannot be derived from observer keys',
+  );
   t.is(deriveKey({ crypto, key: CLIENT, role: 'client' }), CLIENT);
 });
 
@@ -70,10 +79,10 @@ test('trafficKey: differs by class key, class, cluster, sender, receiver and dir
     { ...base, sender: base.receiver, receiver: base.sender },
   ].map((options) => hex(trafficKey(options)));
   const others = [helloKey(crypto, CLIENT.bytes), CLIENT.bytes].map(hex);
-  t.is(new Set([...keys, ...others]).size, keys.length + 2, 'and the key of hellos is another one, too');
+  t.is(new Set([...keys, ...others]).size, keys.length + 2, 'the hello key differs too');
 });
 
-test('parseKeyFile: gives back what formatKeyFile wrote, whatever comments and line ends surround it', (t) => {
+test('parseKeyFile: round-trips with formatKeyFile, ignoring comments and line endings', (t) => {
   for (const key of [CLUSTER, CLIENT, OBSERVER]) {
     const text = formatKeyFile(key);
     t.true(text.startsWith('# '));
@@ -82,7 +91,7 @@ test('parseKeyFile: gives back what formatKeyFile wrote, whatever comments and l
   }
 });
 
-test('parseKeyFile: says what is wrong, and quotes no key', (t) => {
+test('parseKeyFile: reports the problem without quoting the key', (t) => {
   const digits = hex(CLUSTER.bytes);
   const wrong: [string, RegExp][] = [
     ['', /empty/],
@@ -92,7 +101,7 @@ test('parseKeyFile: says what is wrong, and quotes no key', (t) => {
     [digits, /not a bramble key file/],
     [`bramble-key 2 cluster ${digits}`, /another version/],
     [`bramble-key 1 peer ${digits}`, /unknown role/],
-    ['bramble-key 1 cluster', /not a whole key line/],
+    ['bramble-key 1 cluster', /malformed key line/],
     [`bramble-key 1 cluster ${digits.slice(1)}`, /64 hexadecimal digits/],
     [`bramble-key 1 cluster ${digits}00`, /64 hexadecimal digits/],
     [`bramble-key 1 cluster ${digits.slice(1)}g`, /64 hexadecimal digits/],

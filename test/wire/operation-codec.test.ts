@@ -1,4 +1,4 @@
-// The bytes of operations and kept answers.
+// The encoding of operations and cached results.
 
 import test from 'ava';
 import { decode, Writer } from '#core/base/bytes.ts';
@@ -32,7 +32,7 @@ function bytesOfAnswer(one: Answer): Uint8Array {
 }
 
 for (const type of OPERATION_TYPES) {
-  test(`decodeOperation: ${type} comes back as it was, and as the same bytes`, (t) => {
+  test(`decodeOperation: ${type} round-trips with a canonical encoding`, (t) => {
     const prng = new Prng(7);
     for (let round = 0; round < scale(2_000); round++) {
       const one = operation(prng, type);
@@ -89,13 +89,13 @@ test('decodeOperation: an unknown tag, an unknown mode and a trailing byte are r
     resendMs: 1,
     wait: true,
   });
-  t.is(acquire[4], 1, 'where the mode lies');
+  t.is(acquire[4], 1, 'the offset of the mode');
   acquire[4] = 2;
   t.false(decode(acquire, decodeOperation).ok);
   t.false(decode(Uint8Array.of(12, 0), decodeOperation).ok);
 });
 
-test('decodeAnswer: every code and reason comes back as it was, and as the same bytes', (t) => {
+test('decodeAnswer: every code and reason round-trips with a canonical encoding', (t) => {
   for (const { code } of CODE_TABLE) {
     for (const reason of REASONS) {
       const one: Answer = { code, reason, value: COUNTER_MAX, ttlMs: COUNTER_MAX };

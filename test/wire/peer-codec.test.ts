@@ -76,19 +76,19 @@ const raftBodies: readonly RaftBody[] = [
 ];
 
 for (const message of peerMessages) {
-  test(`encodePeerMessage: ${message.type} comes back as it was`, (t) => {
+  test(`encodePeerMessage: ${message.type} round-trips`, (t) => {
     t.deepEqual(decodePeerMessage(encodePeerMessage(message)), { ok: true, value: message });
   });
 }
 
 for (const body of raftBodies) {
-  test(`encodeRaftMessage: ${body.type} comes back as it was`, (t) => {
+  test(`encodeRaftMessage: ${body.type} round-trips`, (t) => {
     const message: RaftMessage = { from, to: 'n2', term: 5, body };
     t.deepEqual(decodeRaftMessage(encodeRaftMessage(message)), { ok: true, value: message });
   });
 }
 
-test('decodeRaftMessage: entries whose terms fall, or pass the message’s own, are refused', (t) => {
+test('decodeRaftMessage: rejects entries whose terms decrease or exceed the message’s term', (t) => {
   const entries = [
     { index: 5, term: 4, type: 'no-op', data: new Uint8Array() },
     { index: 6, term: 3, type: 'no-op', data: new Uint8Array() },
@@ -113,7 +113,7 @@ test("decodeRaftMessage: an entry shares the message's buffer only if it fills m
   t.deepEqual([10, 1_000].map(isView), [false, true]);
 });
 
-test('encodeSnapshotPayload: everything of a snapshot but the records comes back as it was', (t) => {
+test('encodeSnapshotPayload: a payload round-trips', (t) => {
   const payload = {
     index: 12,
     term: 3,

@@ -11,7 +11,7 @@ const encoded = (body: Refusal): Uint8Array => encodeResponse({ request: 1, atte
 
 const NO_LEADER: Refusal = { type: 'refused', code: 5, reason: 'no-leader', leader: '' };
 
-test('a refusal says when to come back, and keeps the layout that earlier clients read', (t) => {
+test('a refusal carries a retry delay, and keeps the layout that earlier clients read', (t) => {
   const bytes = encoded({ ...NO_LEADER, comeBackMs: 250 });
   const decoded = decodeResponse(bytes);
   t.deepEqual(decoded.ok && decoded.value.body, { ...NO_LEADER, comeBackMs: 250 });
@@ -23,7 +23,7 @@ test('a refusal says when to come back, and keeps the layout that earlier client
   reader.end();
 });
 
-test('a refusal carries no time to come back if it names a leader or makes earlier clients look for one', (t) => {
+test('a refusal carries no retry delay if it names a leader or makes earlier clients look for one', (t) => {
   for (const body of [
     { ...NO_LEADER, leader: '10.0.0.1:7700' },
     { ...NO_LEADER, reason: 'not-leader' } as const,
@@ -34,7 +34,7 @@ test('a refusal carries no time to come back if it names a leader or makes earli
   }
 });
 
-test('a newer reason that an earlier client can get travels as a code and a reason that it knows', (t) => {
+test('a newer reason is sent as a code and reason that earlier clients know', (t) => {
   const cases = [
     [9, 'internal-error', 4, 'none'],
     [5, 'release-pending', 5, 'queue-full'],

@@ -16,7 +16,7 @@ test('ReplayWindow: accepts a counter once', (t) => {
   t.is(window.highest, 100);
 });
 
-test('ReplayWindow: the last counter within reach is accepted, the first beyond is not', (t) => {
+test('ReplayWindow: the last counter inside the window is accepted, the first beyond is not', (t) => {
   const window = new ReplayWindow();
   window.mark(10 * REPLAY_WINDOW);
   t.true(window.fresh(9 * REPLAY_WINDOW + 1));

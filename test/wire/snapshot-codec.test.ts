@@ -20,7 +20,7 @@ function restored(machine: Machine): Machine {
   return Machine.fromImage(decoded.value);
 }
 
-/** A machine with every kind of state: holders, a queue, kept answers, logs, keys and changes. */
+/** A machine with every kind of state: holders, a queue, cached results, logs, keys and changes. */
 function busy(): Machine {
   const driver = new Driver();
   driver.apply({ type: 'bootstrap', files: 2 });
@@ -37,18 +37,18 @@ function busy(): Machine {
   return driver.machine;
 }
 
-test('encodeMachine: an empty machine comes back as it was', (t) => {
+test('encodeMachine: an empty machine round-trips', (t) => {
   const machine = new Machine();
   t.deepEqual(restored(machine).image(), machine.image());
 });
 
-test('encodeMachine: everything comes back as it was', (t) => {
+test('encodeMachine: a full machine round-trips', (t) => {
   const image = busy().image();
   t.deepEqual(decodeMachine(encodeMachine(image)), { ok: true, value: image });
   t.deepEqual(Machine.fromImage(image).image(), image);
 });
 
-test('encodeMachine: a state without anything of cluster version 4 has the bytes that earlier programs read', (t) => {
+test('encodeMachine: a state without cluster version 4 features is readable by earlier releases', (t) => {
   const driver = new Driver();
   driver.run(driver.open(), { type: 'kv-put', key: 'k', value: 'v' });
   t.is(encodeMachine(driver.machine.image())[0], 1);
@@ -128,7 +128,7 @@ for (const [what, change] of impossible) {
 }
 
 for (let seed = 1; seed <= scale(60); seed++) {
-  test(`Machine.fromImage: a restored machine goes on exactly as the first (seed ${seed})`, (t) => {
+  test(`Machine.fromImage: a restored machine behaves exactly like the original (seed ${seed})`, (t) => {
     const rng = new Prng(seed);
     const commands = new RandomCommands(rng.fork());
     const first = new Machine();
@@ -151,7 +151,7 @@ for (let seed = 1; seed <= scale(60); seed++) {
     // With some seeds the sessions wait for long, but every seed must grant some locks.
     t.true(first.tokensIssued > 30);
 
-    /** Checks that a repeated request will get the same answer that the entry gave. */
+    /** Checks that a retried request gets the result that the entry originally produced. */
     function checkRequest(
       machine: Machine,
       { session, sequence, slot }: Extract<Command, { type: 'request' }>,

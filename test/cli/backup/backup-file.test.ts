@@ -1,4 +1,4 @@
-// The file of `bramble backup`, without a server.
+// The backup file format, tested without a server.
 
 import { lstatSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ test('writeBackup: when two backups write to one path at once, the later one is 
   t.deepEqual(texts, ['later', 'later, too', '']);
 });
 
-test('BackupReader: returns blocks of every size, also across the edges of its chunks', async (t) => {
+test('BackupReader: returns blocks of every size, including across chunk boundaries', async (t) => {
   const path = join(temporaryFolder(t), 'copy');
   const blocks = [1, 1_048_540, 9, 3_000_000, 1_048_576, 2].map((size, at) =>
     Buffer.alloc(size, `block ${at}`),
@@ -46,7 +46,7 @@ test('BackupReader: returns blocks of every size, also across the edges of its c
   t.is((await reader.block()).length, 0);
 });
 
-test('writeBackup: explains an error of the file system in words, and leaves no file behind', async (t) => {
+test('writeBackup: reports a file system error clearly, and leaves no file behind', async (t) => {
   const folder = temporaryFolder(t);
   const written = writeBackup(join(folder, 'copy'), async () => {
     // Meanwhile something else appears at the path of the backup.
@@ -62,13 +62,13 @@ test('writeBackup: refuses to replace a folder or a link such as /dev/stdout', a
   symlinkSync(join(folder, 'redirected'), link);
   for (const path of [link, folder]) {
     const written = writeBackup(path, (block) => block(Buffer.from('x')));
-    await t.throwsAsync(written, { name: 'CommandError', message: /give the name of a file/ });
+    await t.throwsAsync(written, { name: 'CommandError', message: /not a regular file/ });
   }
   t.true(lstatSync(link).isSymbolicLink());
   t.deepEqual(readdirSync(folder), ['stdout']);
 });
 
-test('writeBackup: many small blocks take few writes, and what came before a restart is gone', async (t) => {
+test('writeBackup: batches small blocks into few writes, and a restart discards earlier blocks', async (t) => {
   const path = join(temporaryFolder(t), 'copy');
   const large = new Uint8Array(3 * 1_048_576).fill(7);
   const before = writeCalls(process.pid);

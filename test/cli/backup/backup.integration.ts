@@ -1,4 +1,4 @@
-// `bramble backup` and `bramble restore`, as people run them.
+// `bramble backup` and `bramble restore`, run as real processes.
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -33,7 +33,7 @@ import {
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
-test('bramble backup, restore: everything comes back in a new cluster, where no old holder can write', async (t) => {
+test('bramble backup, restore: restores all data into a new cluster, where no former lock holder can write', async (t) => {
   const server = await startServer(t);
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
@@ -80,7 +80,7 @@ test('bramble backup, restore: everything comes back in a new cluster, where no 
   t.is((await reader.append('trimmed', 'record 5\n')).offset, 5);
   t.is((await reader.append('emptied', 'x')).offset, 2);
   const next = await reader.lock('files');
-  t.true(next.token >= 2 ** 32, 'nobody holds it, and tokens go on far above');
+  t.true(next.token >= 2 ** 32, 'the lock is free, and tokens continue far higher');
   t.is((await reader.append('file_7', 'new\n', { lock: next })).offset, 2);
   await t.throwsAsync(() => client.append('file_7', 'from before\n', { lock }));
 
@@ -112,7 +112,10 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
   await client.append('file_7', 'x', { lock });
   // Two servers are enough to acknowledge a write, so the third may still lack it.
   const plain = join(last.dataDir, 'files', 'file_7');
-  await eventually(() => existsSync(plain) && statSync(plain).size > 0, 'the last one has everything');
+  await eventually(
+    () => existsSync(plain) && statSync(plain).size > 0,
+    'the surviving server has all records',
+  );
   for (const server of others) await server.kill();
 
   const folder = temporaryFolder(t);
@@ -168,8 +171,8 @@ test('bramble restore: refuses a damaged, truncated or missing file, and says wh
   flipped[400] = (flipped[400] as number) ^ 1;
   const cases = [
     ['flipped', flipped, /does not match its checksum/],
-    ['cut', whole.subarray(0, -8), /ends too early/],
-    ['other', Buffer.from('something else altogether'), /no backup of bramble/],
+    ['cut', whole.subarray(0, -8), /is truncated/],
+    ['other', Buffer.from('something else altogether'), /not a bramble backup/],
   ] as const;
   for (const [name, bytes, problem] of cases) {
     const path = join(folder, name);
@@ -178,7 +181,7 @@ test('bramble restore: refuses a damaged, truncated or missing file, and says wh
     const { code, stderr } = await bramble(t, ['restore', path, '--data', data]);
     t.is(code, 4, name);
     t.regex(stderr, problem);
-    t.deepEqual(existsSync(data) ? readdirSync(data) : [], [], 'no half copy that could be started');
+    t.deepEqual(existsSync(data) ? readdirSync(data) : [], [], 'no partial restore is left');
   }
   const absent = join(folder, 'absent', 'copy');
   const unread = await bramble(t, ['restore', absent, '--data', join(folder, 'absent-data')]);
@@ -195,7 +198,7 @@ test('bramble restore: refuses a damaged, truncated or missing file, and says wh
   t.deepEqual([unwritten.code, unwritten.stderr.startsWith('Cannot write ')], [2, true], unwritten.stderr);
 });
 
-test('bramble server: half a copy, left by a restore that was killed, does not start as a new cluster', async (t) => {
+test('bramble server: refuses to start on the partial data of a killed restore', async (t) => {
   const server = await startServer(t);
   const folder = temporaryFolder(t);
   const file = join(folder, 'copy');
@@ -217,17 +220,17 @@ test('bramble server: half a copy, left by a restore that was killed, does not s
   t.regex(started.stderr, /holds half of a copy/);
 });
 
-test('bramble backup: leaves no partial copy when a signal stops it', async (t) => {
+test('bramble backup: leaves no partial file when a signal stops it', async (t) => {
   const folder = temporaryFolder(t);
   const silent = ['--servers', '127.0.0.1:1', '--insecure', '--timeout', '1h'];
   const backup = startBramble(t, ['backup', join(folder, 'copy'), ...silent]);
-  await eventually(() => readdirSync(folder).length > 0, 'it has begun');
+  await eventually(() => readdirSync(folder).length > 0, 'the backup has started');
   backup.child.kill('SIGTERM');
   t.is((await backup.ended).signal, 'SIGTERM');
   t.deepEqual(readdirSync(folder), []);
 });
 
-test('copyLogs: if the server has not kept the old log, copying a log that was deleted and created again fails', async (t) => {
+test('copyLogs: fails for a deleted and recreated log if the server has not pinned the old one', async (t) => {
   const server = await startServer(t);
   const client = await connect({ servers: [server.address], insecure: true });
   t.teardown(() => client.close());
@@ -254,7 +257,7 @@ test('copyLogs: if the server has not kept the old log, copying a log that was d
   t.deepEqual(copied, ['a', 'b', 'c']);
   for (const log of ['other', 'shorter', 'trimmed']) {
     await t.throwsAsync(copy(log), {
-      message: `Cannot copy log "${log}": it was deleted meanwhile, and perhaps created anew`,
+      message: `Cannot back up log "${log}": it was deleted, and possibly recreated, during the backup`,
     });
   }
 });

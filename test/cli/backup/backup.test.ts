@@ -17,7 +17,7 @@ import { say } from '../support.ts';
 
 const trimmed = () => new RefusedError('Cannot read "queue"', 8, 'trimmed-away');
 
-test('untilWhole: starts again when a trim overtakes the copy, and gives up with advice after ten copies', async (t) => {
+test('retryUntilComplete: restarts when a trim overtakes the backup, and fails with advice after ten attempts', async (t) => {
   let copies = 0;
   const problems: string[] = [];
   const outrun = async (problem: string) => void problems.push(problem);
@@ -79,7 +79,7 @@ test('restore: shows progress on a terminal, but not in a pipe', async (t) => {
   }
 });
 
-test('backup: refuses - as the target, because a pipe would silently get no copy', async (t) => {
+test('backup: refuses - as the target, because a pipe would silently receive nothing', async (t) => {
   const { exit, stderr } = await say(['backup', '-', '--insecure'], { commands: [BACKUP] });
   t.is(exit, 2);
   t.regex(stderr, /give the name of a file/);

@@ -6,7 +6,7 @@ const NOW_MS = Date.UTC(2030, 5, 1);
 const DAY_MS = 86_400_000;
 const USUAL: FloorInput = { given: null, highest: 5_000, nowMs: NOW_MS, modifiedMs: NOW_MS - DAY_MS };
 
-test('chooseFloor: uses the time of day in microseconds, also if the file has another time zone', (t) => {
+test('chooseFloor: uses the wall clock in microseconds, even if the file’s timestamp is in another time zone', (t) => {
   t.is(chooseFloor(USUAL), NOW_MS * 1_000);
   t.is(chooseFloor({ ...USUAL, modifiedMs: NOW_MS + DAY_MS / 2 }), NOW_MS * 1_000);
 });

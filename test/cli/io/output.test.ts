@@ -11,7 +11,7 @@ test('Output: colours appear on a terminal, never in a pipe or with NO_COLOR', (
   t.is(memoryOutput({ NO_COLOR: '' }, true).output.colour('red', 'x'), '\x1b[31mx\x1b[0m');
 });
 
-test('Output: on a terminal users’ text cannot move the cursor or set the title; in a pipe it comes as it is', async (t) => {
+test('Output: user data cannot move the cursor or set the title on a terminal, and is verbatim in a pipe', async (t) => {
   const evil = 'a\x1b]0;title\x07\x1b[2J\x9b2J\rb\tc\r\nd';
   const harmless = 'a\\u001b]0;title\\u0007\\u001b[2J\\u009b2J\\u000db\tc\r\nd';
   const terminal = memoryOutput({}, true);
@@ -35,7 +35,7 @@ test('Output: shows progress on a terminal, and the next line erases it', (t) =>
   t.is(stderr.text, 'waiting\r\x1b[Kdone\n');
   stderr.text = '';
   output.progress('x'.repeat(100));
-  t.is(stderr.text.length, 79, 'a second line could not be taken away');
+  t.is(stderr.text.length, 79, 'a wrapped line could not be erased');
 });
 
 test('Output: progress stays quiet in a pipe', (t) => {
@@ -51,7 +51,7 @@ test('Output: json prints one object per line', async (t) => {
   t.is(stdout.text, '{"a":1}\n{"b":"\\n"}\n');
 });
 
-test('main: a closed stdout ends a command quietly, unless the command asked to be told instead', async (t) => {
+test('main: a closed stdout ends a command quietly, unless the command opted to outlive it', async (t) => {
   const broken = {
     write(_data: unknown, callback: (error?: Error | null) => void): boolean {
       callback(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));

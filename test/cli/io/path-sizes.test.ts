@@ -1,10 +1,10 @@
-// What `status` and `doctor` say of the paths between servers.
+// How `status` and `doctor` report datagram sizes on the paths between servers.
 
 import test from 'ava';
 import { describeSize, pathSizes } from '#core/cli/io/path-sizes.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
-test('pathSizes: does not say that datagrams arrive at a server that is dead', (t) => {
+test('pathSizes: omits paths to an unreachable server', (t) => {
   const metrics = ['n1', 'n3'].map((peer) => ({ name: `peer_datagram_bytes.${peer}`, value: 1_452 }));
   const status = {
     leader: 'n2',

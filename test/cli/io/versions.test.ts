@@ -3,7 +3,7 @@ import { judgeCluster } from '#core/cli/doctor/cluster.ts';
 import { dueRaise } from '#core/cli/io/versions.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
-/** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for a silent server. */
+/** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */
 function cluster(supported: readonly (number | null)[]): ClusterStatus {
   const servers = supported.map((max, at) => {
     if (max === null) return { address: `${at}`, status: null, problem: 'no answer' };
@@ -21,7 +21,7 @@ function cluster(supported: readonly (number | null)[]): ClusterStatus {
   return { leader: 'n1', members, servers } as unknown as ClusterStatus;
 }
 
-test('dueRaise: a raise is due only when every server answers and supports a higher version', (t) => {
+test('dueRaise: offers a raise only when every server responds and supports a higher version', (t) => {
   t.is(dueRaise(cluster([2, 2, 2])), null);
   t.is(dueRaise(cluster([3, 2, 3])), null);
   t.is(dueRaise(cluster([3, null, 3])), null);
@@ -29,7 +29,7 @@ test('dueRaise: a raise is due only when every server answers and supports a hig
   t.regex(dueRaise(cluster([3, 4, 3])) ?? '', /supports cluster version 3, and 2 is in force.*10,000 locks/);
 });
 
-test('judgeCluster: warns of a version raise that is due, and names the command for it', (t) => {
+test('judgeCluster: warns that the cluster version can be raised, and names the command', (t) => {
   const about = (status: ClusterStatus) =>
     judgeCluster(status, null, '1').filter((finding) => finding.about === 'formats');
   const [due] = about(cluster([3, 3, 3]));

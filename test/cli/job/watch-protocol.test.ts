@@ -10,7 +10,7 @@ test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL j
   });
 });
 
-test('stopTimes: an order to stop ends the job at once, with a short grace period', (t) => {
+test('stopTimes: a stop request terminates the job immediately, with a short grace period', (t) => {
   t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, orderedAtMs: 5_000 }), {
     terminateAtMs: 5_000,
     killAtMs: 5_250,
@@ -21,7 +21,7 @@ test('stopTimes: an order to stop ends the job at once, with a short grace perio
   });
 });
 
-test('stopTimes: an order to stop never moves KILL past the deadline, and KILL never comes before TERM', (t) => {
+test('stopTimes: a stop request never moves KILL past the deadline, and KILL never comes before TERM', (t) => {
   for (const ttlMs of [1_000, 2_000, 60_000, 3_600_000]) {
     for (const orderedAtMs of [null, 0, 9_000, 9_990, 10_000, 20_000]) {
       const { terminateAtMs, killAtMs } = stopTimes({ ttlMs, deadlineMs: 10_000, orderedAtMs });
@@ -31,7 +31,7 @@ test('stopTimes: an order to stop never moves KILL past the deadline, and KILL n
   }
 });
 
-test('eachLine: lines are whole, wherever the pipe cuts them', async (t) => {
+test('eachLine: reassembles lines split across chunks', async (t) => {
   const lines: string[] = [];
   const stream = new PassThrough();
   eachLine(stream, (line) => lines.push(line));

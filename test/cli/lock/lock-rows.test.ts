@@ -3,7 +3,7 @@ import { columns } from '#core/cli/io/record-text.ts';
 import { lockRows } from '#core/cli/lock/lock-rows.ts';
 import type { LockInfo } from '#core/index.ts';
 
-test('lockRows: people also see the names of the holder and the waiters, while programs get only the fixed columns', (t) => {
+test('lockRows: adds holder and waiter names on a terminal, and keeps the columns fixed for scripts', (t) => {
   const waiter = (session: number, client?: string) => ({
     session,
     owner: 1,

@@ -33,7 +33,7 @@ test.serial('the wrapper exits with CMD’s exit code', async (t) => {
   t.is((await server().run(['lock', 'exit', '--', 'sh', '-c', 'exit 41'])).code, 41);
 });
 
-test.serial('a watcher that takes longer to start than the lease lasts: CMD runs all the same', async (t) => {
+test.serial('CMD runs even if the watcher takes longer to start than the lease lasts', async (t) => {
   const slow = join(temporaryFolder(t), 'slow.mjs');
   writeFileSync(
     slow,
@@ -92,11 +92,11 @@ test.serial('CMD inherits no descriptor of the wrapper’s', async (t) => {
   t.is(ended.stdout.toString(), bare.stdout.toString());
 });
 
-test.serial('a CMD that asks for its own lock is told that it waits for itself', async (t) => {
+test.serial('a CMD that requests its own lock is warned of the deadlock', async (t) => {
   const inner = [process.execPath, ENTRY, 'lock', 'twice', '--wait', '500ms', '--', 'true'];
   const { code, stderr } = await server().run(['lock', 'twice', '--', ...inner]);
   t.is(code, 1);
-  t.regex(stderr, /^This runs in a command of lock "twice", and waits for it/);
+  t.regex(stderr, /^Waiting for lock "twice", which an enclosing bramble lock holds/);
 });
 
 test.serial(
@@ -119,11 +119,11 @@ test.serial(
     const { code, stdout, stderr } = await server().run(['lock', 'files', '--', ...inner]);
     t.is(code, 1);
     t.is(stdout.toString(), '0\n', stderr);
-    t.regex(stderr, /^This runs in a command of lock "files", and waits for it/);
+    t.regex(stderr, /^Waiting for lock "files", which an enclosing bramble lock holds/);
   },
 );
 
-test.serial('an append inside CMD uses the lock and the token by itself', async (t) => {
+test.serial('an append inside CMD inherits the lock and its token', async (t) => {
   const command = [process.execPath, ENTRY, 'append', 'file_1', 'in CMD'];
   const ended = await server().run(['lock', 'files', '--', ...command]);
   t.is(ended.code, 0, ended.stderr);
@@ -168,14 +168,14 @@ test.serial(
     const holder = server().start(['lock', 'suspended']);
     await holder.line(/^\d+$/);
     holder.kill('SIGTSTP');
-    await holder.errorLine(/Lock "suspended" would be lost if this stood still/);
+    await holder.errorLine(/suspending would lose lock "suspended"/);
     t.is((await server().run(['lock', 'suspended', '--wait', '3s'])).code, 1, 'for longer than the ttl');
     holder.kill('SIGINT');
     t.is((await holder.ended).code, 0);
   },
 );
 
-test.serial('Ctrl-C in an append that waits for its lock takes it out of the queue', async (t) => {
+test.serial('Ctrl-C in an append that waits for its lock removes it from the queue', async (t) => {
   const holder = server().start(['lock', 'awaited']);
   await holder.line(/^\d+$/);
   const append = server().start(['append', 'file_1', 'x', '--lock', 'awaited']);
@@ -201,7 +201,7 @@ test.serial('without CMD a hold ends with the program that started it', async (t
   t.is((await holder.ended).code, 0);
 });
 
-test.serial('Ctrl-C while waiting ends with 130, and the waiter is gone', async (t) => {
+test.serial('Ctrl-C while waiting exits 130 and removes the waiter', async (t) => {
   const holder = server().start(['lock', 'interrupted']);
   await holder.line(/^\d+$/);
   const waiter = server().start(['lock', 'interrupted', '--', 'true']);
@@ -223,7 +223,7 @@ test.serial('Ctrl-C while waiting ends with 130, and the waiter is gone', async 
   t.is((await holder.ended).code, 0);
 });
 
-test.serial('the lock taken away: CMD is stopped, and the wrapper exits 75', async (t) => {
+test.serial('forced release: CMD is stopped, and the wrapper exits 75', async (t) => {
   const wrapper = server().start(['lock', 'forced', '--', 'sh', '-c', LONG_JOB]);
   const pids = await jobPids(wrapper);
   t.is((await server().run(['lock', 'release', 'forced', '--force'])).code, 0);
@@ -233,17 +233,14 @@ test.serial('the lock taken away: CMD is stopped, and the wrapper exits 75', asy
   await gone(pids);
 });
 
-test.serial(
-  'the lock taken away just before CMD ends: the wrapper warns, and keeps CMD’s code',
-  async (t) => {
-    const release = [process.execPath, ENTRY, 'lock', 'release', 'taken-late', '--force'];
-    const ended = await server().run(['lock', 'taken-late', '--ttl', '1m', '--', ...release]);
-    t.is(ended.code, 0, ended.stderr);
-    t.regex(ended.stderr, /^The lock was over before it was released: /m);
-  },
-);
+test.serial('forced release just before CMD ends: the wrapper warns, and keeps CMD’s code', async (t) => {
+  const release = [process.execPath, ENTRY, 'lock', 'release', 'taken-late', '--force'];
+  const ended = await server().run(['lock', 'taken-late', '--ttl', '1m', '--', ...release]);
+  t.is(ended.code, 0, ended.stderr);
+  t.regex(ended.stderr, /^The lock was over before it was released: /m);
+});
 
-test.serial('the lock taken away from a hold without CMD: exit 75, and the server logs it', async (t) => {
+test.serial('forced release of a hold without CMD: exit 75, and the server logs it', async (t) => {
   const holder = server().start(['lock', 'forced-hold']);
   const token = Number(await holder.line(/^\d+$/));
   t.is((await server().run(['lock', 'release', 'forced-hold', '--force'])).code, 0);
@@ -254,7 +251,7 @@ test.serial('the lock taken away from a hold without CMD: exit 75, and the serve
 
 test.serial('the server killed: CMD is stopped, and the wrapper exits 75', async (t) => {
   const own = await startServer(t);
-  // The long --timeout shows that the wrapper does not wait for the answer to its release.
+  // The long --timeout shows that the wrapper does not wait for the response to its release.
   const wrapper = own.start(['lock', 'orphan', '--timeout', '10m', '--', 'sh', '-c', LONG_JOB]);
   const pids = await jobPids(wrapper);
   await own.kill();

@@ -1,4 +1,4 @@
-// `bramble lock` while no server answers: a waiting client keeps waiting, and the user can still interrupt it.
+// `bramble lock` while no server responds: a waiting client keeps waiting, and the user can still interrupt it.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -33,7 +33,7 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
   }
 });
 
-test('Ctrl-C while no server answers: a second Ctrl-C stops the wait for the release', async (t) => {
+test('Ctrl-C while no server responds: a second Ctrl-C stops the wait for the release', async (t) => {
   const own = await startServer(t);
   // With these times, the test hangs if the command does wait.
   const patient = ['--ttl', '1h', '--timeout', '1h'];
@@ -53,7 +53,7 @@ test('Ctrl-C while no server answers: a second Ctrl-C stops the wait for the rel
   }
 });
 
-test('a client that is stopped for longer than --timeout before it reaches a server asks again when it resumes', async (t) => {
+test('a client that is suspended for longer than --timeout before it reaches a server retries when it resumes', async (t) => {
   const silent = createSocket('udp4').bind(0, '127.0.0.1');
   await once(silent, 'listening');
   const address = `127.0.0.1:${silent.address().port}`;

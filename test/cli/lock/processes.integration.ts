@@ -49,7 +49,7 @@ async function isWaitedFor(name: string): Promise<void> {
   await eventually(async () => {
     const { stdout } = await server().run(['lock', 'list', '--json']);
     return new RegExp(`${name}.*"waiters":\\[\\{`).test(stdout.toString());
-  }, `lock ${name} is waited for`);
+  }, `lock ${name} has a waiter`);
 }
 
 test.serial(
@@ -92,7 +92,7 @@ test.serial(
     // The message appears once. A machine that is too busy to renew the lock loses it first.
     t.regex(
       ended.stderr,
-      /^(Another client waits for lock "stopped", and sh stands still|.* is lost: ).*\n$/i,
+      /^(Terminating sh: it is suspended .* waiting for lock "stopped"|.* is lost: ).*\n$/i,
     );
   },
 );
@@ -175,7 +175,7 @@ test.serial(
   'as on a Mac, where ps lists the processes: a lost lock ends everything that CMD started',
   async (t) => {
     const folder = temporaryFolder(t);
-    // Linux has another letter for "with the environment".
+    // Linux's `ps` uses a different flag to show the environment.
     const script = '#!/bin/sh\n[ "$2" != -E ] || { shift 3; set -- axeww "$@"; }\nexec /bin/ps "$@"\n';
     writeFileSync(join(folder, 'ps'), script, { mode: 0o755 });
     const mac = `data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})`;
@@ -189,7 +189,7 @@ test.serial(
   },
 );
 
-onLinux('when CMD exits, its background jobs end, and a daemon that it started goes on', async (t) => {
+onLinux('when CMD exits, its background jobs end, and a daemon that it started keeps running', async (t) => {
   // The substitution ends when the daemon has closed its output, and so has a session of its own.
   const detach = "echo $(setsid sh -c 'echo $$; exec sleep 600 >/dev/null 2>&1' &)";
   const script = `${detach}; set -m; sleep 600 >/dev/null 2>&1 & echo $!`;

@@ -1,4 +1,4 @@
-// Programs that need a terminal, under `bramble lock NAME -- CMD`, as a person uses them.
+// Interactive programs under `bramble lock NAME -- CMD`, in a real terminal.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ test.after.always(async () => {
   for (const undo of undos.reverse()) await undo();
 });
 
-test.serial('vim writes a file, and goes on after Ctrl-Z and fg', async (t) => {
+test.serial('vim writes a file, and resumes after Ctrl-Z and fg', async (t) => {
   terminal.line('bramble lock vim -- vim -u NONE text');
   await terminal.shows(/^~$/m);
   terminal.press('ibefore', 'Enter', 'Escape', 'C-z');
@@ -82,7 +82,7 @@ test.serial('less pages at either end of a pipe', async (t) => {
 });
 
 test.serial(
-  'Ctrl-C ends CMD and the loop around it; a job in the background does not take what is typed',
+  'Ctrl-C ends CMD and the loop around it; a background job does not consume terminal input',
   async (t) => {
     terminal.line('for each in 1 2 3; do bramble lock loop -- sh -c "echo round $each; sleep 600"; done');
     await terminal.shows(/^round 1$/m);

@@ -1,4 +1,4 @@
-// How the words of a command line become a command, flags and arguments.
+// Parsing a command line into a command, flags and arguments.
 
 import test from 'ava';
 import { findCommand, nearest } from '#core/cli/parsing/arguments.ts';
@@ -12,7 +12,7 @@ const FLAGS: readonly Flag[] = [
   { name: 'name', type: 'text', placeholder: 'NAME', help: 'which' },
 ];
 
-test('main: flags stand before and after arguments, with a blank or an equals sign', async (t) => {
+test('main: accepts flags before and after arguments, with a space or an equals sign', async (t) => {
   const command = probe({ flags: FLAGS });
   const said = await say(['probe', '--limit', '3', 'x', '--json', '--wait=250ms'], { commands: [command] });
   t.is(said.exit, 0);
@@ -22,7 +22,7 @@ test('main: flags stand before and after arguments, with a blank or an equals si
   t.true(command.seen.context?.settings.switch('json'));
 });
 
-test('main: flags may stand before the words of a command and between them', async (t) => {
+test('main: accepts flags before and within a command’s name', async (t) => {
   for (const words of [
     ['--json', '--name', 'kv', 'kv', 'get', 'x'],
     ['kv', '--name=kv', '--json', 'get', 'x'],
@@ -37,13 +37,17 @@ test('main: flags may stand before the words of a command and between them', asy
   const commands = [lock, probe({ words: ['lock', 'list'] }), probe({ words: ['kv', 'get'], flags: FLAGS })];
   await say(['lock', '--json', 'list'], { commands });
   t.deepEqual(lock.seen.context?.positionals, ['list']);
-  t.regex((await say(['--json'], { commands })).stderr, /there is no command "--json"/);
-  t.regex((await say(['kv', '--json'], { commands })).stderr, /say what to do: get/);
+  t.regex((await say(['--json'], { commands })).stderr, /unknown command "--json"/);
+  t.regex((await say(['kv', '--json'], { commands })).stderr, /missing subcommand; expected one of get/);
 });
 
 const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['an unknown flag', ['probe', '--limt', '3'], /unknown flag --limt; did you mean --limit\?/],
-  ['an unknown flag with nothing near', ['probe', '--zzzzzz'], /unknown flag --zzzzzz; it takes --limit/],
+  [
+    'an unknown flag with no close match',
+    ['probe', '--zzzzzz'],
+    /unknown flag --zzzzzz; valid flags are --limit/,
+  ],
   ['a prefix of a flag', ['probe', '--lim', '3'], /unknown flag --lim/],
   ['an unknown short flag', ['probe', '-x'], /unknown flag -x/],
   ['a value like a flag', ['probe', '-nothing'], /unknown flag -n; .*if it is a value, write -- before it/],
@@ -59,12 +63,12 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
     ['probe', '--wait', '10'],
     /--wait must be a number with its unit.*not "10"/,
   ],
-  ['a fraction for an integer', ['probe', '--limit', '1.5'], /--limit must be a whole number/],
-  ['a negative integer', ['probe', '--limit=-1'], /--limit must be a whole number/],
-  ['an empty text', ['probe', '--name='], /--name must not be empty/],
-  ['an argument too many', ['probe', 'a', 'b'], /"b" is one argument too many/],
-  ['an unknown command', ['prob'], /there is no command "prob"; did you mean probe\?/],
-  ['an unknown command with nothing near', ['zzzzzz'], /bramble help lists the commands/],
+  ['a fraction for an integer', ['probe', '--limit', '1.5'], /--limit must be a non-negative integer/],
+  ['a negative integer', ['probe', '--limit=-1'], /--limit must be a non-negative integer/],
+  ['an empty string', ['probe', '--name='], /--name must not be empty/],
+  ['an extra argument', ['probe', 'a', 'b'], /unexpected argument "b"/],
+  ['an unknown command', ['prob'], /unknown command "prob"; did you mean probe\?/],
+  ['an unknown command with no close match', ['zzzzzz'], /bramble help lists the commands/],
 ];
 for (const [what, words, message] of wrong) {
   test(`main: ${what} is a usage error that names the problem`, async (t) => {
@@ -135,7 +139,7 @@ test('main: a name that begins with a dash needs its own --, before the -- of CM
   t.is(await read('--', '--', 'sh'), 2);
 });
 
-test('main: CMD without --, nothing after --, and a required CMD left out are wrong usage', async (t) => {
+test('main: CMD without --, nothing after --, and a required CMD left out are usage errors', async (t) => {
   const optional = probe({ child: 'optional' });
   t.regex((await say(['probe', 'x', 'ls'], { commands: [optional] })).stderr, /put -- before the command/);
   t.regex((await say(['probe', 'x', '--'], { commands: [optional] })).stderr, /nothing follows --/);
@@ -156,9 +160,12 @@ test('findCommand: the longest match wins, and a CMD goes to the command that ta
 
 test('main: a command that needs a subcommand lists its subcommands', async (t) => {
   const commands = [probe({ words: ['kv', 'get'] }), probe({ words: ['kv', 'put'] })];
-  t.regex((await say(['kv'], { commands })).stderr, /say what to do: get, put/);
-  t.regex((await say(['kv', 'set'], { commands })).stderr, /there is no "set"; there are get, put/);
-  t.regex((await say(['get', 'x'], { commands })).stderr, /there is no command "get"; did you mean kv get\?/);
+  t.regex((await say(['kv'], { commands })).stderr, /missing subcommand; expected one of get, put/);
+  t.regex(
+    (await say(['kv', 'set'], { commands })).stderr,
+    /unknown subcommand "set"; expected one of get, put/,
+  );
+  t.regex((await say(['get', 'x'], { commands })).stderr, /unknown command "get"; did you mean kv get\?/);
 });
 
 test('nearest: a swap of neighbouring letters counts as one edit, and very different words are not suggested', (t) => {

@@ -19,14 +19,14 @@ for (const text of ['', '2', '-1s', '2 s', 's', '2S', '2d', '1e3ms', '.5s', '999
   });
 }
 
-test('formatDuration: gives what parseDuration reads back', (t) => {
+test('formatDuration: round-trips through parseDuration', (t) => {
   for (const durationMs of [0, 1, 999, 1_000, 1_500, 60_000, 90_000, 3_600_000]) {
     t.is(parseDuration(formatDuration(durationMs)), durationMs);
   }
   t.is(formatDuration(90_000), '90s');
 });
 
-test('humanDuration: rounds to a precision that is useful to a person', (t) => {
+test('humanDuration: rounds to a readable precision', (t) => {
   t.is(humanDuration(0.25), '0.25 ms');
   t.is(humanDuration(340.4), '340 ms');
   t.is(humanDuration(1_240), '1.2 s');

@@ -1,8 +1,8 @@
-// Help is made from the table: every command has a page that names its flags, exit codes and an example.
+// Help is generated from the command table: every command has a page with its flags, exit codes and an example.
 
 import test from 'ava';
+import { CHECK } from '#checker/command.ts';
 import { COMMANDS as CORE_COMMANDS } from '#core/cli/table.ts';
-import { CHECK } from '../../../checker/command.ts';
 import { say } from '../support.ts';
 
 const COMMANDS = [...CORE_COMMANDS, CHECK];
@@ -35,7 +35,7 @@ test('help: lock fits one screen, and the page that it points to explains the ot
   );
 });
 
-test('help: a command’s own meaning of an exit code takes the place of the general one', async (t) => {
+test('help: a command’s own meaning of an exit code replaces the general one', async (t) => {
   const { stdout } = await say(['check', '--help'], { commands: COMMANDS });
   t.regex(stdout, /\n {2}1 +not linearizable\n {2}2 +not a history\n {2}3 +\S.*\n {2}78 /);
 });
@@ -43,7 +43,9 @@ test('help: a command’s own meaning of an exit code takes the place of the gen
 test('help: each command that a person or a script calls takes --json', (t) => {
   const without = COMMANDS.filter(({ flags }) => !flags.some(({ name }) => name === 'json'));
   t.deepEqual(
-    without.filter(({ hidden }) => hidden !== true).map(({ words }) => words.join(' ')),
+    without
+      .filter(({ hidden }) => hidden !== true)
+      .map(({ words }) => words.join('help: every visible command accepts --json')),
     [],
   );
 });

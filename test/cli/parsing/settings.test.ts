@@ -1,4 +1,4 @@
-// Flags beat the environment, the environment beats the file, the file beats the defaults.
+// Precedence of settings: flags, then the environment, then the file, then the defaults.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ const FLAGS: readonly Flag[] = [
   { name: 'config', type: 'text', help: '' },
 ];
 
-test('readSettings: a flag beats the environment, which beats the file, which beats the default', async (t) => {
+test('readSettings: a flag overrides the environment, which overrides the file, which overrides the default', async (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'c.json'), JSON.stringify({ waitTime: '2s' }));
   const command = probe({ flags: FLAGS });
@@ -93,16 +93,16 @@ test('readSettings: a file may hold keys of other commands of the same family on
 
 const badFiles: readonly (readonly [string, string, RegExp])[] = [
   ['no JSON', '{', /Cannot read the configuration c\.json/],
-  ['a list', '[]', /must hold one JSON object/],
-  ['null', 'null', /must hold one JSON object/],
+  ['a list', '[]', /must contain one JSON object/],
+  ['null', 'null', /must contain one JSON object/],
   ['an unknown key', '{"server":"a:1"}', /unknown key "server"; did you mean "servers"\?/],
   ['a flag name with dashes', '{"wait-time":"1s"}', /unknown key "wait-time"; did you mean "waitTime"\?/],
-  ['a text for a switch', '{"insecure":"1"}', /"insecure" must be true or false, not "1"/],
-  ['a text for a number', '{"count":"7"}', /"count" must be a number/],
-  ['a fraction', '{"count":7.5}', /"count" must be a whole number/],
+  ['a string for a switch', '{"insecure":"1"}', /"insecure" must be true or false, not "1"/],
+  ['a string for a number', '{"count":"7"}', /"count" must be a number/],
+  ['a fraction', '{"count":7.5}', /"count" must be a non-negative integer/],
   ['a number for a duration', '{"waitTime":2}', /"waitTime" must be a string/],
   ['a duration without unit', '{"waitTime":"2"}', /"waitTime" must be a number with its unit/],
-  ['a number for a text', '{"name":1}', /"name" must be a string/],
+  ['a number for a string', '{"name":1}', /"name" must be a string/],
   ['numbers in a list', '{"servers":[1]}', /"servers" must be a list of strings/],
   ['a key given twice', '{"count":1,"count":2}', /the field "count" is given twice/],
   ['itself', '{"config":"c.json"}', /unknown key "config"/],

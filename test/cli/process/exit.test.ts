@@ -9,7 +9,7 @@ import {
 } from '#core/base/errors.ts';
 import { cannotListen, ending } from '#core/cli/process/exit.ts';
 
-test('ending: exits with 3 only if the outcome is uncertain', (t) => {
+test('exitForError: exits with 3 only if the outcome is indefinite', (t) => {
   const exits = [
     new UnknownOutcomeError('a'),
     new BrambleError('a', { code: null, definite: false }),
@@ -20,13 +20,13 @@ test('ending: exits with 3 only if the outcome is uncertain', (t) => {
     new UsageError('a'),
   ].map((error) => ending(error)?.exit);
   t.deepEqual(exits, [3, 3, 4, 4, 5, 75, 2]);
-  t.is(ending(new Error('a fault of the program')), null);
+  t.is(ending(new Error('a bug')), null);
 });
 
 test('cannotListen: gives advice for the errors that have a known remedy', (t) => {
   const about = (code: string): string =>
     cannotListen('10.0.0.1:7700', Object.assign(new Error(`bind ${code}`), { code })).message;
-  t.regex(about('EADDRINUSE'), /bind EADDRINUSE; another program does: stop it/);
-  t.regex(about('EADDRNOTAVAIL'), /; this machine does not have that address: give another --listen$/);
+  t.regex(about('EADDRINUSE'), /bind EADDRINUSE; another program is using that address: stop it/);
+  t.regex(about('EADDRNOTAVAIL'), /; this machine does not have that address: change --listen$/);
   t.is(about('EACCES'), 'Cannot listen on 10.0.0.1:7700: bind EACCES');
 });

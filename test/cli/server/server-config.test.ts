@@ -73,7 +73,7 @@ test('readServerConfig: only --listen accepts port 0', async (t) => {
 });
 
 const wrong: readonly (readonly [readonly string[], RegExp])[] = [
-  [['--node', 'N1'], /--node is "N1"; it must be 1 to 32 of/],
+  [['--node', 'N1'], /--node is "N1"; it must be 1 to 32 characters of/],
   [['--node', 'a'.repeat(33)], /--node is "a{33}"/],
   [['--cluster', 'a b'], /--cluster is "a b"/],
   [['--listen', 'nowhere:99999'], /--listen is "nowhere:99999"; it must be HOST:PORT/],
@@ -81,7 +81,7 @@ const wrong: readonly (readonly [readonly string[], RegExp])[] = [
   [['--listen', '7700'], /--listen is "7700"/],
   [['--listen', '::1'], /--listen is "::1"/],
   [['--files', '10001'], /--files is 10001; it must be at most 10000/],
-  [['--files', 'many'], /--files must be a whole number/],
+  [['--files', 'many'], /--files must be a non-negative integer/],
   [['--peers', '10.0.0.1:7700'], /--peers has "10\.0\.0\.1:7700"; each must be ID=HOST:PORT/],
   [['--peers', 'n2=10.0.0.2:7700'], /--peers names n2, but not this server, n1/],
   [['--peers', 'n1=10.0.0.1:1,n1=10.0.0.2:1'], /--peers names n1 twice/],
@@ -107,7 +107,7 @@ test('readServerConfig: exits with 78 if it gets neither a key nor --insecure', 
   t.regex(said.stderr, /There is no key: give --key-file FILE .*bramble key new/);
 });
 
-test('readServerConfig: --insecure as a flag beats BRAMBLE_KEY_FILE, and the other way round', async (t) => {
+test('readServerConfig: --insecure as a flag overrides BRAMBLE_KEY_FILE, and the other way round', async (t) => {
   t.true((await read(['--insecure'], { BRAMBLE_KEY_FILE: 'k' })).config?.insecure);
   t.is((await read(['--key-file', 'k'], { BRAMBLE_INSECURE: '1' })).config?.keyFile, '/here/k');
   t.is((await read([], { BRAMBLE_KEY_FILE: 'k', BRAMBLE_INSECURE: '1' })).exit, 78);
@@ -124,8 +124,8 @@ test('readServerConfig: without --node, a server takes the name of the entry in 
   t.is(await nameOf('--listen', 'localhost:7703'), 'n3');
   t.is(await nameOf('--listen', '0.0.0.0:7703'), 'n3', 'at every address of this machine');
   t.is(await nameOf('--listen', '10.9.9.9:7700', '--advertise', '127.0.0.1:7702'), 'n2');
-  t.is(await nameOf('--listen', '127.0.0.1:7702', '--node', 'n1'), 'n1', 'what is given counts');
-  t.is(await nameOf('--listen', '0.0.0.0:7700'), 'n1', 'none of its addresses is there');
+  t.is(await nameOf('--listen', '127.0.0.1:7702', '--node', 'n1'), 'n1', 'an explicit --node wins');
+  t.is(await nameOf('--listen', '0.0.0.0:7700'), 'n1', 'no peer has one of its addresses');
 });
 
 test('readServerConfig: --peers and --join keep host names, and add the default port', async (t) => {
