@@ -342,7 +342,7 @@ test.serial('kv watch -- CMD runs CMD for each change, --since begins after a re
   const script = `echo "$BRAMBLE_KEY=\${BRAMBLE_VALUE-gone} $BRAMBLE_REVISION <$(cat)>"; exit 3`;
   const watch = server().start(['kv', 'watch', 'run/', '--initial', '--', 'sh', '-c', script]);
   await watch.line(/^run\/a=1 \d+ <1>$/);
-  await watch.errorLine(/^sh ended with 3, for the change of "run\/a"$/);
+  await watch.errorLine(/^sh exited with 3 while handling the change of "run\/a"$/);
   await ok(t, ['kv', 'put', 'run/a', 'two words']);
   await watch.line(/^run\/a=two words \d+ <two words>$/);
   await ok(t, ['kv', 'delete', 'run/a']);
@@ -410,12 +410,12 @@ test.serial(
   async (t) => {
     t.regex(
       (await server().run(['members', 'add', `n1=${server().address}`])).stderr,
-      /^n1 was a member already\.$/m,
+      /^n1 is already a member\.$/m,
     );
     t.regex((await server().run(['members', 'remove', 'n7'])).stderr, /^n7 is not a member\.$/m);
     const removed = await ok(t, ['members', 'remove', 'n7', '--json']);
     t.deepEqual(jsonLines(removed), [{ member: 'n7', removed: false }]);
-    t.regex((await server().run(['transfer-leader', 'n1'])).stderr, /^n1 leads now\.$/m);
+    t.regex((await server().run(['transfer-leader', 'n1'])).stderr, /^n1 is now the leader\.$/m);
   },
 );
 

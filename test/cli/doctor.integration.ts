@@ -46,7 +46,7 @@ test('doctor: reports a healthy server, a key that others can read, and a server
   const found = read(well.stdout);
   for (const about of ['configuration', 'server', 'leader', 'version']) t.is(found.get(about)?.state, 'ok');
   t.like(found.get('key'), { state: 'warning', remedy: `chmod 600 ${server.dataDir}.key` });
-  t.regex(found.get('writes')?.text ?? '', /safe after [\d.]+ ms/);
+  t.regex(found.get('writes')?.text ?? '', /fsync latency: median [\d.]+ ms/);
 
   const clientKey = `${server.dataDir}-client.key`;
   await bramble(t, ['key', 'derive', `${server.dataDir}.key`, clientKey, '--role', 'client']);

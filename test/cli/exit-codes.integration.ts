@@ -154,7 +154,7 @@ test.serial('a lock whose response is lost: with --wait the client retries, and 
   const { address, speak } = await relayThatFallsSilent(t, server().address, 'lost-answer');
   const args = ['lock', 'lost-answer', '--wait', '10m', '--timeout', '3s', '--', 'echo', 'ran'];
   const wrapper = server().start(args, { environment: { BRAMBLE_SERVERS: address } });
-  await wrapper.errorLine(/may or may not have happened.*still trying$/);
+  await wrapper.errorLine(/may or may not .*retrying$/i);
   speak();
   const ended = await wrapper.ended;
   t.is(ended.code, 0, ended.stderr);

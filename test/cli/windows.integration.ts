@@ -52,7 +52,7 @@ for (const args of [
     t.is(code, 2);
     t.regex(
       stderr,
-      /^bramble [^\n]* does not work on Windows itself, but in WSL2: run wsl --install[^\n]*\n$/,
+      /^bramble [^\n]* does not work on native Windows; use WSL2: run wsl --install[^\n]*\n$/,
     );
   });
 }

@@ -21,7 +21,7 @@ test('writeBackup: when two backups write to one path at once, the later one is 
   await writeBackup(path, async (block) => {
     await block(Buffer.from('later'));
     finish.resolve();
-    await t.throwsAsync(earlier, { message: /another backup to this file has begun meanwhile/ });
+    await t.throwsAsync(earlier, { message: /another backup to this file has started/ });
     await block(Buffer.from('later, too'));
   });
   t.deepEqual(readdirSync(folder), ['copy']);

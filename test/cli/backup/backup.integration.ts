@@ -86,7 +86,7 @@ test('bramble backup, restore: restores all data into a new cluster, where no fo
 
   const twice = await bramble(t, ['restore', file, '--data', data]);
   t.is(twice.code, 78);
-  t.regex(twice.stderr, /^A server runs on/);
+  t.regex(twice.stderr, /^A server is running on/);
   const nowhere = await bramble(t, ['restore', file, '--data', `${data}2`, '--listen', '127.0.0.1:0']);
   t.is(nowhere.code, 78);
   t.regex(nowhere.stderr, /--listen is "127.0.0.1:0"/);
@@ -123,7 +123,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
   const backUp = ['backup', copy, '--data', last.dataDir];
   const running = await bramble(t, backUp);
   t.is(running.code, 1);
-  t.regex(running.stderr, /a server runs on it; stop it first/);
+  t.regex(running.stderr, /a server is running on it; stop it first/);
   await last.kill();
   const look = () =>
     readdirSync(last.dataDir, { recursive: true })
@@ -158,7 +158,7 @@ test('bramble backup --data: when two of three servers are lost, the third oneâ€
 
   const nothing = await bramble(t, ['backup', copy, '--data', folder]);
   t.is(nothing.code, 78);
-  t.regex(nothing.stderr, /holds nothing of a cluster/);
+  t.regex(nothing.stderr, /contains no cluster data/);
 });
 
 test('bramble restore: refuses a damaged, truncated or missing file, and says why', async (t) => {
@@ -217,7 +217,7 @@ test('bramble server: refuses to start on the partial data of a killed restore',
   await restore.ended;
   const started = await bramble(t, ['server', '--insecure', '--data', data, '--listen', '127.0.0.1:0']);
   t.is(started.code, 78);
-  t.regex(started.stderr, /holds half of a copy/);
+  t.regex(started.stderr, /contains a partial restore/);
 });
 
 test('bramble backup: leaves no partial file when a signal stops it', async (t) => {

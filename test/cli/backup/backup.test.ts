@@ -29,7 +29,7 @@ test('retryUntilComplete: restarts when a trim overtakes the backup, and fails w
   copies = 0;
   await t.throwsAsync(untilWhole(failing(100), outrun), {
     name: 'CommandError',
-    message: /So ended 10 copies; run/,
+    message: /The backup failed 10 times; retry/,
   });
   copies = 0;
   const other = new RefusedError('Cannot read "queue"', 4, 'damaged');
@@ -54,7 +54,7 @@ test('restore: a log whose name is a path writes nothing outside of the data dir
     const words = ['restore', 'crafted', '--data', 'data', '--listen', '127.0.0.1:7700'];
     const { exit, stderr } = await say(words, { commands: [RESTORE], folder });
     t.is(exit, 4);
-    t.regex(stderr, /Cannot restore .*: .* is no name of a log/);
+    t.regex(stderr, /Cannot restore .*: .* is not a valid log name/);
     t.deepEqual(await readdir(folder), ['crafted', 'data']);
   }
 });
@@ -82,5 +82,5 @@ test('restore: shows progress on a terminal, but not in a pipe', async (t) => {
 test('backup: refuses - as the target, because a pipe would silently receive nothing', async (t) => {
   const { exit, stderr } = await say(['backup', '-', '--insecure'], { commands: [BACKUP] });
   t.is(exit, 2);
-  t.regex(stderr, /give the name of a file/);
+  t.regex(stderr, /pass a file name/);
 });

@@ -237,7 +237,7 @@ test.serial('forced release just before CMD ends: the wrapper warns, and keeps C
   const release = [process.execPath, ENTRY, 'lock', 'release', 'taken-late', '--force'];
   const ended = await server().run(['lock', 'taken-late', '--ttl', '1m', '--', ...release]);
   t.is(ended.code, 0, ended.stderr);
-  t.regex(ended.stderr, /^The lock was over before it was released: /m);
+  t.regex(ended.stderr, /^The lock expired before it was released: /m);
 });
 
 test.serial('forced release of a hold without CMD: exit 75, and the server logs it', async (t) => {
@@ -341,7 +341,7 @@ test.serial('on Windows, lock refuses CMD and points to WSL2, but a hold without
     environment,
   });
   t.deepEqual([code, stdout.toString()], [2, '']);
-  t.regex(stderr, /^bramble lock NAME -- CMD does not work on Windows itself, but in WSL2: [^\n]*\n$/);
+  t.regex(stderr, /^bramble lock NAME -- CMD does not work on native Windows; use WSL2: [^\n]*\n$/);
   const holder = server().start(['lock', 'windows'], { environment });
   await holder.line(/^\d+$/);
   holder.kill('SIGINT');

@@ -17,10 +17,10 @@ test('an outage longer than --timeout: a client keeps waiting for a lock if it i
   const queued = [['lock'], ['elect']].map((command) =>
     first.start([...command, 'outage', '--timeout', '3s', ...job], { environment }),
   );
-  for (const each of queued) await each.errorLine(/and waits for it/);
+  for (const each of queued) await each.errorLine(/which an enclosing bramble lock holds/);
   await first.kill();
   const late = first.start(['lock', 'outage', '--wait', '10m', ...brief, ...job]);
-  await late.errorLine(/nothing was begun\. .*still trying$/i);
+  await late.errorLine(/nothing was begun\. .*retrying$/i);
   // When the last of these ends, the queued clients have waited for longer than their --timeout.
   for (const bound of [['--try'], ['--wait', '500ms'], ['--timeout', '4s']]) {
     t.is((await first.run(['lock', 'outage', ...brief, ...bound, ...job])).code, 5);
@@ -49,7 +49,7 @@ test('Ctrl-C while no server responds: a second Ctrl-C stops the wait for the re
     clearInterval(again);
     // A SIGINT that arrives after the cleanup ends the process directly.
     t.true(ended.code === 130 || ended.signal === 'SIGINT', `${ended.code} ${ended.stderr}`);
-    t.regex(ended.stderr, /Cannot release lock .*: SIGINT came before an answer/);
+    t.regex(ended.stderr, /Cannot release lock .*: interrupted by SIGINT/);
   }
 });
 

@@ -123,7 +123,7 @@ test.serial('the watcher stopped: CMD ends, and the wrapper exits 75', async (t)
   const ended = await wrapper.ended;
   await gone(pids);
   t.is(ended.code, 75);
-  t.regex(ended.stderr, /watcher over sh stands still/);
+  t.regex(ended.stderr, /watcher for sh stalled/);
   await free(t, 'held-up');
 });
 
@@ -134,7 +134,7 @@ test.serial('the watcher killed: the wrapper ends what CMD started, and exits 75
   process.kill(watcherOf(wrapper.pid), 'SIGKILL');
   const ended = await wrapper.ended;
   t.is(ended.code, 75);
-  t.regex(ended.stderr, /watcher over sh died/);
+  t.regex(ended.stderr, /watcher for sh died/);
   await gone(pids);
   await free(t, 'watcher');
 });
@@ -148,7 +148,7 @@ test.serial('the watcher killed while it waits: CMD does not run, and the wrappe
   const ended = await wrapper.ended;
   t.is(ended.code, 75);
   t.is(ended.stdout.toString(), '');
-  t.regex(ended.stderr, /watcher over echo died before it could run/);
+  t.regex(ended.stderr, /watcher for echo died before the command could start/);
   holder.kill('SIGINT');
   await holder.ended;
 });

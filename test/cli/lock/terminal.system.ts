@@ -53,7 +53,7 @@ test.serial(
     terminal.line('secret');
     await terminal.shows(/^user 0$/m);
     t.is((await server.run(['lock', 'release', 'sudo', '--force'])).code, 0);
-    await terminal.shows(/is lost: [^$]*sudo \(process \d+\)[^$]* and cannot be ended from here/);
+    await terminal.shows(/is lost: [^$]*sudo \(process \d+\)[^$]* and cannot be killed/);
     terminal.line('on');
     await terminal.shows(/^read on\ncode 75$/m);
   },

@@ -104,7 +104,7 @@ for (const [flags, message] of wrong) {
 test('readServerConfig: exits with 78 if it gets neither a key nor --insecure', async (t) => {
   const said = await read([]);
   t.is(said.exit, 78);
-  t.regex(said.stderr, /There is no key: give --key-file FILE .*bramble key new/);
+  t.regex(said.stderr, /No encryption key: pass --key-file FILE .*bramble key new/);
 });
 
 test('readServerConfig: --insecure as a flag overrides BRAMBLE_KEY_FILE, and the other way round', async (t) => {
