@@ -16,7 +16,7 @@ export const CONNECTION_EXITS: readonly number[] = [EXIT.unknown, EXIT.refused, 
 const CLOSE_MS_MAX = 1_000;
 
 /** After this long without a response, the terminal shows which servers the command is waiting for. */
-const PATIENCE_MS = 1_000;
+const PROGRESS_DELAY_MS = 1_000;
 
 /**
  * Calls `use` with a client. If a signal ends the command (Ctrl-C), the client is closed first. Otherwise its session
@@ -31,28 +31,28 @@ export async function withClient(
   options: { readonly endless?: boolean; readonly handlesSignals?: boolean; readonly name?: string } = {},
 ): Promise<number> {
   const client = await openClient(context, options.name ?? '');
-  const closed = context.onEnd(() => close(client));
+  const unregisterCleanup = context.onEnd(() => close(client));
   const interruptible = options.handlesSignals === true ? null : onInterrupt(() => close(client));
-  const impatient = setTimeout(() => {
+  const progressTimer = setTimeout(() => {
     if (options.endless === true) return;
     context.output.progress(`Waiting for a response from ${readServers(context).join(', ')}`);
-  }, PATIENCE_MS);
+  }, PROGRESS_DELAY_MS);
   try {
     return await use(client).finally(async () => {
       // In-flight calls fail because the client is closing. Do not report that: the signal is about to end the process.
       if (interruptible?.isInterrupted === true) await new Promise<never>(() => {});
     });
   } finally {
-    clearTimeout(impatient);
+    clearTimeout(progressTimer);
     interruptible?.stop();
     context.output.progress('');
-    closed();
+    unregisterCleanup();
     await close(client);
   }
 }
 
 /** Formats the notice for an outage that the command waits out. */
-export function stillTrying({ message }: Error): string {
+export function retryNotice({ message }: Error): string {
   return message.endsWith('?') ? `${message} Retrying` : `${message}; retrying`;
 }
 
@@ -63,14 +63,14 @@ async function close(client: Client): Promise<void> {
 async function openClient(context: Context, name: string): Promise<Client> {
   const { settings, folder } = context;
   const timeoutMs = settings.number('timeout') as number;
-  if (timeoutMs < 1) throw wrongValue(context, 'timeout', '--timeout must be at least 1ms');
+  if (timeoutMs < 1) throw invalidValueError(context, 'timeout', '--timeout must be at least 1ms');
   const servers = readServers(context);
   const insecure = readInsecure(settings);
   // Show only the warnings logged while connecting. Later problems surface as errors.
-  let isMade = false;
+  let isConnected = false;
   const logger: Logger = {
     log(_level, message) {
-      if (!isMade) context.output.message(message);
+      if (!isConnected) context.output.message(message);
     },
   };
   // Imported lazily, so that commands without a client start faster.
@@ -79,7 +79,7 @@ async function openClient(context: Context, name: string): Promise<Client> {
     ? { insecure }
     : { keyFile: fromFolder(folder, settings.text('key-file') as string) };
   const client = await connect({ servers, timeoutMs, name, logger, ...security });
-  isMade = true;
+  isConnected = true;
   return client;
 }
 
@@ -88,7 +88,7 @@ export function readServers(context: Pick<Context, 'settings'>): string[] {
   return (context.settings.list('servers') as readonly string[]).map((server) => {
     const address = parseAddress(server);
     if (address !== null) return address;
-    throw wrongValue(
+    throw invalidValueError(
       context,
       'servers',
       `Invalid address ${JSON.stringify(server)} in --servers: expected ${ADDRESS_FORM}`,
@@ -97,7 +97,7 @@ export function readServers(context: Pick<Context, 'settings'>): string[] {
 }
 
 /** An invalid value is a usage error on the command line, and a configuration error elsewhere. */
-function wrongValue(context: Pick<Context, 'settings'>, flag: string, message: string): CommandError {
+function invalidValueError(context: Pick<Context, 'settings'>, flag: string, message: string): CommandError {
   const exit = context.settings.source(flag) === 'flag' ? EXIT.usage : EXIT.configuration;
   return new CommandError(message, exit);
 }

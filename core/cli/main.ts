@@ -5,15 +5,15 @@
  * unexpected exception).
  */
 
-import { findCommand, flagsLast, parseArguments, unknownCommand } from './parsing/arguments.ts';
+import { findCommand, moveFlagsAfterCommand, parseArguments, unknownCommand } from './parsing/arguments.ts';
 import type { Context, Surroundings } from './parsing/command.ts';
 import { commandHelp, groupOverview, overview } from './parsing/help.ts';
 import { readTextFile } from './parsing/paths.ts';
 import { readSettings } from './parsing/read-settings.ts';
-import { EXIT, ending, wrongUsage } from './process/exit.ts';
+import { EXIT, exitForError, wrongUsage } from './process/exit.ts';
 import { refuseOnWindows } from './process/windows.ts';
 
-interface State {
+interface StdoutState {
   /** Called when stdout closes. If null, the command ends instead. */
   onStdoutClosed: (() => void) | null;
   /** True if stdout could not be written. */
@@ -23,13 +23,13 @@ interface State {
 export async function main(argv: readonly string[], surroundings: Surroundings): Promise<number> {
   const cleanups: (() => Promise<void> | void)[] = [];
   const { output } = surroundings;
-  const state: State = { onStdoutClosed: null, failed: false };
+  const state: StdoutState = { onStdoutClosed: null, failed: false };
   // A reader that closes stdout (`| head`) is not an error. The command closes its session and exits successfully.
   const closed = new Promise<number>((resolve) => {
     output.onClosed((failed) => {
       if (state.onStdoutClosed !== null) return state.onStdoutClosed();
       state.failed = failed;
-      void endAll(cleanups).then(() => resolve(EXIT.fine));
+      void runCleanups(cleanups).then(() => resolve(EXIT.fine));
     });
   });
   try {
@@ -37,12 +37,12 @@ export async function main(argv: readonly string[], surroundings: Surroundings):
     // If the result could not be written (a full disk), the outcome is unknown to the caller.
     return exit === EXIT.fine && state.failed ? EXIT.unknown : exit;
   } catch (error) {
-    const end = ending(error);
-    if (end === null) throw error;
-    output.message(end.message);
-    return end.exit;
+    const failure = exitForError(error);
+    if (failure === null) throw error;
+    output.message(failure.message);
+    return failure.exit;
   } finally {
-    await endAll(cleanups);
+    await runCleanups(cleanups);
   }
 }
 
@@ -50,7 +50,7 @@ async function run(
   argv: readonly string[],
   surroundings: Surroundings,
   cleanups: (() => Promise<void> | void)[],
-  state: State,
+  state: StdoutState,
 ): Promise<number> {
   const { commands, output } = surroundings;
   const first = argv[0];
@@ -59,8 +59,8 @@ async function run(
     return EXIT.fine;
   }
   if (first === 'help') return help(argv.slice(1), surroundings);
-  const given = first === '--version' || first === '-v' ? ['version', ...argv.slice(1)] : argv;
-  const words = findCommand(commands, given) === null ? flagsLast(commands, given) : given;
+  const args = first === '--version' || first === '-v' ? ['version', ...argv.slice(1)] : argv;
+  const words = findCommand(commands, args) === null ? moveFlagsAfterCommand(commands, args) : args;
   const command = findCommand(commands, words);
   if (command === null) {
     if (words.includes('--help') || words.includes('-h')) {
@@ -90,8 +90,8 @@ async function run(
     onEnd(cleanup) {
       cleanups.push(cleanup);
       return () => {
-        const at = cleanups.indexOf(cleanup);
-        if (at >= 0) cleanups.splice(at, 1);
+        const index = cleanups.indexOf(cleanup);
+        if (index >= 0) cleanups.splice(index, 1);
       };
     },
     outliveStdout(onClosed = () => {}) {
@@ -111,9 +111,9 @@ async function help(words: readonly string[], surroundings: Surroundings): Promi
   const command = findCommand(commands, words);
   if (command !== null && command.words.length === words.length) {
     await output.line(commandHelp(command));
-    const others = commands.filter((other) => other.words[0] === first && other.words.length > 1);
-    if (command.words.length === 1 && others.length > 0) {
-      await output.line(`\nSee also:\n${groupOverview(others, first)}`);
+    const subcommands = commands.filter((other) => other.words[0] === first && other.words.length > 1);
+    if (command.words.length === 1 && subcommands.length > 0) {
+      await output.line(`\nSee also:\n${groupOverview(subcommands, first)}`);
     }
     return EXIT.fine;
   }
@@ -126,7 +126,7 @@ async function help(words: readonly string[], surroundings: Surroundings): Promi
 }
 
 /** Runs each cleanup once, in reverse order of registration. A failure does not stop the others. */
-async function endAll(cleanups: (() => Promise<void> | void)[]): Promise<void> {
+async function runCleanups(cleanups: (() => Promise<void> | void)[]): Promise<void> {
   for (let cleanup = cleanups.pop(); cleanup !== undefined; cleanup = cleanups.pop()) {
     try {
       await cleanup();

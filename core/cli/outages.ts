@@ -8,33 +8,33 @@ import { keepingDoubt } from '../client/request/indefinite-errors.ts';
 export interface OutageOptions {
   readonly clock: Pick<Clock, 'now' | 'sleptMs'>;
   /** True if the write has an idempotency key, so that it may be retried after an unknown outcome. */
-  readonly isKeyed: boolean;
+  readonly hasIdempotencyKey: boolean;
   /** Called once, before the first retry. */
   readonly onOutage: (error: Error) => void;
 }
 
 /** Allows for clock drift between client and leader by treating an idempotency key as expired slightly early. */
-const KEY_KNOWN_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
+const IDEMPOTENCY_KEY_TTL_MS = 0.99 * FIRST_ANSWER_KEPT_MS;
 
 /**
  * Calls `write` until a server responds. `mayBeDuplicate` is true if an attempt had an unknown outcome so long ago that
  * its idempotency key may have expired.
  */
-export function throughOutages<T>(
+export function retryThroughOutages<T>(
   write: () => Promise<T>,
-  { clock, isKeyed, onOutage }: OutageOptions,
+  { clock, hasIdempotencyKey, onOutage }: OutageOptions,
 ): Promise<{ readonly result: T; readonly mayBeDuplicate: boolean }> {
   const now = (): number => clock.now() + (clock.sleptMs?.() ?? 0);
-  return keepingDoubt(async (doubt) => {
-    let inDoubtSince = Number.POSITIVE_INFINITY;
+  return keepingDoubt(async (outcome) => {
+    let indefiniteSince = Number.POSITIVE_INFINITY;
     for (let isFirst = true; ; isFirst = false) {
       const startedAt = now();
       try {
-        return { result: await write(), mayBeDuplicate: now() - inDoubtSince >= KEY_KNOWN_MS };
+        return { result: await write(), mayBeDuplicate: now() - indefiniteSince >= IDEMPOTENCY_KEY_TTL_MS };
       } catch (error) {
-        if (isKeyed && error instanceof UnknownOutcomeError) {
-          doubt.isRaised = true;
-          inDoubtSince = Math.min(inDoubtSince, startedAt);
+        if (hasIdempotencyKey && error instanceof UnknownOutcomeError) {
+          outcome.isRaised = true;
+          indefiniteSince = Math.min(indefiniteSince, startedAt);
         } else if (!(error instanceof UnreachableError)) throw error;
         if (isFirst) onOutage(error);
       }

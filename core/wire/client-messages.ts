@@ -48,7 +48,7 @@ export interface ClientRequest {
  * A client-chosen id shared by all page requests of one listing, so that the server serves them from one snapshot
  * (server/service/listings.ts). Without it, each page shows the current state.
  */
-type ListingNumber = number;
+type ListingId = number;
 
 export type ListBody = Extract<RequestBody, { type: 'kv-list' | 'lock-list' | 'log-list' }>;
 
@@ -99,7 +99,7 @@ export type RequestBody =
       readonly after: string;
       readonly limit: number;
       readonly stale: boolean;
-      readonly listing?: ListingNumber;
+      readonly listing?: ListingId;
     }
   /** Requests the changes after revision `since`. Long-polls like read-log. */
   | { readonly type: 'kv-changes'; readonly prefix: string; readonly since: number; readonly waitMs: number }
@@ -113,7 +113,7 @@ export type RequestBody =
       readonly slots?: boolean;
       /** If true, include client names and the waiters' addresses. Requires `slots`. */
       readonly names?: boolean;
-      readonly listing?: ListingNumber;
+      readonly listing?: ListingId;
     }
   /** Requests the lock incidents that one server, leader or not, has recorded after incident number `since`. */
   | { readonly type: 'lock-incidents'; readonly since: number }
@@ -125,7 +125,7 @@ export type RequestBody =
       readonly stale?: boolean;
       /** If true, include the logs' retention policies. */
       readonly keeps?: boolean;
-      readonly listing?: ListingNumber;
+      readonly listing?: ListingId;
     }
   /** A cluster change without a sequence number, as older clients send it. It is idempotent. */
   | ClusterChange

@@ -63,28 +63,30 @@ const PROFILES = [
 
 /** The lowest cluster version that supports this command. */
 export function versionOf(command: Command): number {
-  if (command.type === 'request' && isOfFifth(command.operation)) return 5;
+  if (command.type === 'request' && requiresVersion5(command.operation)) return 5;
   if (
     command.type === 'expire-keys' ||
     command.type === 'compact' ||
     (command.type === 'open-session' && command.profile === 'named-lease')
   )
     return 5;
-  if (command.type === 'request' && (command.timeMs !== undefined || isOfFourth(command.operation))) return 4;
+  if (command.type === 'request' && (command.timeMs !== undefined || requiresVersion4(command.operation)))
+    return 4;
   if (command.type === 'trim' || (command.type === 'open-session' && command.profile === 'lease')) return 4;
-  const isNew = command.type === 'request' && ['take-back', 'administer'].includes(command.operation.type);
-  if (isNew || tagOf(command) !== TAGS[command.type]) return 3;
-  const isOfSecond =
+  const requiresVersion3 =
+    command.type === 'request' && ['take-back', 'administer'].includes(command.operation.type);
+  if (requiresVersion3 || tagOf(command) !== TAGS[command.type]) return 3;
+  const requiresVersion2 =
     command.type === 'pass-over' || (command.type === 'request' && command.operation.type === 'fenced');
-  return isOfSecond ? 2 : 1;
+  return requiresVersion2 ? 2 : 1;
 }
 
-function isOfFifth(operation: Operation): boolean {
+function requiresVersion5(operation: Operation): boolean {
   switch (operation.type) {
     case 'new-client-id':
       return true;
     case 'once':
-      return typeof operation.key !== 'string' || isOfFifth(operation.operation);
+      return typeof operation.key !== 'string' || requiresVersion5(operation.operation);
     case 'keep-log':
       return operation.keepsAges === true;
     case 'batch':
@@ -94,7 +96,7 @@ function isOfFifth(operation: Operation): boolean {
   }
 }
 
-function isOfFourth(operation: Operation): boolean {
+function requiresVersion4(operation: Operation): boolean {
   switch (operation.type) {
     case 'once':
     case 'batch':
@@ -105,13 +107,17 @@ function isOfFourth(operation: Operation): boolean {
     case 'acquire':
       return operation.slots !== undefined;
     case 'fenced':
-      return isOfFourth(operation.operation);
+      return requiresVersion4(operation.operation);
     case 'kv-put':
     case 'kv-delete':
-      return !OLD_KEY_PATTERN.test(operation.key) || ('value' in operation && isLong(operation.value));
+      return (
+        !OLD_KEY_PATTERN.test(operation.key) || ('value' in operation && exceedsOldLimit(operation.value))
+      );
     case 'kv-cas':
       return (
-        !OLD_KEY_PATTERN.test(operation.key) || isLong(operation.value) || isLong(operation.expect ?? '')
+        !OLD_KEY_PATTERN.test(operation.key) ||
+        exceedsOldLimit(operation.value) ||
+        exceedsOldLimit(operation.expect ?? '')
       );
     default:
       return false;
@@ -119,7 +125,7 @@ function isOfFourth(operation: Operation): boolean {
 }
 
 /** Whether a value exceeds the size limit of cluster versions below 4. */
-function isLong(value: string): boolean {
+function exceedsOldLimit(value: string): boolean {
   return 3 * value.length > OLD_VALUE_BYTES_MAX && utf8Bytes(value) > OLD_VALUE_BYTES_MAX;
 }
 
@@ -147,12 +153,12 @@ export function encodeCommand(command: Command): Uint8Array {
         .varint(command.session)
         .varint(command.sequence)
         .varint(command.slot ?? command.answeredBelow);
-      encodeSilent(writer, command.silent);
+      encodeUnresponsiveWaiters(writer, command.silent);
       encodeOperation(writer, command.operation);
       break;
     case 'end-session':
       writer.varint(command.session);
-      encodeSilent(writer, command.silent);
+      encodeUnresponsiveWaiters(writer, command.silent);
       break;
     case 'expire':
       assert(
@@ -161,7 +167,7 @@ export function encodeCommand(command: Command): Uint8Array {
       );
       writer.varint(command.term);
       writer.list(command.grants, ({ lock, token }) => writer.text(lock).varint(token));
-      encodeSilent(writer, command.silent);
+      encodeUnresponsiveWaiters(writer, command.silent);
       break;
     case 'trim':
       writer.varint(command.log).varint(command.before);
@@ -172,7 +178,7 @@ export function encodeCommand(command: Command): Uint8Array {
       writer.varint(command.timeMs);
       break;
     case 'pass-over':
-      encodeSilent(writer, command.silent);
+      encodeUnresponsiveWaiters(writer, command.silent);
       break;
     default:
       unreachable(command);
@@ -200,25 +206,33 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
     case TABLE_TAGS.request: {
       const session = reader.varint();
       const sequence = reader.varint();
-      const number = reader.varint();
-      const silent = decodeSilent(reader);
+      const slotOrAnsweredBelow = reader.varint();
+      const silent = decodeUnresponsiveWaiters(reader);
       const operation = decodeOperation(reader);
       return tag === TAGS.request
-        ? { type: 'request', session, sequence, answeredBelow: number, operation, silent }
-        : { type: 'request', session, sequence, answeredBelow: 0, slot: number, operation, silent };
+        ? { type: 'request', session, sequence, answeredBelow: slotOrAnsweredBelow, operation, silent }
+        : {
+            type: 'request',
+            session,
+            sequence,
+            answeredBelow: 0,
+            slot: slotOrAnsweredBelow,
+            operation,
+            silent,
+          };
     }
     case TAGS['end-session']:
-      return { type: 'end-session', session: reader.varint(), silent: decodeSilent(reader) };
+      return { type: 'end-session', session: reader.varint(), silent: decodeUnresponsiveWaiters(reader) };
     case TAGS.expire: {
       const term = reader.varint();
       const grants = reader.list(COMMAND_LIST_MAX, () => ({
         lock: reader.text(DECODED_NAME_BYTES_MAX),
         token: reader.varint(),
       }));
-      return { type: 'expire', term, grants, silent: decodeSilent(reader) };
+      return { type: 'expire', term, grants, silent: decodeUnresponsiveWaiters(reader) };
     }
     case TAGS['pass-over']:
-      return { type: 'pass-over', silent: decodeSilent(reader) };
+      return { type: 'pass-over', silent: decodeUnresponsiveWaiters(reader) };
     case TAGS.trim:
       return { type: 'trim', log: reader.varint(), before: reader.varint() };
     case TAGS['expire-keys']:
@@ -237,12 +251,12 @@ function readCommand(reader: Reader, tag = reader.u8()): Command {
   }
 }
 
-function encodeSilent(writer: Writer, silent: readonly SilentWaiter[]): void {
+function encodeUnresponsiveWaiters(writer: Writer, silent: readonly SilentWaiter[]): void {
   assert(silent.length <= COMMAND_LIST_MAX, () => `too many silent waiters: ${silent.length}`);
   writer.list(silent, ({ lock, session, owner }) => writer.text(lock).varint(session).varint(owner));
 }
 
-function decodeSilent(reader: Reader): SilentWaiter[] {
+function decodeUnresponsiveWaiters(reader: Reader): SilentWaiter[] {
   return reader.list(COMMAND_LIST_MAX, () => ({
     lock: reader.text(DECODED_NAME_BYTES_MAX),
     session: reader.varint(),

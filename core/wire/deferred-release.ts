@@ -13,5 +13,5 @@ export const NOTHING_SAID = 1;
 export const onlyInTerm = (term: number): number => term + 1;
 
 /** Whether the leader of `term` may start a request that carries this hint. */
-export const mayBeginIn = (term: number, said: number): boolean =>
-  said <= NOTHING_SAID || said === onlyInTerm(term);
+export const mayBeginIn = (term: number, hint: number): boolean =>
+  hint <= NOTHING_SAID || hint === onlyInTerm(term);

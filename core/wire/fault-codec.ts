@@ -21,9 +21,9 @@ export function encodeFault(writer: Writer, fault: ServerFault): void {
 
 export function decodeFault(reader: Reader): ServerFault {
   return {
-    kind: oneOf(reader, SERVER_FAULT_KINDS),
+    kind: readEnum(reader, SERVER_FAULT_KINDS),
     peer: reader.optional(() => reader.text(DECODED_NAME_BYTES_MAX)),
-    direction: oneOf(reader, FAULT_DIRECTIONS),
+    direction: readEnum(reader, FAULT_DIRECTIONS),
     delayMs: readFloat(reader),
     jitterMs: readFloat(reader),
     percent: readFloat(reader),
@@ -31,14 +31,14 @@ export function decodeFault(reader: Reader): ServerFault {
   };
 }
 
-export function encodeStandingFault(writer: Writer, standing: StandingFault): void {
-  writer.text(standing.id);
-  encodeFault(writer, standing.fault);
-  writeFloat(writer, standing.remainingMs);
-  writer.varint(standing.hits);
+export function encodeActiveFault(writer: Writer, active: StandingFault): void {
+  writer.text(active.id);
+  encodeFault(writer, active.fault);
+  writeFloat(writer, active.remainingMs);
+  writer.varint(active.hits);
 }
 
-export function decodeStandingFault(reader: Reader): StandingFault {
+export function decodeActiveFault(reader: Reader): StandingFault {
   return {
     id: reader.text(DECODED_NAME_BYTES_MAX),
     fault: decodeFault(reader),
@@ -47,7 +47,7 @@ export function decodeStandingFault(reader: Reader): StandingFault {
   };
 }
 
-function oneOf<T>(reader: Reader, words: readonly T[]): T {
+function readEnum<T>(reader: Reader, values: readonly T[]): T {
   const index = reader.u8();
-  return words[index] ?? reader.fail(`unknown enum value ${index}`);
+  return values[index] ?? reader.fail(`unknown enum value ${index}`);
 }

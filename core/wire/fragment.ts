@@ -51,7 +51,7 @@ export function partOf(message: Uint8Array, shape: Geometry, index: number): Uin
 export class Assembly {
   readonly #shape: Geometry;
   readonly #message: Uint8Array;
-  readonly #have: Uint8Array;
+  readonly #received: Uint8Array;
   #missing: number;
   /** All fragments below this one have arrived. */
   #base = 0;
@@ -59,7 +59,7 @@ export class Assembly {
   constructor(shape: Geometry) {
     this.#shape = shape;
     this.#message = new Uint8Array(shape.size);
-    this.#have = new Uint8Array(shape.count);
+    this.#received = new Uint8Array(shape.count);
     this.#missing = shape.count;
   }
 
@@ -76,11 +76,11 @@ export class Assembly {
   add(fragment: Fragment, shape: Geometry): boolean {
     if (shape.count !== this.#shape.count || shape.size !== this.#shape.size) return false;
     const { index, part } = fragment;
-    if (this.#have[index] === 1) return true;
-    this.#have[index] = 1;
+    if (this.#received[index] === 1) return true;
+    this.#received[index] = 1;
     this.#missing--;
     this.#message.set(part, index * shape.partBytes);
-    while (this.#base < shape.count && this.#have[this.#base] === 1) this.#base++;
+    while (this.#base < shape.count && this.#received[this.#base] === 1) this.#base++;
     return true;
   }
 
@@ -89,7 +89,8 @@ export class Assembly {
     const bits = Math.min(Math.max(this.#shape.count - first, 0), ACK_BITMAP_BYTES * 8);
     const bitmap = new Uint8Array(Math.ceil(bits / 8));
     for (let bit = 0; bit < bits; bit++) {
-      if (this.#have[first + bit] === 1) bitmap[bit >>> 3] = (bitmap[bit >>> 3] as number) | (1 << (bit & 7));
+      if (this.#received[first + bit] === 1)
+        bitmap[bit >>> 3] = (bitmap[bit >>> 3] as number) | (1 << (bit & 7));
     }
     return { id, base: this.#base, bitmap };
   }

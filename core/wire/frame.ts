@@ -70,7 +70,8 @@ export function encodeHeader(header: Header): Uint8Array {
   bytes[3] = KINDS.indexOf(header.kind) * 16 + CLASS_NUMBERS[header.keyClass];
   bytes.set(header.boot, 4);
   // Written byte by byte: creating a DataView would take longer than the whole rest of this function.
-  for (let at = 20, rest = header.counter; at < 28; at++, rest = Math.floor(rest / 256)) bytes[at] = rest;
+  for (let offset = 20, rest = header.counter; offset < 28; offset++, rest = Math.floor(rest / 256))
+    bytes[offset] = rest;
   bytes.set(header.hint, 28);
   return bytes;
 }
@@ -91,7 +92,7 @@ export function decodeHeader(datagram: Uint8Array): Header | HeaderProblem {
   const keyClass = CLASSES.get(kindAndClass & 0x0f);
   if (keyClass === undefined) return 'class';
   let counter = 0;
-  for (let at = 27; at >= 20; at--) counter = counter * 256 + (datagram[at] as number);
+  for (let offset = 27; offset >= 20; offset--) counter = counter * 256 + (datagram[offset] as number);
   if (counter > COUNTER_MAX || (counter === 0) === (kind === 'data')) return 'counter';
   return { kind, keyClass, boot: datagram.subarray(4, 20), counter, hint: datagram.subarray(28, 32) };
 }
@@ -157,24 +158,24 @@ export function writeFrame(writer: Writer, frame: Frame): void {
  * Padding consists of acknowledgements of message 0, which never exists. The smallest has one byte each for kind, id,
  * base and the bitmap's length.
  */
-const FILLER_BYTES_MIN = 4;
-const FILLER_BYTES_MAX = FILLER_BYTES_MIN + ACK_BITMAP_BYTES;
+const PADDING_BYTES_MIN = 4;
+const PADDING_BYTES_MAX = PADDING_BYTES_MIN + ACK_BITMAP_BYTES;
 
 /** Writes exactly `size` bytes of padding frames that every version accepts, or nothing if no frame fits. */
 export function writeFiller(writer: Writer, size: number): void {
-  let left = size;
-  while (left >= FILLER_BYTES_MIN) {
-    const rest = left - FILLER_BYTES_MAX;
+  let remaining = size;
+  while (remaining >= PADDING_BYTES_MIN) {
+    const rest = remaining - PADDING_BYTES_MAX;
     // The remainder must be large enough for another frame.
-    const isTooLittle = rest > 0 && rest < FILLER_BYTES_MIN;
-    const bytes = isTooLittle ? left - FILLER_BYTES_MIN : Math.min(left, FILLER_BYTES_MAX);
+    const isRestTooSmall = rest > 0 && rest < PADDING_BYTES_MIN;
+    const bytes = isRestTooSmall ? remaining - PADDING_BYTES_MIN : Math.min(remaining, PADDING_BYTES_MAX);
     writeFrame(writer, {
       type: 'fragment-ack',
       id: 0,
       base: 0,
-      bitmap: new Uint8Array(bytes - FILLER_BYTES_MIN),
+      bitmap: new Uint8Array(bytes - PADDING_BYTES_MIN),
     });
-    left -= bytes;
+    remaining -= bytes;
   }
 }
 

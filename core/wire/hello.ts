@@ -20,7 +20,7 @@ import { type Aead, NONCE_BYTES, open, seal } from './seal.ts';
 
 export const CHALLENGE_BYTES = 16;
 const BODY_BYTES = CHALLENGE_BYTES + CLUSTER_ID_BYTES;
-const FRONT_BYTES = HEADER_BYTES + NONCE_BYTES;
+const PREFIX_BYTES = HEADER_BYTES + NONCE_BYTES;
 
 export interface HelloBody {
   readonly challenge: Uint8Array;
@@ -51,9 +51,9 @@ export function encodeHello(options: {
 
 /** Returns the body of a hello whose header was decoded, or null if it is not authentic or has the wrong size. */
 export function openHello(datagram: Uint8Array, aead: Aead | null): HelloBody | null {
-  if (datagram.length < FRONT_BYTES) return null;
-  const nonce = datagram.subarray(HEADER_BYTES, FRONT_BYTES);
-  const body = open({ aead, datagram, headerBytes: FRONT_BYTES, nonce });
+  if (datagram.length < PREFIX_BYTES) return null;
+  const nonce = datagram.subarray(HEADER_BYTES, PREFIX_BYTES);
+  const body = open({ aead, datagram, headerBytes: PREFIX_BYTES, nonce });
   if (body === null || body.length !== BODY_BYTES) return null;
   return { challenge: body.slice(0, CHALLENGE_BYTES), clusterId: body.slice(CHALLENGE_BYTES) };
 }

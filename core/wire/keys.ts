@@ -67,13 +67,13 @@ export interface KeyRing {
 /** Returns a server's keys: every class, under the current cluster key and, during a rotation, the previous one. */
 export function serverKeyRing(crypto: Crypto, key: Key, previous: Key | null = null): KeyRing {
   const keys = previous === null ? [key] : [key, previous];
-  for (const one of keys)
-    assert(one.role === 'cluster', () => `a server needs a cluster key, not role ${one.role}`);
+  for (const candidate of keys)
+    assert(candidate.role === 'cluster', () => `a server needs a cluster key, not role ${candidate.role}`);
   const classKeys = new Map<SealedClass, readonly Uint8Array[]>();
   for (const keyClass of ['peer', 'client', 'observer', 'gateway'] as const) {
     classKeys.set(
       keyClass,
-      keys.map((one) => classKey(crypto, one.bytes, keyClass)),
+      keys.map((candidate) => classKey(crypto, candidate.bytes, keyClass)),
     );
   }
   return { sends: 'peer', classKeys };
@@ -83,8 +83,8 @@ export function serverKeyRing(crypto: Crypto, key: Key, previous: Key | null = n
 export type AskingRole = Exclude<KeyRole, 'cluster'>;
 
 /** Returns a client's key ring. Given the cluster key, derives the key for `defaultRole`. */
-export function clientKeyRing(crypto: Crypto, key: Key, wanted: AskingRole = 'client'): KeyRing {
-  const role = key.role === 'cluster' ? wanted : key.role;
+export function clientKeyRing(crypto: Crypto, key: Key, defaultRole: AskingRole = 'client'): KeyRing {
+  const role = key.role === 'cluster' ? defaultRole : key.role;
   const derived = deriveKey({ crypto, key, role });
   assert(typeof derived !== 'string', () => `cannot derive: ${String(derived)}`);
   return { sends: role, classKeys: new Map([[role, [derived.bytes]]]) };
@@ -139,15 +139,15 @@ export function parseKeyFile(text: string): Key | string {
     .filter((line) => line !== '' && !line.startsWith('#'));
   if (lines.length !== 1)
     return `not a bramble key file: expected 1 line that is not a comment, found ${lines.length}`;
-  const words = (lines[0] as string).split(/\s+/);
-  if (words[0] !== 'bramble-key')
+  const fields = (lines[0] as string).split(/\s+/);
+  if (fields[0] !== 'bramble-key')
     return 'not a bramble key file: it has no line that begins with "bramble-key"';
-  if (words[1] !== '1')
+  if (fields[1] !== '1')
     return 'unsupported key file version (expected 1): use the bramble release that created it';
-  if (words.length !== 4) return `malformed key line: expected 4 fields, found ${words.length}`;
-  const role = ROLES.find((one) => one === words[2]);
+  if (fields.length !== 4) return `malformed key line: expected 4 fields, found ${fields.length}`;
+  const role = ROLES.find((candidate) => candidate === fields[2]);
   if (role === undefined) return `unknown role: expected one of ${ROLES.join(', ')}`;
-  const bytes = unhex(words[3] as string);
+  const bytes = unhex(fields[3] as string);
   if (bytes === null || bytes.length !== KEY_BYTES)
     return `the key itself is not ${KEY_BYTES * 2} hexadecimal digits`;
   return { role, bytes };

@@ -89,9 +89,9 @@ export function decodeIncidents(reader: Reader): LockIncident[] {
   }));
 }
 
-type HolderAnswer = Extract<ResponseBody, { type: 'released-early' | 'renewed' | 'leased' }>;
+type HolderResponse = Extract<ResponseBody, { type: 'released-early' | 'renewed' | 'leased' }>;
 
-export function encodeHolderAnswer(writer: Writer, body: HolderAnswer): void {
+export function encodeHolderResponse(writer: Writer, body: HolderResponse): void {
   if (body.type === 'leased') writer.varint(body.session).text(body.lock).varint(body.token);
   if (body.type === 'released-early') writer.varint(body.term);
   else writer.varint(body.ttlMs).varint(body.confirmedAttempt);
@@ -107,7 +107,7 @@ function decodeSharing(reader: Reader): Sharing {
   return slots === null ? { mode } : { mode, slots };
 }
 
-export function decodeLeased(reader: Reader): HolderAnswer {
+export function decodeLeased(reader: Reader): HolderResponse {
   return {
     type: 'leased',
     session: reader.varint(),

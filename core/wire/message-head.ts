@@ -10,7 +10,7 @@ import { MESSAGE_FAMILIES } from './families.ts';
 type Head = Pick<ClientResponse, 'request' | 'attempt'>;
 
 /** `start` is the first bytes of a message, or all of it. Returns null if the message has another family. */
-function headOf(start: Uint8Array, family: number): Head | null {
+function readHead(start: Uint8Array, family: number): Head | null {
   const head = decode(start, (reader) => {
     if (reader.u8() !== family) reader.fail('wrong message family');
     const numbers = { request: reader.varint(), attempt: reader.varint() };
@@ -20,6 +20,7 @@ function headOf(start: Uint8Array, family: number): Head | null {
   return head.ok ? head.value : null;
 }
 
-export const requestHead = (start: Uint8Array): Head | null => headOf(start, MESSAGE_FAMILIES.clientRequest);
+export const requestHead = (start: Uint8Array): Head | null =>
+  readHead(start, MESSAGE_FAMILIES.clientRequest);
 export const responseHead = (start: Uint8Array): Head | null =>
-  headOf(start, MESSAGE_FAMILIES.clientResponse);
+  readHead(start, MESSAGE_FAMILIES.clientResponse);

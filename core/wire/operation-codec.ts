@@ -61,10 +61,10 @@ const TAGS = {
 } as const satisfies Record<Operation['type'], number>;
 
 /** A semaphore acquire. Fields: slots varint, then those of an acquire. */
-const SLOTS_TAG = 21;
+const SEMAPHORE_ACQUIRE_TAG = 21;
 
 /** A create-log with a retention policy. Fields: keep, then those of a create-log. */
-const KEPT_LOG_TAG = 23;
+const CREATE_WITH_RETENTION_TAG = 23;
 
 /** A `once` operation identified by a sequence number. Fields: clientId, sequence, sender (varints) replace the key. */
 const SEQUENCE_TAG = 25;
@@ -76,8 +76,8 @@ const KEEPS_AGES_TAG = 26;
 const BATCH_TAGS = { 'kv-add': 18, 'kv-check': 19, 'kv-bind': 20, 'kv-expire': 27 } as const;
 
 function tagOf(operation: Operation): number {
-  if (operation.type === 'acquire' && operation.slots !== undefined) return SLOTS_TAG;
-  if (operation.type === 'create-log' && operation.keep !== undefined) return KEPT_LOG_TAG;
+  if (operation.type === 'acquire' && operation.slots !== undefined) return SEMAPHORE_ACQUIRE_TAG;
+  if (operation.type === 'create-log' && operation.keep !== undefined) return CREATE_WITH_RETENTION_TAG;
   if (operation.type === 'once' && typeof operation.key !== 'string') return SEQUENCE_TAG;
   if (operation.type === 'keep-log' && operation.keepsAges) return KEEPS_AGES_TAG;
   return TAGS[operation.type];
@@ -110,10 +110,10 @@ export function encodeOperation(writer: Writer, operation: Operation): void {
       return;
     case 'keep-log':
       writer.text(operation.log);
-      encodeKeep(writer, operation.keep);
+      encodeRetention(writer, operation.keep);
       return;
     case 'create-log':
-      if (operation.keep !== undefined) encodeKeep(writer, operation.keep);
+      if (operation.keep !== undefined) encodeRetention(writer, operation.keep);
       writer.text(operation.log).optional(operation.guard, (guard) => writer.text(guard));
       return;
     case 'delete-log':
@@ -205,11 +205,11 @@ function decodeBatchWrite(reader: Reader): BatchWrite {
   }
 }
 
-export function encodeKeep(writer: Writer, { bytes = 0, ageMs = 0 }: Keep): void {
+export function encodeRetention(writer: Writer, { bytes = 0, ageMs = 0 }: Keep): void {
   writer.varint(bytes).varint(ageMs);
 }
 
-export function decodeKeep(reader: Reader): Keep {
+export function decodeRetention(reader: Reader): Keep {
   const [bytes, ageMs] = [reader.varint(), reader.varint()];
   return { ...(bytes === 0 ? {} : { bytes }), ...(ageMs === 0 ? {} : { ageMs }) };
 }
@@ -217,7 +217,7 @@ export function decodeKeep(reader: Reader): Keep {
 export function decodeOperation(reader: Reader, tag = reader.u8()): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
-    case SLOTS_TAG: {
+    case SEMAPHORE_ACQUIRE_TAG: {
       const slots = reader.varint();
       return { ...decodeAcquire(reader), slots };
     }
@@ -283,12 +283,12 @@ function decodeAcquire(reader: Reader): Extract<Operation, { type: 'acquire' }> 
 function decodeNewer(reader: Reader, tag: number): Operation {
   const name = () => reader.text(DECODED_NAME_BYTES_MAX);
   switch (tag) {
-    case KEPT_LOG_TAG: {
-      const keep = decodeKeep(reader);
+    case CREATE_WITH_RETENTION_TAG: {
+      const keep = decodeRetention(reader);
       return { type: 'create-log', log: name(), guard: reader.optional(name), keep };
     }
     case TAGS['keep-log']:
-      return { type: 'keep-log', log: name(), keep: decodeKeep(reader) };
+      return { type: 'keep-log', log: name(), keep: decodeRetention(reader) };
     case TAGS.batch:
       return {
         type: 'batch',
@@ -296,7 +296,7 @@ function decodeNewer(reader: Reader, tag: number): Operation {
         writes: reader.list(DECODED_BATCH_WRITES_MAX, () => decodeBatchWrite(reader)),
       };
     case KEEPS_AGES_TAG:
-      return { type: 'keep-log', log: name(), keep: decodeKeep(reader), keepsAges: true };
+      return { type: 'keep-log', log: name(), keep: decodeRetention(reader), keepsAges: true };
     case TAGS['new-client-id']:
       return { type: 'new-client-id', sender: reader.varint() };
     case TAGS.once:
@@ -317,7 +317,7 @@ const WRITES: readonly WriteOperation['type'][] = [
 ];
 const WRITE_TAGS: ReadonlySet<number> = new Set([
   ...WRITES.map((type) => TAGS[type]),
-  KEPT_LOG_TAG,
+  CREATE_WITH_RETENTION_TAG,
   KEEPS_AGES_TAG,
 ]);
 

@@ -38,7 +38,7 @@ const STORAGE_ID_BYTES_MAX = 32;
 const HEAD_BYTES = 256;
 const ENTRY_HEAD_BYTES = 16;
 /** If entry data makes up at least this fraction of a message, entries reference the message instead of copying. */
-const KEPT_PART_MIN = 1 / 2;
+const ZERO_COPY_FRACTION_MIN = 1 / 2;
 
 /** Estimates the encoded size of the entries, so that the buffer is allocated once. */
 function entriesBytes(body: RaftBody): number {
@@ -189,9 +189,9 @@ function readAppend(reader: Reader, messageTerm: number): RaftBody {
   assert(index === previousIndex + entries.length, 'entry count does not match the last index');
   // A view retains the whole message for as long as the Raft log holds the entry. That wastes little if the message is
   // mostly data, since entries that arrive together are compacted together.
-  const isKept = dataBytes >= messageBytes * KEPT_PART_MIN;
-  const own = isKept
+  const isZeroCopy = dataBytes >= messageBytes * ZERO_COPY_FRACTION_MIN;
+  const retained = isZeroCopy
     ? entries
     : entries.map(({ index, term, type, data }) => ({ index, term, type, data: data.slice() }));
-  return { type: 'append', previousIndex, previousTerm, commitIndex, entries: own };
+  return { type: 'append', previousIndex, previousTerm, commitIndex, entries: retained };
 }

@@ -17,7 +17,7 @@ import type { RaftBody, RaftMessage } from '../raft/messages.ts';
 import { readFloat, writeFloat } from './float-codec.ts';
 
 /** A summary of a Raft message, used to match the sender's trace event with the receiver's. */
-export interface Brief {
+export interface MessageSummary {
   readonly message: RaftBody['type'];
   readonly term: number;
   /**
@@ -28,7 +28,7 @@ export interface Brief {
   readonly last: number;
 }
 
-export interface MessageNote extends Brief {
+export interface MessageNote extends MessageSummary {
   readonly type: 'sent' | 'received';
   readonly atMs: number;
   readonly peer: string;
@@ -60,7 +60,7 @@ export interface RaftNotes {
   readonly notes: readonly RaftNote[];
 }
 
-function numberOf(body: RaftBody): number {
+function keyNumber(body: RaftBody): number {
   switch (body.type) {
     case 'pre-vote':
     case 'vote':
@@ -82,19 +82,19 @@ function numberOf(body: RaftBody): number {
   }
 }
 
-export function briefOf({ body, term }: RaftMessage): Brief {
+export function briefOf({ body, term }: RaftMessage): MessageSummary {
   const message = body.type;
   if (body.type === 'append-gap') return { message, term, first: body.from, last: body.to };
   if (body.type === 'append')
     return { message, term, first: body.previousIndex + 1, last: body.previousIndex + body.entries.length };
-  const number = numberOf(body);
+  const number = keyNumber(body);
   return { message, term, first: number, last: number };
 }
 
 const TYPES = ['state', 'sent', 'received'] as const;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner'];
 /** A message type's index in this list is its tag. */
-export const NOTED_MESSAGES: readonly RaftBody['type'][] = [
+export const TRACED_MESSAGES: readonly RaftBody['type'][] = [
   'pre-vote',
   'pre-vote-reply',
   'vote',
@@ -109,19 +109,24 @@ export const NOTED_MESSAGES: readonly RaftBody['type'][] = [
   'newer-term',
 ];
 
-export function encodeRaftNotes(writer: Writer, page: RaftNotes): void {
+export function encodeRaftTrace(writer: Writer, page: RaftNotes): void {
   writeFloat(writer, page.startedAtMs);
   writeFloat(writer, page.nowMs);
   writer.varint(page.next).bool(page.skipped).bool(page.more);
-  writer.list(page.notes, (note) => {
-    writeFloat(writer.u8(TYPES.indexOf(note.type)), note.atMs);
-    writer.varint(note.term);
-    if (note.type === 'state') writer.u8(ROLES.indexOf(note.role)).text(note.leader).text(note.votedFor);
-    else writer.u8(NOTED_MESSAGES.indexOf(note.message)).text(note.peer).varint(note.first).varint(note.last);
+  writer.list(page.notes, (event) => {
+    writeFloat(writer.u8(TYPES.indexOf(event.type)), event.atMs);
+    writer.varint(event.term);
+    if (event.type === 'state') writer.u8(ROLES.indexOf(event.role)).text(event.leader).text(event.votedFor);
+    else
+      writer
+        .u8(TRACED_MESSAGES.indexOf(event.message))
+        .text(event.peer)
+        .varint(event.first)
+        .varint(event.last);
   });
 }
 
-function decodeNote(reader: Reader): RaftNote {
+function decodeTraceEvent(reader: Reader): RaftNote {
   const name = (): string => reader.text(DECODED_NAME_BYTES_MAX);
   const type = TYPES[reader.u8()] ?? reader.fail('unknown trace event');
   const atMs = readFloat(reader);
@@ -130,17 +135,17 @@ function decodeNote(reader: Reader): RaftNote {
     const role = ROLES[reader.u8()] ?? reader.fail('unknown role');
     return { type, atMs, term, role, leader: name(), votedFor: name() };
   }
-  const message = NOTED_MESSAGES[reader.u8()] ?? reader.fail('unknown message');
+  const message = TRACED_MESSAGES[reader.u8()] ?? reader.fail('unknown message');
   return { type, atMs, term, message, peer: name(), first: reader.varint(), last: reader.varint() };
 }
 
-export function decodeRaftNotes(reader: Reader): RaftNotes {
+export function decodeRaftTrace(reader: Reader): RaftNotes {
   return {
     startedAtMs: readFloat(reader),
     nowMs: readFloat(reader),
     next: reader.varint(),
     skipped: reader.bool(),
     more: reader.bool(),
-    notes: reader.list(PAGE_RECORDS_MAX, () => decodeNote(reader)),
+    notes: reader.list(PAGE_RECORDS_MAX, () => decodeTraceEvent(reader)),
   };
 }

@@ -16,7 +16,7 @@ import { decodeReason, encodeReason } from './result-codec.ts';
 
 type Refusal = Extract<ResponseBody, { type: 'refused' }>;
 
-const COME_BACK = /^\+(\d{1,6})$/;
+const RETRY_AFTER = /^\+(\d{1,6})$/;
 
 const REAL_REASON = /^=(\d{1,4})$/;
 
@@ -31,7 +31,10 @@ const FALLBACKS: Readonly<Partial<Record<Reason, Reason>>> = {
   'lease-of-another-mode': 'lease-of-another-lock',
 };
 
-export function encodeRefusal(writer: Writer, { code, reason, leader, comeBackMs = 0 }: Refusal): void {
+export function encodeRefusal(
+  writer: Writer,
+  { code, reason, leader, comeBackMs: retryAfterMs = 0 }: Refusal,
+): void {
   const fallback = FALLBACKS[reason];
   if (fallback !== undefined) {
     writer.u8(code === CODES.internalError ? CODES.badRequest : code);
@@ -39,10 +42,10 @@ export function encodeRefusal(writer: Writer, { code, reason, leader, comeBackMs
     writer.text(`=${REASONS.indexOf(reason)}`);
     return;
   }
-  const says = leader === '' && comeBackMs > 0 && reason !== 'not-leader';
+  const sendsRetryAfter = leader === '' && retryAfterMs > 0 && reason !== 'not-leader';
   writer.u8(code);
   encodeReason(writer, reason);
-  writer.text(says ? `+${Math.ceil(comeBackMs)}` : leader);
+  writer.text(sendsRetryAfter ? `+${Math.ceil(retryAfterMs)}` : leader);
 }
 
 export function decodeRefusal(reader: Reader): Refusal {
@@ -58,7 +61,7 @@ export function decodeRefusal(reader: Reader): Refusal {
       reason: real,
       leader: '',
     };
-  const comeBack = COME_BACK.exec(leader);
-  if (comeBack === null) return { type: 'refused', code, reason, leader };
-  return { type: 'refused', code, reason, leader: '', comeBackMs: Number(comeBack[1]) };
+  const retryAfter = RETRY_AFTER.exec(leader);
+  if (retryAfter === null) return { type: 'refused', code, reason, leader };
+  return { type: 'refused', code, reason, leader: '', comeBackMs: Number(retryAfter[1]) };
 }

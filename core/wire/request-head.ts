@@ -4,7 +4,7 @@ import { DecodeError, Reader } from '../base/bytes.ts';
 import { REQUEST_TAGS, SLOT_OPERATION_TAG } from './request-codec.ts';
 
 /** The most frequent requests. All of them need the leader. */
-const FOR_LEADERS = new Map<number, string>([
+const LEADER_REQUEST_TYPES = new Map<number, string>([
   ...(['open-session', 'keep-alive', 'operation', 'renew', 'lease'] as const).map(
     (type) => [REQUEST_TAGS[type], type] as const,
   ),
@@ -25,7 +25,7 @@ export function headForLeader(message: Uint8Array): RequestHead | null {
     const request = reader.varint();
     const attempt = reader.varint();
     for (const _ of ['session', 'sequence', 'answeredBelow']) reader.varint();
-    const type = FOR_LEADERS.get(reader.u8());
+    const type = LEADER_REQUEST_TYPES.get(reader.u8());
     return type === undefined ? null : { request, attempt, type };
   } catch (error) {
     if (error instanceof DecodeError) return null;

@@ -12,12 +12,12 @@ import {
 } from '../base/limits.ts';
 import type { ClientResponse, ResponseBody } from './client-messages.ts';
 import { MESSAGE_FAMILIES } from './families.ts';
-import { decodeStandingFault, encodeStandingFault } from './fault-codec.ts';
-import { decodeIncidents, decodeLeased, encodeHolderAnswer, encodeIncidents } from './lock-codec.ts';
-import { decodeKeep, decodeLog, encodeKeep, encodeLog } from './operation-codec.ts';
-import { decodeRaftNotes, encodeRaftNotes } from './raft-trace.ts';
+import { decodeActiveFault, encodeActiveFault } from './fault-codec.ts';
+import { decodeIncidents, decodeLeased, encodeHolderResponse, encodeIncidents } from './lock-codec.ts';
+import { decodeLog, decodeRetention, encodeLog, encodeRetention } from './operation-codec.ts';
+import { decodeRaftTrace, encodeRaftTrace } from './raft-trace.ts';
 import { decodeRefusal, encodeRefusal } from './refusal-codec.ts';
-import { decodeAnswer, encodeAnswer } from './result-codec.ts';
+import { decodeResult, encodeResult } from './result-codec.ts';
 import { decodeLocks, decodeStatus, encodeLocks, encodeStatus } from './status-codec.ts';
 
 const RESPONSE_TAGS = {
@@ -69,7 +69,7 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       encodeStatus(writer, body.status);
       return;
     case 'raft-notes':
-      return encodeRaftNotes(writer, body.page);
+      return encodeRaftTrace(writer, body.page);
     case 'ack':
     case 'kept-alive':
     case 'changed':
@@ -83,13 +83,13 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       writer.varint(body.index).varint(body.sizeBytes).bytes(body.bytes);
       return;
     case 'answer':
-      encodeAnswer(writer, body.answer);
+      encodeResult(writer, body.answer);
       writer.varint(body.grantAttempt);
       return;
     case 'released-early':
     case 'renewed':
     case 'leased':
-      return encodeHolderAnswer(writer, body);
+      return encodeHolderResponse(writer, body);
     case 'records':
     case 'kv-value':
     case 'kv-entries':
@@ -101,7 +101,7 @@ function writeResponseBody(writer: Writer, body: ResponseBody): void {
       encodeIncidents(writer, body.incidents);
       return;
     case 'faults':
-      writer.list(body.faults, (standing) => encodeStandingFault(writer, standing));
+      writer.list(body.faults, (active) => encodeActiveFault(writer, active));
       return;
     case 'refused':
       encodeRefusal(writer, body);
@@ -142,7 +142,7 @@ function writePage(writer: Writer, body: Page): void {
     case 'logs':
       writer.list(body.logs, (log) => encodeLog(writer, log)).bool(body.more);
       if (body.keeps !== undefined)
-        writer.list(body.keeps, ({ log, keep }) => encodeKeep(writer.text(log), keep));
+        writer.list(body.keeps, ({ log, keep }) => encodeRetention(writer.text(log), keep));
       return;
     default:
       unreachable(body);
@@ -159,7 +159,7 @@ function readResponseBody(reader: Reader): ResponseBody {
     case RESPONSE_TAGS.status:
       return { type: 'status', status: decodeStatus(reader) };
     case RESPONSE_TAGS['raft-notes']:
-      return { type: 'raft-notes', page: decodeRaftNotes(reader) };
+      return { type: 'raft-notes', page: decodeRaftTrace(reader) };
     case RESPONSE_TAGS.ack:
       return { type: 'ack' };
     case RESPONSE_TAGS['kept-alive']:
@@ -182,7 +182,7 @@ function readResponseBody(reader: Reader): ResponseBody {
     case RESPONSE_TAGS.leased:
       return decodeLeased(reader);
     case RESPONSE_TAGS.answer:
-      return { type: 'answer', answer: decodeAnswer(reader), grantAttempt: number() };
+      return { type: 'answer', answer: decodeResult(reader), grantAttempt: number() };
     case RESPONSE_TAGS['released-early']:
       return { type: 'released-early', term: number() };
     case RESPONSE_TAGS.renewed:
@@ -190,7 +190,7 @@ function readResponseBody(reader: Reader): ResponseBody {
     case RESPONSE_TAGS['lock-incidents']:
       return { type: 'lock-incidents', incidents: decodeIncidents(reader) };
     case RESPONSE_TAGS.faults:
-      return { type: 'faults', faults: reader.list(FAULTS_MAX, () => decodeStandingFault(reader)) };
+      return { type: 'faults', faults: reader.list(FAULTS_MAX, () => decodeActiveFault(reader)) };
     case RESPONSE_TAGS.refused:
       return decodeRefusal(reader);
     default:
@@ -239,7 +239,7 @@ function readPage(reader: Reader, tag: number): Page {
         logs: reader.list(PAGE_RECORDS_MAX, () => decodeLog(reader)),
         more: reader.bool(),
         ...(reader.remaining > 0
-          ? { keeps: reader.list(PAGE_RECORDS_MAX, () => ({ log: name(), keep: decodeKeep(reader) })) }
+          ? { keeps: reader.list(PAGE_RECORDS_MAX, () => ({ log: name(), keep: decodeRetention(reader) })) }
           : {}),
       };
     default:

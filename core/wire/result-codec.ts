@@ -30,7 +30,7 @@ export function decodeReason(reader: Reader): Reason {
   return REASONS[index] ?? reader.fail(`unknown reason ${index}`);
 }
 
-export function encodeAnswer(writer: Writer, answer: Answer): void {
+export function encodeResult(writer: Writer, answer: Answer): void {
   const before = writer.size;
   const { results } = answer;
   writer.u8(results === undefined ? answer.code : answer.code | HAS_RESULTS);
@@ -46,7 +46,7 @@ export function encodeAnswer(writer: Writer, answer: Answer): void {
 /** A flag in the code byte: a list of transaction results follows. */
 const HAS_RESULTS = 0x80;
 
-export function decodeAnswer(reader: Reader): Answer {
+export function decodeResult(reader: Reader): Answer {
   const first = reader.u8();
   const code = first & ~HAS_RESULTS;
   if (!isCode(code)) return reader.fail(`unknown code ${code}`);

@@ -64,14 +64,14 @@ import type {
 import type { Mark } from '../state-machine/retention.ts';
 import { decodeProfile, encodeProfile } from './command-codec.ts';
 import {
-  decodeKeep,
   decodeLockMode,
   decodeLog,
-  encodeKeep,
+  decodeRetention,
   encodeLockMode,
   encodeLog,
+  encodeRetention,
 } from './operation-codec.ts';
-import { decodeAnswer, encodeAnswer } from './result-codec.ts';
+import { decodeResult, encodeResult } from './result-codec.ts';
 import { readClientId, readKeyExpiry, writeClientId, writeKeyExpiry } from './version-5-codec.ts';
 
 const VERSIONS = { first: 1, withSections: 2 } as const;
@@ -84,7 +84,7 @@ const SECTIONS = {
   clientIds: 5,
   keyExpiries: 6,
 } as const;
-const FIRST_ANSWERS_MAX = Math.ceil(FIRST_ANSWERS_BYTES_MAX / FIRST_ANSWER_BYTES);
+const CACHED_RESULTS_MAX = Math.ceil(FIRST_ANSWERS_BYTES_MAX / FIRST_ANSWER_BYTES);
 const NONCE_BYTES = 16;
 /** Each grant belongs to a session, so this limits the locks and the grants of one lock. */
 const GRANTS_MAX = SESSIONS_MAX * GRANTS_PER_SESSION_MAX;
@@ -104,7 +104,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
   out.writer.varint(image.index).varint(image.nextSession).varint(image.nextToken);
   out.writer.varint(image.nextLog).varint(image.revision);
   yield* out.list(image.sessions, writeSession);
-  const slots: Slots[] = [];
+  const slots: SemaphoreLimit[] = [];
   yield* out.list(image.locks, (writer, lock) => {
     writeLock(writer, lock);
     collectSlots(lock, slots);
@@ -122,7 +122,7 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     );
   if (!hasSections) return out.finish(Uint8Array.of(VERSIONS.first));
   out.writer.varint(image.timeMs).u8(SECTIONS.firstAnswers);
-  out.listLazily(image.firstAnswers, writeFirstAnswer);
+  out.listLazily(image.firstAnswers, writeCachedResult);
   /** `items` must be immutable, because they are encoded lazily. */
   const section = <T>(tag: number, items: readonly T[], write: (writer: Writer, item: T) => void): void => {
     if (items.length === 0) return;
@@ -130,10 +130,10 @@ export function* captureMachine(image: MachineView): Steps<Steps<ByteSource>> {
     out.listLazily(items, write);
   };
   section(SECTIONS.boundKeys, image.boundKeys, (writer, { key, token }) => writer.text(key).varint(token));
-  section(SECTIONS.slots, slots, (writer, one) =>
-    writer.bool(one.waits).varint(one.number).varint(one.slots),
+  section(SECTIONS.slots, slots, (writer, limit) =>
+    writer.bool(limit.waits).varint(limit.number).varint(limit.slots),
   );
-  section(SECTIONS.keeps, image.keeps, writeKeep);
+  section(SECTIONS.keeps, image.keeps, writeRetention);
   section(SECTIONS.clientIds, image.clientIds, writeClientId);
   if (image.keyExpiries.length > 0) {
     out.writer.u8(SECTIONS.keyExpiries);
@@ -160,7 +160,7 @@ export function decodeMachine(bytes: Uint8Array): Decoded<MachineImage> {
  */
 export function* readMachine(
   input: StreamReader,
-  known: (key: string) => string | undefined = () => undefined,
+  existingValue: (key: string) => string | undefined = () => undefined,
 ): Steps<MachineImage> {
   const version = yield* input.read((reader) => reader.u8());
   if (version !== VERSIONS.first && version !== VERSIONS.withSections)
@@ -176,7 +176,7 @@ export function* readMachine(
     sessions: yield* input.list(SESSIONS_MAX + LEASES_MAX, readSession),
     locks: yield* input.list(GRANTS_MAX, readLock),
     logs: yield* input.list(LOGS_MAX, decodeLog),
-    entries: yield* input.list(KEYS_MAX, (reader) => readEntry(reader, known)),
+    entries: yield* input.list(KEYS_MAX, (reader) => readEntry(reader, existingValue)),
     changes: yield* input.list(KV_CHANGES_KEPT, readChange),
   };
   const { slots, ...sections } = yield* readSections(input, version === VERSIONS.withSections);
@@ -186,13 +186,13 @@ export function* readMachine(
 }
 
 /** The semaphore limit of a grant (identified by its token) or of a waiter (identified by its queue position). */
-interface Slots {
+interface SemaphoreLimit {
   readonly waits: boolean;
   readonly number: number;
   readonly slots: number;
 }
 
-function collectSlots({ grants, waiters }: LockImage, into: Slots[]): void {
+function collectSlots({ grants, waiters }: LockImage, into: SemaphoreLimit[]): void {
   for (const { token: number, slots } of grants)
     if (slots !== undefined) into.push({ waits: false, number, slots });
   for (const { place: number, slots } of waiters)
@@ -200,12 +200,12 @@ function collectSlots({ grants, waiters }: LockImage, into: Slots[]): void {
 }
 
 /** Attaches the semaphore limits to the grants and waiters of `locks`, in place. */
-function* addSlots(locks: LockImage[], all: readonly Slots[]): Steps {
+function* addSlots(locks: LockImage[], all: readonly SemaphoreLimit[]): Steps {
   const [held, awaited] = [new Map<number, number>(), new Map<number, number>()];
   yield* each(all, ({ waits, number, slots }) => (waits ? awaited : held).set(number, slots));
   const add = <T>(to: T, slots: number | undefined): T => (slots === undefined ? to : { ...to, slots });
-  const replace = ([at, { lock, grants, waiters }]: [number, LockImage]): void => {
-    locks[at] = {
+  const replace = ([index, { lock, grants, waiters }]: [number, LockImage]): void => {
+    locks[index] = {
       lock,
       grants: grants.map((grant) => add(grant, held.get(grant.token))),
       waiters: waiters.map((waiter) => add(waiter, awaited.get(waiter.place))),
@@ -219,12 +219,12 @@ interface Sections
     MachineImage,
     'timeMs' | 'firstAnswers' | 'boundKeys' | 'keeps' | 'clientIds' | 'keyExpiries'
   > {
-  readonly slots: readonly Slots[];
+  readonly slots: readonly SemaphoreLimit[];
 }
 
-function* readSections(input: StreamReader, areThere: boolean): Steps<Sections> {
+function* readSections(input: StreamReader, hasSections: boolean): Steps<Sections> {
   const sections: { -readonly [Name in keyof Sections]: Sections[Name] } = {
-    timeMs: areThere ? yield* input.read((reader) => reader.varint()) : 0,
+    timeMs: hasSections ? yield* input.read((reader) => reader.varint()) : 0,
     firstAnswers: [],
     boundKeys: [],
     slots: [],
@@ -233,14 +233,14 @@ function* readSections(input: StreamReader, areThere: boolean): Steps<Sections> 
     keyExpiries: [],
   };
   let before: number = SECTIONS.end;
-  while (areThere) {
+  while (hasSections) {
     const tag = yield* input.read((reader) => reader.u8());
     if (tag === SECTIONS.end) break;
     if (tag <= before) input.fail(`section ${tag} comes after section ${before}`);
     before = tag;
     switch (tag) {
       case SECTIONS.firstAnswers:
-        sections.firstAnswers = yield* input.list(FIRST_ANSWERS_MAX, readFirstAnswer);
+        sections.firstAnswers = yield* input.list(CACHED_RESULTS_MAX, readCachedResult);
         break;
       case SECTIONS.boundKeys:
         sections.boundKeys = yield* input.list(KEYS_MAX, (reader) => ({
@@ -256,7 +256,7 @@ function* readSections(input: StreamReader, areThere: boolean): Steps<Sections> 
         }));
         break;
       case SECTIONS.keeps:
-        sections.keeps = yield* input.list(LOGS_MAX, readKeep);
+        sections.keeps = yield* input.list(LOGS_MAX, readRetention);
         break;
       case SECTIONS.clientIds:
         sections.clientIds = yield* input.list(CLIENT_IDS_MAX, readClientId);
@@ -271,36 +271,36 @@ function* readSections(input: StreamReader, areThere: boolean): Steps<Sections> 
   return sections;
 }
 
-function writeKeep(writer: Writer, { log, keep, newest, marks }: KeepImage): void {
+function writeRetention(writer: Writer, { log, keep, newest, marks }: KeepImage): void {
   const write = ({ before, timeMs }: Mark) => writer.varint(before).varint(timeMs);
-  encodeKeep(writer.text(log), keep);
+  encodeRetention(writer.text(log), keep);
   write(newest);
   writer.list(marks, write);
 }
 
-function readKeep(reader: Reader): KeepImage {
+function readRetention(reader: Reader): KeepImage {
   const read = (): Mark => ({ before: reader.varint(), timeMs: reader.varint() });
   return {
     log: reader.text(NAME_BYTES_MAX),
-    keep: decodeKeep(reader),
+    keep: decodeRetention(reader),
     newest: read(),
     marks: reader.list(LOG_MARKS_MAX, read),
   };
 }
 
-function writeFirstAnswer(writer: Writer, { key, digest, answer, timeMs }: FirstAnswerImage): void {
+function writeCachedResult(writer: Writer, { key, digest, answer, timeMs }: FirstAnswerImage): void {
   const bytes = unhex(digest);
   assert(bytes?.length === DIGEST_BYTES, () => `idempotency key ${key} has no digest: ${digest}`);
   writer.text(key).raw(bytes);
-  encodeAnswer(writer, answer);
+  encodeResult(writer, answer);
   writer.varint(timeMs);
 }
 
-function readFirstAnswer(reader: Reader): FirstAnswerImage {
+function readCachedResult(reader: Reader): FirstAnswerImage {
   return {
     key: reader.text(IDEMPOTENCY_KEY_BYTES_MAX),
     digest: hex(reader.raw(DIGEST_BYTES)),
-    answer: decodeAnswer(reader),
+    answer: decodeResult(reader),
     timeMs: reader.varint(),
   };
 }
@@ -314,7 +314,7 @@ function writeSession(writer: Writer, image: SessionImage): void {
   writer.varint(image.answeredBelow);
   writer.list(image.requests, ({ slot, sequence, answer }) => {
     if (slot !== undefined) writer.varint(slot);
-    writer.varint(sequence).optional(answer, (kept) => encodeAnswer(writer, kept));
+    writer.varint(sequence).optional(answer, (cached) => encodeResult(writer, cached));
   });
 }
 
@@ -327,7 +327,7 @@ function readSession(reader: Reader): SessionImage {
   const requests = reader.list(hasTable ? SESSION_SLOTS_MAX : SESSION_WINDOW, () => ({
     ...(hasTable ? { slot: reader.varint() } : {}),
     sequence: reader.varint(),
-    answer: reader.optional(() => decodeAnswer(reader)),
+    answer: reader.optional(() => decodeResult(reader)),
   }));
   return { session, nonce, profile, answeredBelow, requests };
 }
@@ -373,11 +373,11 @@ function writeEntry(writer: Writer, { key, value, revision }: KvEntryImage): voi
   writer.text(key).text(value).varint(revision);
 }
 
-function readEntry(reader: Reader, known: (key: string) => string | undefined): KvEntryImage {
+function readEntry(reader: Reader, existingValue: (key: string) => string | undefined): KvEntryImage {
   const key = reader.text(KEY_BYTES_MAX);
   const value = reader.text(VALUE_BYTES_MAX);
-  const present = known(key);
-  return { key, value: present === value ? present : value, revision: reader.varint() };
+  const existing = existingValue(key);
+  return { key, value: existing === value ? existing : value, revision: reader.varint() };
 }
 
 function writeChange(writer: Writer, { key, value, revision }: KvChange): void {

@@ -8,7 +8,7 @@
 import { hex, type Reader, unhex, type Writer } from '../base/bytes.ts';
 import { DIGEST_BYTES, KEY_BYTES_MAX, SEQUENCE_WINDOW } from '../base/limits.ts';
 import type { ClientIdImage, KeyExpiryImage } from '../state-machine/image.ts';
-import { decodeAnswer, encodeAnswer } from './result-codec.ts';
+import { decodeResult, encodeResult } from './result-codec.ts';
 
 export function writeClientId(
   writer: Writer,
@@ -17,7 +17,7 @@ export function writeClientId(
   writer.varint(clientId).varint(sender).varint(usedAtMs);
   writer.list(responses, ({ sequence, digest, answer }) => {
     writer.varint(sequence).bytes(unhex(digest) ?? new Uint8Array());
-    encodeAnswer(writer, answer);
+    encodeResult(writer, answer);
   });
 }
 
@@ -29,7 +29,7 @@ export function readClientId(reader: Reader): ClientIdImage {
     responses: reader.list(SEQUENCE_WINDOW, () => ({
       sequence: reader.varint(),
       digest: hex(reader.bytes(DIGEST_BYTES)),
-      answer: decodeAnswer(reader),
+      answer: decodeResult(reader),
     })),
   };
 }

@@ -4,19 +4,23 @@ import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { DOCTOR, runDoctor } from '#core/cli/commands/doctor.ts';
-import { judgeCluster } from '#core/cli/doctor/cluster.ts';
-import { examineDisk, judgeMedium, judgeSpace, judgeSyncs } from '#core/cli/doctor/disk.ts';
+import { assessCluster } from '#core/cli/doctor/cluster.ts';
+import { assessMedium, assessSpace, assessSyncLatency, checkDisk } from '#core/cli/doctor/disk.ts';
 import type { Finding } from '#core/cli/doctor/finding.ts';
-import { judgeBuffers, judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
+import { assessBuffers, judgeClock, judgePower } from '#core/cli/doctor/machine.ts';
 import { COMMANDS } from '#core/cli/index.ts';
 import type { Context } from '#core/cli/parsing/command.ts';
 import type { ClusterStatus } from '#core/index.ts';
 import manifest from '../../agent/package.json' with { type: 'json' };
 import { bramble, startServer, temporaryFolder } from '../support/processes.ts';
-import { type Said, say } from './support.ts';
+import { type CliResult, say } from './support.ts';
 
 /** Runs as on a machine without an installed server, even if this machine has one. */
-function doctor({ environment }: { readonly environment: Readonly<Record<string, string>> }): Promise<Said> {
+function doctor({
+  environment,
+}: {
+  readonly environment: Readonly<Record<string, string>>;
+}): Promise<CliResult> {
   const { version } = manifest;
   const nowhere = { config: '/nowhere/server.json', data: '/nowhere' };
   const commands = COMMANDS.map((command) =>
@@ -51,17 +55,17 @@ test('doctor: reports a healthy server, a key that others can read, and a server
   const clientKey = `${server.dataDir}-client.key`;
   await bramble(t, ['key', 'derive', `${server.dataDir}.key`, clientKey, '--role', 'client']);
   const forClients = { ...environment, BRAMBLE_KEY_FILE: clientKey };
-  const confused = read((await doctor({ environment: forClients })).stdout);
+  const withClientKey = read((await doctor({ environment: forClients })).stdout);
   t.regex(
-    confused.get('key')?.remedy ?? '',
+    withClientKey.get('key')?.remedy ?? '',
     /BRAMBLE_KEY_FILE.*unset it/,
     'the remedy is not to create a new key',
   );
 
   await server.kill();
-  const gone = await doctor({ environment });
-  t.is(gone.exit, 1);
-  t.regex(read(gone.stdout).get('server')?.text ?? '', /does not respond/);
+  const afterStop = await doctor({ environment });
+  t.is(afterStop.exit, 1);
+  t.regex(read(afterStop.stdout).get('server')?.text ?? '', /does not respond/);
 });
 
 test('doctor: examines the cluster in BRAMBLE_SERVERS if no server is configured', async (t) => {
@@ -74,20 +78,20 @@ test('doctor: examines the cluster in BRAMBLE_SERVERS if no server is configured
   for (const about of ['server', 'leader', 'version']) t.is(found.get(about)?.state, 'ok');
   t.false(found.has('data'), 'there is no data directory to check');
   await server.kill();
-  const gone = await doctor({ environment });
-  t.is(gone.exit, 1);
-  t.is(read(gone.stdout).get('servers')?.text, `none responds at ${server.address}`);
+  const afterStop = await doctor({ environment });
+  t.is(afterStop.exit, 1);
+  t.is(read(afterStop.stdout).get('servers')?.text, `none responds at ${server.address}`);
 });
 
 test('doctor: names what is wrong in a configuration file', async (t) => {
-  const said = await bramble(t, ['doctor', join('no', 'such.json')]);
-  t.is(said.code, 1);
-  t.regex(said.stdout.toString(), /wrong {4}configuration: Cannot read the configuration .*such\.json/);
+  const result = await bramble(t, ['doctor', join('no', 'such.json')]);
+  t.is(result.code, 1);
+  t.regex(result.stdout.toString(), /wrong {4}configuration: Cannot read the configuration .*such\.json/);
 });
 
 test('doctor: leaves no trace in an empty data directory, and reports one that holds foreign files', async (t) => {
   const folder = temporaryFolder(t);
-  const examine = async () => (await examineDisk(folder)).map(({ about, state }) => `${about} ${state}`);
+  const examine = async () => (await checkDisk(folder)).map(({ about, state }) => `${about} ${state}`);
   t.true((await examine()).every((line) => !/^(data|lock) /.test(line)));
   t.deepEqual(readdirSync(folder), []);
   writeFileSync(join(folder, 'thesis.tex'), '');
@@ -97,19 +101,18 @@ test('doctor: leaves no trace in an empty data directory, and reports one that h
 test('doctor: rates the host’s disk, clock, buffers and power', (t) => {
   const states = (...findings: readonly (Finding | readonly Finding[])[]): string[] =>
     findings.flat().map((finding) => finding.state);
-  t.deepEqual(states(judgeSpace('/d', 2e9, 9e9), judgeSpace('/d', 1e8, 9e9)), ['ok', 'warning']);
-  t.deepEqual(states(judgeMedium('SSD'), judgeMedium('SD card'), judgeMedium('memory')), [
+  t.deepEqual(states(assessSpace('/d', 2e9, 9e9), assessSpace('/d', 1e8, 9e9)), ['ok', 'warning']);
+  t.deepEqual(states(assessMedium('SSD'), assessMedium('SD card'), assessMedium('memory')), [
     'ok',
     'warning',
     'wrong',
   ]);
-  t.deepEqual(states(judgeSyncs([1, 2, 400]), judgeSyncs([60, 70, 1]), judgeSyncs([1, 1, 7_000])), [
-    'ok',
-    'warning',
-    'warning',
-  ]);
+  t.deepEqual(
+    states(assessSyncLatency([1, 2, 400]), assessSyncLatency([60, 70, 1]), assessSyncLatency([1, 1, 7_000])),
+    ['ok', 'warning', 'warning'],
+  );
   t.deepEqual(states(judgeClock('yes'), judgeClock('no'), judgeClock(null)), ['ok', 'warning', 'ok']);
-  t.deepEqual(states(judgeBuffers('4194304\n'), judgeBuffers('212992\n'), judgeBuffers(null)), [
+  t.deepEqual(states(assessBuffers('4194304\n'), assessBuffers('212992\n'), assessBuffers(null)), [
     'ok',
     'warning',
   ]);
@@ -131,7 +134,7 @@ test('doctor: reports an unresponsive member, a version mismatch and a missing l
       { address: 'c:1', status: null, problem: 'no answer' },
     ],
   } as unknown as ClusterStatus;
-  const lines = judgeCluster(status, 'n1', '2').map((finding) => `${finding.state} ${finding.text}`);
+  const lines = assessCluster(status, 'n1', '2').map((finding) => `${finding.state} ${finding.text}`);
   t.deepEqual(lines, [
     'ok n1 is well',
     'wrong no leader, so writes are unavailable',
@@ -139,6 +142,6 @@ test('doctor: reports an unresponsive member, a version mismatch and a missing l
     'ok datagrams of 1232 bytes arrive, of 1372 bytes get lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',
     'warning n2 runs 1, this program is 2',
   ]);
-  const removed = judgeCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);
+  const removed = assessCluster({ ...status, leader: 'n2' }, 'n4', '1').map(({ text }) => text);
   t.true(removed.includes('n4 is not a member of the cluster'));
 });

@@ -95,7 +95,7 @@ const cases: readonly {
     args: ['ping'],
     options: { environment: { BRAMBLE_INSECURE: '0' } },
     exit: 78,
-    stderr: /There is no key: .*bramble key derive/,
+    stderr: /No encryption key: .*bramble key derive/,
   },
   {
     what: 'a key file that does not exist',
@@ -142,7 +142,7 @@ test.serial('an invalid key file: exit 78, and the error does not quote its cont
 });
 
 test.serial('an append whose response is lost: exit 3', async (t) => {
-  const { address } = await relayThatFallsSilent(t, server().address, 'needle');
+  const { address } = await responseDroppingRelay(t, server().address, 'needle');
   const ended = await server().run(['append', 'unknown-outcome', 'needle', '--timeout', '5s'], {
     environment: { BRAMBLE_SERVERS: address },
   });
@@ -151,11 +151,11 @@ test.serial('an append whose response is lost: exit 3', async (t) => {
 });
 
 test.serial('a lock whose response is lost: with --wait the client retries, and CMD runs', async (t) => {
-  const { address, speak } = await relayThatFallsSilent(t, server().address, 'lost-answer');
+  const { address, resume } = await responseDroppingRelay(t, server().address, 'lost-answer');
   const args = ['lock', 'lost-answer', '--wait', '10m', '--timeout', '3s', '--', 'echo', 'ran'];
   const wrapper = server().start(args, { environment: { BRAMBLE_SERVERS: address } });
   await wrapper.errorLine(/may or may not .*retrying$/i);
-  speak();
+  resume();
   const ended = await wrapper.ended;
   t.is(ended.code, 0, ended.stderr);
   t.is(ended.stdout.toString(), 'ran\n');
@@ -191,12 +191,12 @@ test.serial(
   },
 );
 
-/** Relays datagrams both ways. Once a request contains `text`, it drops all responses until `speak` is called. */
-async function relayThatFallsSilent(
+/** Relays datagrams both ways. Once a request contains `text`, it drops all responses until `resume` is called. */
+async function responseDroppingRelay(
   t: Teardown,
   target: string,
   text: string,
-): Promise<{ readonly address: string; readonly speak: () => void }> {
+): Promise<{ readonly address: string; readonly resume: () => void }> {
   const [host, port] = target.split(':') as [string, string];
   const front = createSocket('udp4');
   const back = createSocket('udp4');
@@ -219,7 +219,7 @@ async function relayThatFallsSilent(
   });
   return {
     address: `127.0.0.1:${front.address().port}`,
-    speak() {
+    resume() {
       spoken = true;
       silent = false;
     },

@@ -3,8 +3,8 @@
 import test from 'ava';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '#core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '#core/base/limits.ts';
-import { throughOutages } from '#core/cli/outages.ts';
-import { ending } from '#core/cli/process/exit.ts';
+import { retryThroughOutages } from '#core/cli/outages.ts';
+import { exitForError } from '#core/cli/process/exit.ts';
 
 const UNKNOWN = new UnknownOutcomeError('no answer');
 const UNREACHABLE = new UnreachableError('no answer; nothing was begun');
@@ -18,9 +18,11 @@ function retry(errors: Error[], { isKeyed = true, attemptMs = 10_000 } = {}) {
     if (errors.length > 0) throw errors.shift();
     return 'done';
   };
-  return throughOutages(write, { clock: { now: () => now }, isKeyed, onOutage: () => {} }).catch(
-    (error: unknown) => ending(error)?.exit,
-  );
+  return retryThroughOutages(write, {
+    clock: { now: () => now },
+    hasIdempotencyKey: isKeyed,
+    onOutage: () => {},
+  }).catch((error: unknown) => exitForError(error)?.exit);
 }
 
 test('outages: a refusal after an unknown outcome exits with 3, and otherwise with 4', async (t) => {

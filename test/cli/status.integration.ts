@@ -1,5 +1,5 @@
 import test from 'ava';
-import type { TableUse } from '#core/cli/io/tables.ts';
+import type { TableUsage } from '#core/cli/io/tables.ts';
 import { connect } from '#core/index.ts';
 import { startServer } from '../support/processes.ts';
 
@@ -11,7 +11,7 @@ test('bramble status: shows the usage and limit of every table, as text and as J
   await client.leases.acquire('leased', { ttlMs: 600_000 });
   await client.newClientId();
   const { tables } = JSON.parse((await server.run(['status', '--json'])).stdout.toString()) as {
-    tables: TableUse[];
+    tables: TableUsage[];
   };
   const used = Object.fromEntries(tables.map(({ table, used }) => [table, used]));
   t.like(used, { sessions: 1, leases: 1, grants: 1, keys: 1, values: 4, logs: 3, 'client-ids': 1 });

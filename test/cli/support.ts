@@ -4,7 +4,7 @@ import { type Output, streamOutput } from '#core/cli/io/output.ts';
 import { main } from '#core/cli/main.ts';
 import type { Command, Surroundings } from '#core/cli/parsing/command.ts';
 
-export interface Said {
+export interface CliResult {
   readonly exit: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -25,7 +25,7 @@ class MemoryStream {
 }
 
 /** The default environment, without the output and the commands. */
-export const SURROUNDINGS: Omit<Surroundings, 'output' | 'commands'> = {
+export const DEFAULT_ENVIRONMENT: Omit<Surroundings, 'output' | 'commands'> = {
   environment: {},
   folder: '/',
   stdin: () => process.stdin,
@@ -35,7 +35,7 @@ export const SURROUNDINGS: Omit<Surroundings, 'output' | 'commands'> = {
   checkout: null,
 };
 
-export interface Setting {
+export interface CliOptions {
   readonly commands: readonly Command[];
   readonly environment?: Readonly<Record<string, string>>;
   readonly folder?: string;
@@ -52,16 +52,16 @@ export function memoryOutput(
 }
 
 /** Runs one command line, and returns its exit code and output. */
-export async function say(words: readonly string[], setting: Setting): Promise<Said> {
-  const environment = setting.environment ?? {};
-  const { output, stdout, stderr } = memoryOutput(environment, setting.isTerminal);
-  const folder = setting.folder ?? '/';
-  const exit = await main(words, {
-    ...SURROUNDINGS,
+export async function say(args: readonly string[], options: CliOptions): Promise<CliResult> {
+  const environment = options.environment ?? {};
+  const { output, stdout, stderr } = memoryOutput(environment, options.isTerminal);
+  const folder = options.folder ?? '/';
+  const exit = await main(args, {
+    ...DEFAULT_ENVIRONMENT,
     environment,
     folder,
     output,
-    commands: setting.commands,
+    commands: options.commands,
   });
   return { exit, stdout: stdout.text, stderr: stderr.text };
 }

@@ -13,17 +13,17 @@ test('on Windows the client’s commands work, and do not warn about the key fil
   const folder = temporaryFolder(t);
   const environment = { NODE_OPTIONS: `--require "${PRELOAD}"` };
   const run = (...args: string[]): Promise<Ended> => server.run(args, { environment, folder });
-  const said = async (...args: string[]): Promise<string> => {
+  const stdoutOf = async (...args: string[]): Promise<string> => {
     const { code, stdout, stderr } = await run(...args);
     t.deepEqual([code, stderr], [0, ''], args.join(' '));
     return stdout.toString();
   };
-  t.is(await said('kv', 'put', 'greeting', 'hello'), '1\n');
-  t.is(await said('kv', 'get', 'greeting'), 'hello\n');
+  t.is(await stdoutOf('kv', 'put', 'greeting', 'hello'), '1\n');
+  t.is(await stdoutOf('kv', 'get', 'greeting'), 'hello\n');
   t.is((await run('log', 'create', 'free')).code, 0);
-  t.is(await said('append', 'free', 'a record'), '0\n');
-  t.is(await said('read', 'free'), 'a record\n');
-  t.regex(await said('status'), /leader/);
+  t.is(await stdoutOf('append', 'free', 'a record'), '0\n');
+  t.is(await stdoutOf('read', 'free'), 'a record\n');
+  t.regex(await stdoutOf('status'), /leader/);
   const copy = await run('backup', 'copy');
   t.is(copy.code, 0, copy.stderr);
   t.true(existsSync(join(folder, 'copy')));
@@ -50,9 +50,6 @@ for (const args of [
     };
     const { code, stderr } = await bramble(t, args, { environment });
     t.is(code, 2);
-    t.regex(
-      stderr,
-      /^bramble [^\n]* does not work on native Windows; use WSL2: run wsl --install[^\n]*\n$/,
-    );
+    t.regex(stderr, /^bramble [^\n]* does not work on native Windows; use WSL2: run wsl --install[^\n]*\n$/);
   });
 }

@@ -1,20 +1,20 @@
 // One server's bad disk does not stop the cluster, and the server repairs itself where it can.
 
 import test from 'ava';
-import { comesBackFromDamage, goesOnWithout } from './bad-disks.ts';
+import { recoversFromCorruption, survivesDiskFault } from './bad-disks.ts';
 
 test.serial('three servers: a follower with a damaged log rejoins by itself as a new disk', (t) =>
-  comesBackFromDamage(t, 'follower'),
+  recoversFromCorruption(t, 'follower'),
 );
 test.serial('three servers: a leader with a damaged log rejoins by itself as a new disk', (t) =>
-  comesBackFromDamage(t, 'leader'),
+  recoversFromCorruption(t, 'leader'),
 );
 
-for (const whose of ['leader', 'follower'] as const) {
-  for (const trouble of ['slow-disk', 'full-disk'] as const) {
+for (const role of ['leader', 'follower'] as const) {
+  for (const diskFault of ['slow-disk', 'full-disk'] as const) {
     test.serial(
-      `three servers: a ${whose} with a ${trouble} does not stop the cluster, and rejoins afterwards`,
-      (t) => goesOnWithout(t, whose, trouble),
+      `three servers: a ${role} with a ${diskFault} does not stop the cluster, and rejoins afterwards`,
+      (t) => survivesDiskFault(t, role, diskFault),
     );
   }
 }

@@ -19,13 +19,16 @@ function damage(member: Member): void {
 }
 
 /** Damages the log of a follower or of the leader. That server must become a voter again without an operator's help. */
-export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' | 'follower'): Promise<void> {
+export async function recoversFromCorruption(
+  t: ExecutionContext,
+  role: 'leader' | 'follower',
+): Promise<void> {
   const cluster = await Cluster.start(t, 3);
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);
   await eventually(() => work.ledger.acknowledged > 50, 'the workload makes progress');
   const leader = await cluster.leader(client);
-  const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
+  const victim = cluster.members.find((member) => (member === leader) === (role === 'leader')) as Member;
   await cluster.kill(victim);
   damage(victim);
   const since = performance.now();
@@ -35,14 +38,14 @@ export async function comesBackFromDamage(t: ExecutionContext, whose: 'leader' |
     members.some((one) => one.id === victim.id && one.voter && one.reachable && one.durableIndex > 0),
   );
   t.log(
-    `the ${whose}, ${victim.id}: a voter again ${Math.round(performance.now() - since)} ms after its start`,
+    `the ${role}, ${victim.id}: a voter again ${Math.round(performance.now() - since)} ms after its start`,
   );
   await eventually(() => !existsSync(join(victim.dataDir, 'damaged-1')), 'the quarantined data is removed');
   t.deepEqual(await work.stop(), []);
   t.log(await cluster.verify(work.ledger, ['open', 'file_0']));
 }
 
-const TROUBLE = {
+const DISK_FAULTS = {
   'slow-disk': { kind: 'slow-disk', delayMs: 8_000 },
   'full-disk': { kind: 'full-disk', delayMs: 0 },
 } as const;
@@ -52,25 +55,25 @@ const DISK_ALONE = { peer: null, direction: 'both', jitterMs: 0, percent: 0, kil
  * A server's disk stalls or fills up. A leader must transfer leadership, and a follower must not delay the others.
  * Afterwards the server participates again.
  */
-export async function goesOnWithout(
+export async function survivesDiskFault(
   t: ExecutionContext,
-  whose: 'leader' | 'follower',
-  trouble: keyof typeof TROUBLE,
+  role: 'leader' | 'follower',
+  diskFault: keyof typeof DISK_FAULTS,
 ): Promise<void> {
   const cluster = await Cluster.start(t, 3, { flags: ['--allow-fault-injection'] });
   const client = await cluster.connect();
   const work = await startWorkload(cluster, 3);
   await eventually(() => work.ledger.acknowledged > 50, 'the workload makes progress');
   const leader = await cluster.leader(client);
-  const victim = cluster.members.find((member) => (member === leader) === (whose === 'leader')) as Member;
+  const victim = cluster.members.find((member) => (member === leader) === (role === 'leader')) as Member;
   const own = await connect({ servers: [victim.address], insecure: true });
   t.teardown(() => own.close());
   work.slowestMs();
   const since = performance.now();
-  await own.faults.add('disk', 120_000, { ...DISK_ALONE, ...TROUBLE[trouble] });
-  if (whose === 'leader') {
+  await own.faults.add('disk', 120_000, { ...DISK_ALONE, ...DISK_FAULTS[diskFault] });
+  if (role === 'leader') {
     await cluster.until(client, 'another leads', (status) => ![null, victim.id].includes(status.leader));
-    t.log(`${trouble}: leadership moved after ${Math.round(performance.now() - since)} ms`);
+    t.log(`${diskFault}: leadership moved after ${Math.round(performance.now() - since)} ms`);
   }
   const before = work.ledger.acknowledged;
   await eventually(() => work.ledger.acknowledged > before + 100, 'the workload continues');

@@ -71,14 +71,14 @@ export async function catchingUp(
   await client.logs.create('others');
   await fill(client, sizes.before);
   const leader = await cluster.leader(client);
-  const away = cluster.members.find((member) => member !== leader) as Member;
-  t.is(await cluster.stop(away), 0);
+  const lagging = cluster.members.find((member) => member !== leader) as Member;
+  t.is(await cluster.stop(lagging), 0);
   await fill(client, sizes.missed);
   const compacted = async () => {
     const status = await client.status();
     const own = status.servers.find((server) => server.status?.node === status.leader)?.status;
     const index = own?.metrics.find(({ name }) => name === 'snapshot_index')?.value ?? 0;
-    return index > (status.members.find(({ id }) => id === away.id)?.durableIndex ?? 0);
+    return index > (status.members.find(({ id }) => id === lagging.id)?.durableIndex ?? 0);
   };
   await eventually(compacted, 'the others have compacted the missing entries');
   const { count } = await client.read(LOG, { from: 0, limit: 1 });
@@ -88,19 +88,21 @@ export async function catchingUp(
   await eventually(() => work.ms.length >= 100, 'the background appends are running');
   const quiet = work.ms.splice(0);
   const since = performance.now();
-  await cluster.launch(away);
+  await cluster.launch(lagging);
   // Query only this server. If the client also waited for the others, the transfer would be over before the kill.
-  const own = await connect({ servers: [away.address], insecure: true });
+  const own = await connect({ servers: [lagging.address], insecure: true });
   t.teardown(() => own.close());
   let first = 0;
   await eventually(async () => {
     first = (await receivedBytes(own)) ?? first;
     return first > sizes.missed / 3;
   }, 'a third has been transferred');
-  await cluster.kill(away);
-  await cluster.launch(away);
+  await cluster.kill(lagging);
+  await cluster.launch(lagging);
   await cluster.until(client, 'the server has caught up', ({ leader: node, members }) => {
-    const [goal, at] = [node, away.id].map((id) => members.find((one) => one.id === id)?.appliedIndex ?? 0);
+    const [goal, at] = [node, lagging.id].map(
+      (id) => members.find((one) => one.id === id)?.appliedIndex ?? 0,
+    );
     return at !== undefined && goal !== undefined && at > 0 && goal - at < 50;
   });
   let second = 0;
@@ -110,12 +112,12 @@ export async function catchingUp(
   }, 'the server reports the bytes received');
   const seconds = ((performance.now() - since) / 1_000).toFixed(1);
   await work.stop();
-  const travelled = first + second;
+  const transferredBytes = first + second;
   t.log(
     `${LOG} has ${count} records, ${megabytes(count * RECORD_BYTES)}; missing ${megabytes(sizes.missed)}`,
   );
   t.log(
-    `${megabytes(travelled)} transferred, ${megabytes(first)} of these before it was killed; ${seconds} s`,
+    `${megabytes(transferredBytes)} transferred, ${megabytes(first)} of these before it was killed; ${seconds} s`,
   );
   t.log(`others' appends before: ${summary(quiet)}; meanwhile: ${summary(work.ms)}`);
   // What the server had received before the kill was in no snapshot yet, so that part is sent again.

@@ -20,7 +20,7 @@ export interface Faults {
   readonly cuts: number;
 }
 
-interface Scene {
+interface Scenario {
   readonly cluster: Cluster;
   readonly client: Client;
   readonly work: RecordedWork;
@@ -33,11 +33,11 @@ export async function chaos(t: ExecutionContext, faults: Faults): Promise<void> 
   const path = join(temporaryFolder(t), 'history.jsonl');
   const clients = await Promise.all(Array.from({ length: CLIENTS }, () => cluster.connect(10_000)));
   const work = await RecordedWork.start(t, path, clients as [Client, ...Client[]]);
-  const scene = { cluster, client, work };
+  const scenario = { cluster, client, work };
   const times = {
-    'kill -9 of the leader': await repeat(faults.kills, () => kill(scene)),
-    'SIGSTOP of the leader': await repeat(faults.pauses, () => pause(scene)),
-    'a one-way cut': await repeat(faults.cuts, (round) => cut(scene, round)),
+    'kill -9 of the leader': await repeat(faults.kills, () => kill(scenario)),
+    'SIGSTOP of the leader': await repeat(faults.pauses, () => pause(scenario)),
+    'a one-way cut': await repeat(faults.cuts, (round) => cut(scenario, round)),
   };
   await work.stop();
   for (const [fault, ms] of Object.entries(times)) {
@@ -48,7 +48,7 @@ export async function chaos(t: ExecutionContext, faults: Faults): Promise<void> 
   t.log(stdout.toString().trim().split('\n')[0]);
   const { done, refused, unknown } = work.counts;
   t.log(`${done} operations done, ${refused} refused, ${unknown} unknown`);
-  await compareFiles(t, scene);
+  await compareFiles(t, scenario);
 }
 
 async function repeat(times: number, round: (round: number) => Promise<number>): Promise<number[]> {
@@ -58,7 +58,7 @@ async function repeat(times: number, round: (round: number) => Promise<number>):
 }
 
 /** Waits until all three servers take part and the clients make progress. */
-async function settled({ cluster, client, work }: Scene): Promise<Member> {
+async function settled({ cluster, client, work }: Scenario): Promise<Member> {
   await cluster.until(client, 'all servers take part', ({ leader, members }) => {
     const newest = Math.max(...members.map((member) => member.commitIndex));
     const near = members.every((one) => one.reachable && newest - one.appliedIndex < 100);
@@ -68,19 +68,19 @@ async function settled({ cluster, client, work }: Scene): Promise<Member> {
   return cluster.leader(client);
 }
 
-async function kill(scene: Scene): Promise<number> {
-  const leader = await settled(scene);
+async function kill(scenario: Scenario): Promise<number> {
+  const leader = await settled(scenario);
   leader.running?.kill('SIGKILL');
-  const ms = await scene.work.nextWrite();
+  const ms = await scenario.work.nextWrite();
   await leader.running?.ended;
-  await scene.cluster.launch(leader);
+  await scenario.cluster.launch(leader);
   return ms;
 }
 
-async function pause(scene: Scene): Promise<number> {
-  const leader = await settled(scene);
+async function pause(scenario: Scenario): Promise<number> {
+  const leader = await settled(scenario);
   leader.running?.kill('SIGSTOP');
-  const [ms] = await Promise.all([scene.work.nextWrite(), sleep(PAUSE_MS)]);
+  const [ms] = await Promise.all([scenario.work.nextWrite(), sleep(PAUSE_MS)]);
   leader.running?.kill('SIGCONT');
   return ms;
 }
@@ -88,9 +88,9 @@ async function pause(scene: Scene): Promise<number> {
 /**
  * Partitions one direction, depending on the round: all messages from the leader, all to it, or those to one follower.
  */
-async function cut(scene: Scene, round: number): Promise<number> {
-  const { cluster, work } = scene;
-  const leader = await settled(scene);
+async function cut(scenario: Scenario, round: number): Promise<number> {
+  const { cluster, work } = scenario;
+  const leader = await settled(scenario);
   const others = cluster.members.filter((member) => member !== leader);
   for (const other of round % 3 === 2 ? others.slice(1) : others) {
     if (round % 3 === 1) cluster.cut(other, leader);
@@ -108,7 +108,7 @@ function distribution(ms: readonly number[]): string {
 }
 
 /** Checks that the plain files are the same everywhere, and hold the acknowledged records in offset order. */
-async function compareFiles(t: ExecutionContext, { cluster, client, work }: Scene): Promise<void> {
+async function compareFiles(t: ExecutionContext, { cluster, client, work }: Scenario): Promise<void> {
   for (const log of LOGS) {
     const { records } = await client.read(log, { limit: 1_000_000 });
     const text = records.map((record) => record.text).join('');

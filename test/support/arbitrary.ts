@@ -21,7 +21,7 @@ import type {
   RequestBody,
   ResponseBody,
 } from '#core/wire/client-messages.ts';
-import { NOTED_MESSAGES, type RaftNote, type RaftNotes } from '#core/wire/raft-trace.ts';
+import { type RaftNote, type RaftNotes, TRACED_MESSAGES } from '#core/wire/raft-trace.ts';
 
 /** 0, 1, the largest, and numbers of every length between. */
 function counter(prng: Prng): number {
@@ -378,7 +378,7 @@ function raftNotes(prng: Prng): RaftNotes {
     const head = { atMs: measured(prng), term: counter(prng) };
     const role = prng.pick(['follower', 'pre-candidate', 'candidate', 'leader', 'learner'] as const);
     if (prng.chance(0.3)) return { type: 'state', ...head, role, leader: text(prng), votedFor: text(prng) };
-    const brief = { message: prng.pick(NOTED_MESSAGES), first: counter(prng), last: counter(prng) };
+    const brief = { message: prng.pick(TRACED_MESSAGES), first: counter(prng), last: counter(prng) };
     return { type: prng.pick(['sent', 'received'] as const), ...head, peer: text(prng), ...brief };
   };
   const times = { startedAtMs: measured(prng), nowMs: measured(prng) };

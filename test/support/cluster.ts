@@ -104,8 +104,8 @@ export class Cluster {
   }
 
   /** Starts another server, which sends its join request to the given servers. */
-  async join(id: string, known: readonly string[] = this.addresses): Promise<Member> {
-    const contacts = known.join(',');
+  async join(id: string, seeds: readonly string[] = this.addresses): Promise<Member> {
+    const contacts = seeds.join(',');
     const member = await this.#make(id);
     await this.launch(member, ['--join', contacts]);
     return member;

@@ -171,13 +171,13 @@ export function startProgram(
 }
 
 /** Acquires a mutex shared by all test processes. It is held until the test ends or calls the returned function. */
-export async function takeTurn(t: Teardown, place: string): Promise<() => Promise<void>> {
-  const lock = join(tmpdir(), `bramble-test-${place}.lock`);
+export async function takeTurn(t: Teardown, name: string): Promise<() => Promise<void>> {
+  const lock = join(tmpdir(), `bramble-test-${name}.lock`);
   const holder = startProgram(t, 'flock', ['--no-fork', lock, 'sh', '-c', 'echo; exec cat'], {
     keepStdin: true,
   });
   await Promise.race([once(holder.child.stdout!, 'data'), holder.ended]);
-  if (holder.hasEnded) throw new Error(`cannot acquire mutex ${place}: ${holder.stderr}`);
+  if (holder.hasEnded) throw new Error(`cannot acquire mutex ${name}: ${holder.stderr}`);
   return async () => {
     holder.child.stdin!.end();
     await holder.ended;

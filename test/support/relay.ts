@@ -8,7 +8,7 @@ import type { Teardown } from './processes.ts';
 
 export type Direction = 'up' | 'down';
 
-export interface Weather {
+export interface NetworkFaults {
   /** Fractions of datagrams, in each direction. */
   readonly loss: number;
   readonly duplicate: number;
@@ -17,7 +17,7 @@ export interface Weather {
   readonly delayMs: number;
 }
 
-export const FAIR: Weather = { loss: 0, duplicate: 0, delayed: 0, delayMs: 0 };
+export const FAIR: NetworkFaults = { loss: 0, duplicate: 0, delayed: 0, delayMs: 0 };
 
 interface Passing {
   readonly direction: Direction;
@@ -29,7 +29,7 @@ interface Passing {
 
 export class Relay {
   readonly address: string;
-  weather: Weather = FAIR;
+  weather: NetworkFaults = FAIR;
   readonly passed = { up: 0, down: 0 };
   readonly dropped = { up: 0, down: 0 };
   readonly #outside: Socket;

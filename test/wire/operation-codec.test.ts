@@ -13,7 +13,7 @@ import {
 import { Prng } from '#core/base/prng.ts';
 import type { Answer, Operation } from '#core/state-machine/commands.ts';
 import { decodeOperation, encodeOperation } from '#core/wire/operation-codec.ts';
-import { decodeAnswer, encodeAnswer } from '#core/wire/result-codec.ts';
+import { decodeResult, encodeResult } from '#core/wire/result-codec.ts';
 import { answer, OPERATION_TYPES, operation } from '../support/arbitrary.ts';
 import { same } from '../support/same.ts';
 import { scale } from '../support/scale.ts';
@@ -27,7 +27,7 @@ function bytesOf(one: Operation): Uint8Array {
 
 function bytesOfAnswer(one: Answer): Uint8Array {
   const writer = new Writer();
-  encodeAnswer(writer, one);
+  encodeResult(writer, one);
   return writer.finish();
 }
 
@@ -95,29 +95,29 @@ test('decodeOperation: an unknown tag, an unknown mode and a trailing byte are r
   t.false(decode(Uint8Array.of(12, 0), decodeOperation).ok);
 });
 
-test('decodeAnswer: every code and reason round-trips with a canonical encoding', (t) => {
+test('decodeResult: every code and reason round-trips with a canonical encoding', (t) => {
   for (const { code } of CODE_TABLE) {
     for (const reason of REASONS) {
       const one: Answer = { code, reason, value: COUNTER_MAX, ttlMs: COUNTER_MAX };
       const bytes = bytesOfAnswer(one);
       t.true(bytes.length <= ANSWER_BYTES_MAX);
-      same(t, decode(bytes, decodeAnswer), { ok: true, value: one });
+      same(t, decode(bytes, decodeResult), { ok: true, value: one });
     }
   }
 });
 
-test('decodeAnswer: an unknown code or reason is refused', (t) => {
-  t.false(decode(Uint8Array.of(CODE_TABLE.length, 0, 0, 0), decodeAnswer).ok);
-  t.false(decode(Uint8Array.of(0, REASONS.length, 0, 0), decodeAnswer).ok);
-  t.true(decode(Uint8Array.of(0, REASONS.length - 1, 0, 0), decodeAnswer).ok);
+test('decodeResult: an unknown code or reason is refused', (t) => {
+  t.false(decode(Uint8Array.of(CODE_TABLE.length, 0, 0, 0), decodeResult).ok);
+  t.false(decode(Uint8Array.of(0, REASONS.length, 0, 0), decodeResult).ok);
+  t.true(decode(Uint8Array.of(0, REASONS.length - 1, 0, 0), decodeResult).ok);
 });
 
-test('decodeAnswer: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
+test('decodeResult: mutated bytes are refused with a problem, or encode back to the same bytes', (t) => {
   fuzzDecoder(t, {
     seed: 9,
     rounds: scale(50_000),
     sample: (prng) => bytesOfAnswer(answer(prng)),
-    decode: (bytes) => decode(bytes, decodeAnswer),
+    decode: (bytes) => decode(bytes, decodeResult),
     encode: bytesOfAnswer,
   });
 });

@@ -30,7 +30,7 @@ import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
 import { VERSION_MAX } from '../server/data-directory.ts';
 
 /** Discards crash-recovery messages, which are irrelevant to a backup. */
-const SILENT: Logger = { log: () => {} };
+const NULL_LOGGER: Logger = { log: () => {} };
 
 export interface StoppedServer {
   /** The state after the last entry of the server's log. */
@@ -41,8 +41,8 @@ export interface StoppedServer {
 }
 
 /** Throws a CommandError if the directory is in use, contains no cluster data, or is corrupt. */
-export async function openStopped(directory: string): Promise<StoppedServer> {
-  const release = await keepServersAway(directory);
+export async function openStoppedServer(directory: string): Promise<StoppedServer> {
+  const release = await lockDataDirectory(directory);
   try {
     const contents = await read(directory);
     const close = async (): Promise<void> => {
@@ -64,11 +64,12 @@ export async function openStopped(directory: string): Promise<StoppedServer> {
   }
 }
 
-async function keepServersAway(directory: string): Promise<() => Promise<void>> {
+async function lockDataDirectory(directory: string): Promise<() => Promise<void>> {
   const fileSystem = rootedFileSystem(realFileSystem, directory, () => {});
-  if ((await fileSystem.status(IDENTITY_NAME).catch(() => null)) === null) throw noServer(directory);
+  if ((await fileSystem.status(IDENTITY_NAME).catch(() => null)) === null)
+    throw noClusterDataError(directory);
   try {
-    const lock = await lockDirectory({ fileSystem, directory, logger: SILENT });
+    const lock = await lockDirectory({ fileSystem, directory, logger: NULL_LOGGER });
     return () => lock.release();
   } catch (error) {
     if (error instanceof DirectoryInUseError) {
@@ -81,18 +82,18 @@ async function keepServersAway(directory: string): Promise<() => Promise<void>> 
   }
 }
 
-function noServer(directory: string): CommandError {
+function noClusterDataError(directory: string): CommandError {
   return badConfiguration(`${directory} contains no cluster data; set --data to a server’s data directory`);
 }
 
 async function read(directory: string): Promise<Contents & { readonly storageId: string }> {
   const fileSystem = rootedFileSystem(readOnlyFileSystem(realFileSystem), directory, () => {});
   const storageId = await readIdentity(fileSystem);
-  if (storageId === null) throw noServer(directory);
-  const contents = await readContents(fileSystem, { storageId, logger: SILENT });
+  if (storageId === null) throw noClusterDataError(directory);
+  const contents = await readContents(fileSystem, { storageId, logger: NULL_LOGGER });
   if (contents.snapshot !== null || contents.log.entries.length > 0) return { ...contents, storageId };
   await contents.handles.close();
-  throw noServer(directory);
+  throw noClusterDataError(directory);
 }
 
 function replay(contents: Contents & { readonly storageId: string }): Omit<StoppedServer, 'close'> {
@@ -107,12 +108,13 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
   }
   const machine = snapshotMachine(recovered);
   if (snapshot !== null) discard(snapshot.machine);
-  const tails = new Tails();
+  const unsnapshotted = new UnsnapshottedRecords();
   for (const { index, term, type, data } of entries) {
     if (type !== 'command') continue;
     const decoded = decodeCommand(data);
     assert(decoded.ok, () => `entry ${index} cannot be read`);
-    for (const effect of machine.apply({ index, term, command: decoded.value }).files) tails.apply(effect);
+    for (const effect of machine.apply({ index, term, command: decoded.value }).files)
+      unsnapshotted.apply(effect);
   }
   const last = entries.at(-1) ?? snapshot;
   assert(last !== null, 'a log with a configuration has an entry');
@@ -123,14 +125,14 @@ function replay(contents: Contents & { readonly storageId: string }): Omit<Stopp
     machine: encodeMachine(machine.image()),
     logs: machine.logsAfter('', LOGS_MAX).logs,
   };
-  return { payload, records: () => recordsOf(machine, contents, tails) };
+  return { payload, records: () => readAllRecords(machine, contents, unsnapshotted) };
 }
 
 /**
  * The records appended after the snapshot, taken from the Raft log. The record files may also contain some of them, but
  * those are not read.
  */
-class Tails {
+class UnsnapshottedRecords {
   readonly #logs = new Map<number, Uint8Array[]>();
 
   apply(effect: FileEffect): void {
@@ -141,23 +143,27 @@ class Tails {
     } else if (effect.type === 'delete') this.#logs.delete(effect.id);
   }
 
-  of(id: number): readonly Uint8Array[] {
+  forLog(id: number): readonly Uint8Array[] {
     return this.#logs.get(id) ?? [];
   }
 }
 
-async function* recordsOf(machine: Machine, contents: Contents, tails: Tails): AsyncGenerator<Uint8Array> {
+async function* readAllRecords(
+  machine: Machine,
+  contents: Contents,
+  unsnapshotted: UnsnapshottedRecords,
+): AsyncGenerator<Uint8Array> {
   const stored = new Map(contents.records.logs.map((log) => [log.id, log]));
   for (const { id, start, count } of machine.logsAfter('', LOGS_MAX).logs) {
-    const tail = tails.of(id);
-    const before = count - tail.length;
+    const tail = unsnapshotted.forLog(id);
+    const storedCount = count - tail.length;
     const log = stored.get(id);
-    for (let from = start; log !== undefined && from < before; ) {
-      const range = { from, to: before, bytesMax: FILE_CHUNK_BYTES };
+    for (let from = start; log !== undefined && from < storedCount; ) {
+      const range = { from, to: storedCount, bytesMax: FILE_CHUNK_BYTES };
       const records = await readLog(contents.handles, log, range);
       yield* records;
       from += records.length;
     }
-    yield* tail.slice(Math.max(0, start - before));
+    yield* tail.slice(Math.max(0, start - storedCount));
   }
 }

@@ -27,7 +27,7 @@ const CHUNK_BYTES = 1_048_576;
 const FRAME_BYTES = 8;
 /** Large enough for a state with every table at its limit. */
 const BLOCK_BYTES_MAX = 1_073_741_824;
-const STOPPING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
  * Writes a backup to `path`. `fill` receives two functions: `block` writes one block, and `restart` discards all blocks
@@ -56,30 +56,30 @@ export async function writeBackup(
     await opened.then(remove).catch(() => {});
     process.kill(process.pid, signal);
   };
-  for (const signal of STOPPING) process.once(signal, stop);
+  for (const signal of TERMINATION_SIGNALS) process.once(signal, stop);
   const file = await opened.catch((error: Error) => {
     throw wrongUsage(`Cannot write ${path}: ${error.message}`);
   });
   try {
     await file.appendFile(MAGIC);
     // Batch small blocks, because one write per record would dominate the run time.
-    const waiting = new Writer();
-    const flush = (): Promise<void> => waiting.lend((bytes) => file.appendFile(bytes));
+    const buffer = new Writer();
+    const flush = (): Promise<void> => buffer.lend((bytes) => file.appendFile(bytes));
     const block = async (bytes: Uint8Array | SnapshotBytes): Promise<void> => {
-      waiting.u32(bytes.length);
+      buffer.u32(bytes.length);
       let checksum = 0;
       // The state may fill much of the memory, so copy it one chunk at a time.
-      for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
-        const end = at + CHUNK_BYTES;
-        const part = bytes instanceof Uint8Array ? bytes.subarray(at, end) : bytes.part(at, end);
+      for (let offset = 0; offset < bytes.length; offset += CHUNK_BYTES) {
+        const end = offset + CHUNK_BYTES;
+        const part = bytes instanceof Uint8Array ? bytes.subarray(offset, end) : bytes.part(offset, end);
         checksum = crc32c(part, checksum);
-        waiting.raw(part);
-        if (waiting.size >= CHUNK_BYTES) await flush();
+        buffer.raw(part);
+        if (buffer.size >= CHUNK_BYTES) await flush();
       }
-      waiting.u32(checksum);
+      buffer.u32(checksum);
     };
     const restart = async (): Promise<void> => {
-      waiting.clear(() => {});
+      buffer.clear(() => {});
       await file.truncate(MAGIC.length);
     };
     await fill(block, restart);
@@ -97,7 +97,7 @@ export async function writeBackup(
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
     throw new CommandError(`Cannot write ${path}: ${(error as Error).message}`, EXIT.refused);
   } finally {
-    for (const signal of STOPPING) process.off(signal, stop);
+    for (const signal of TERMINATION_SIGNALS) process.off(signal, stop);
     await file.close();
   }
 }
@@ -120,17 +120,17 @@ export class BackupReader {
       throw wrongUsage(`Cannot read ${path}: ${error.message}`);
     });
     const reader = new BackupReader(path, file);
-    const magic = await reader.#take(MAGIC.length);
-    if (magic.every((byte, at) => byte === MAGIC[at])) return reader;
-    throw reader.#damaged('it is not a bramble backup');
+    const magic = await reader.#readExactly(MAGIC.length);
+    if (magic.every((byte, offset) => byte === MAGIC[offset])) return reader;
+    throw reader.#corruptionError('it is not a bramble backup');
   }
 
-  #damaged(problem: string): CommandError {
+  #corruptionError(problem: string): CommandError {
     return new CommandError(`Cannot restore from ${this.#path}: ${problem}`, EXIT.refused);
   }
 
   /** A large block is read straight into its own buffer, since the state may fill much of the memory. */
-  async #take(size: number): Promise<Uint8Array> {
+  async #readExactly(size: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(size);
     for (let filled = 0; filled < size; ) {
       if (this.#unread.length === 0 && size - filled >= CHUNK_BYTES) {
@@ -151,17 +151,17 @@ export class BackupReader {
     const { bytesRead } = await this.#file.read(into).catch((error: Error) => {
       throw wrongUsage(`Cannot read ${this.#path}: ${error.message}`);
     });
-    if (bytesRead === 0) throw this.#damaged('it is truncated');
+    if (bytesRead === 0) throw this.#corruptionError('it is truncated');
     return bytesRead;
   }
 
   /** Returns the next block. An empty block marks the end of the file. */
   async block(): Promise<Uint8Array> {
-    const size = new Reader(await this.#take(FRAME_BYTES / 2)).u32();
-    if (size > BLOCK_BYTES_MAX) throw this.#damaged('a block length is corrupt');
-    const bytes = await this.#take(size);
-    if (new Reader(await this.#take(FRAME_BYTES / 2)).u32() !== crc32c(bytes)) {
-      throw this.#damaged('it does not match its checksum');
+    const size = new Reader(await this.#readExactly(FRAME_BYTES / 2)).u32();
+    if (size > BLOCK_BYTES_MAX) throw this.#corruptionError('a block length is corrupt');
+    const bytes = await this.#readExactly(size);
+    if (new Reader(await this.#readExactly(FRAME_BYTES / 2)).u32() !== crc32c(bytes)) {
+      throw this.#corruptionError('it does not match its checksum');
     }
     return bytes;
   }

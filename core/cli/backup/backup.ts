@@ -11,18 +11,18 @@ import type { Output } from '../io/output.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
-import { openStopped } from './backup-directory.ts';
+import { openStoppedServer } from './backup-directory.ts';
 import { writeBackup } from './backup-file.ts';
 
 /** The limit on attempts. A leader change, or a deleted or trimmed log, can abort an attempt. */
-const TRIES_MAX = 10;
+const ATTEMPTS_MAX = 10;
 /**
  * The refusals that restart a backup: a log was deleted or trimmed, or a new leader lacks the state that the backup
  * started from.
  */
-const OUTRUN: readonly Reason[] = ['no-such-log', 'trimmed-away', 'history-trimmed'];
+const RESTART_REASONS: readonly Reason[] = ['no-such-log', 'trimmed-away', 'history-trimmed'];
 /** The page size for reads by log name. A page of large records must fit in a small machine's memory. */
-const NAMED_RECORDS_MAX = 64;
+const READ_PAGE_RECORDS_MAX = 64;
 
 export function readPayload(bytes: Uint8Array): SnapshotPayload {
   const payload = decodeSnapshotPayload(bytes);
@@ -46,9 +46,9 @@ export async function backUp(context: Context): Promise<number> {
     let copied = { index: 0, logs: 0, records: 0 };
     await writeBackup(path, async (write, restart) => {
       const copy = async (): Promise<void> => {
-        const tell = counting(output, 'Copied');
+        const countBytes = progressCounter(output, 'Copied');
         const block = (bytes: Uint8Array): Promise<void> => {
-          tell(bytes);
+          countBytes(bytes);
           return write(bytes);
         };
         const state = await client.state();
@@ -57,7 +57,7 @@ export async function backUp(context: Context): Promise<number> {
         const records = await copyLogs(client, payload, block);
         copied = { index: payload.index, logs: payload.logs.length, records };
       };
-      await untilWhole(copy, async (problem) => {
+      await retryUntilComplete(copy, async (problem) => {
         output.message(`${problem}. Restarting the backup.`);
         await restart();
       });
@@ -70,15 +70,15 @@ export async function backUp(context: Context): Promise<number> {
 }
 
 async function backUpStopped({ folder, settings, output }: Context, path: string): Promise<number> {
-  const server = await openStopped(fromFolder(folder, settings.text('data') as string));
+  const server = await openStoppedServer(fromFolder(folder, settings.text('data') as string));
   const { index, term, logs } = server.payload;
   let records = 0;
   try {
     await writeBackup(path, async (block) => {
-      const tell = counting(output, 'Copied');
+      const countBytes = progressCounter(output, 'Copied');
       await block(new SnapshotBytes(server.payload));
       for await (const record of server.records()) {
-        tell(record);
+        countBytes(record);
         await block(record);
         records += 1;
       }
@@ -98,14 +98,14 @@ async function backUpStopped({ folder, settings, output }: Context, path: string
 }
 
 /** Returns a function that counts bytes and updates the terminal's progress line at each MiB. */
-export function counting(output: Output, done: string): (bytes: Uint8Array) => void {
+export function progressCounter(output: Output, label: string): (bytes: Uint8Array) => void {
   let sizeBytes = 0;
-  let told = 0;
+  let reportedMegabytes = 0;
   return ({ length }) => {
     sizeBytes += length;
     const megabytes = Math.floor(sizeBytes / 1_048_576);
-    if (megabytes > told) output.progress(`${done} ${megabytes} MiB`);
-    told = megabytes;
+    if (megabytes > reportedMegabytes) output.progress(`${label} ${megabytes} MiB`);
+    reportedMegabytes = megabytes;
   };
 }
 
@@ -113,22 +113,26 @@ export function counting(output: Output, done: string): (bytes: Uint8Array) => v
  * Runs `copy` until it succeeds, at most ATTEMPTS_MAX times. If a log was deleted or trimmed during an attempt, calls
  * `onRestart` and retries.
  */
-export async function untilWhole(
+export async function retryUntilComplete(
   copy: () => Promise<void>,
-  outrun: (problem: string) => Promise<void>,
+  onRestart: (problem: string) => Promise<void>,
 ): Promise<void> {
-  for (let tries = 1; ; tries++) {
+  for (let attempts = 1; ; attempts++) {
     try {
       return await copy();
     } catch (error) {
-      const isOutrun =
-        error instanceof ReplacedError || (error instanceof RefusedError && OUTRUN.includes(error.reason));
-      if (!isOutrun) throw error;
-      if (tries === TRIES_MAX) {
+      const shouldRestart =
+        error instanceof LogReplacedError ||
+        (error instanceof RefusedError && RESTART_REASONS.includes(error.reason));
+      if (!shouldRestart) throw error;
+      if (attempts === ATTEMPTS_MAX) {
         const advice = 'retry when fewer logs are being trimmed or deleted';
-        throw new CommandError(`${error.message}. The backup failed ${tries} times; ${advice}`, EXIT.refused);
+        throw new CommandError(
+          `${error.message}. The backup failed ${attempts} times; ${advice}`,
+          EXIT.refused,
+        );
       }
-      await outrun(error.message);
+      await onRestart(error.message);
     }
   }
 }
@@ -145,29 +149,32 @@ export async function copyLogs(
   { index, logs }: Pick<SnapshotPayload, 'index' | 'logs'>,
   block: (bytes: Uint8Array) => Promise<void>,
 ): Promise<number> {
-  let areKept = true;
+  let isPinned = true;
   const read: ReadPage = async ({ id, name, count }, from) => {
     try {
-      if (areKept) return await client.recordsOf(index, { id, from });
+      if (isPinned) return await client.recordsOf(index, { id, from });
     } catch (error) {
       // An older server does not support this request.
-      if (!(error instanceof RefusedError) || !NOT_KEPT.includes(error.reason)) throw error;
-      areKept = false;
+      if (!(error instanceof RefusedError) || !NOT_PINNED_REASONS.includes(error.reason)) throw error;
+      isPinned = false;
     }
-    const { records } = await client.read(name, { from, limit: Math.min(NAMED_RECORDS_MAX, count - from) });
+    const { records } = await client.read(name, {
+      from,
+      limit: Math.min(READ_PAGE_RECORDS_MAX, count - from),
+    });
     return records.map(({ data }) => data);
   };
   let records = 0;
   for (const log of logs) records += await copyLog(read, log, block);
-  if (areKept) return records;
+  if (isPinned) return records;
   const trimmed = logs.filter(({ start, count }) => start > 0 && start < count);
   if (trimmed.length === 0) return records;
   const ids = new Set((await client.logs.list()).map(({ id }) => id));
-  for (const { id, name } of trimmed) if (!ids.has(id)) throw replaced(name);
+  for (const { id, name } of trimmed) if (!ids.has(id)) throw logReplacedError(name);
   return records;
 }
 
-const NOT_KEPT: readonly Reason[] = ['history-trimmed', 'malformed'];
+const NOT_PINNED_REASONS: readonly Reason[] = ['history-trimmed', 'malformed'];
 type ReadPage = (log: LogInfo, from: number) => Promise<readonly Uint8Array[]>;
 
 async function copyLog(
@@ -179,21 +186,21 @@ async function copyLog(
   let chain = 0;
   for (let from = start; from < count; ) {
     const records = await read(log, from);
-    if (records.length === 0) throw replaced(name);
+    if (records.length === 0) throw logReplacedError(name);
     for (const data of records) {
       chain = crc32c(data, chain);
       await block(data);
     }
     from += records.length;
   }
-  if (start === 0 && chain !== log.chain) throw replaced(name);
+  if (start === 0 && chain !== log.chain) throw logReplacedError(name);
   return count - start;
 }
 
-class ReplacedError extends CommandError {}
+class LogReplacedError extends CommandError {}
 
-function replaced(name: string): CommandError {
-  return new ReplacedError(
+function logReplacedError(name: string): CommandError {
+  return new LogReplacedError(
     `Cannot back up log "${name}": it was deleted, and possibly recreated, during the backup`,
     EXIT.refused,
   );

@@ -24,14 +24,14 @@ import { captureMachine, decodeMachine } from '../../wire/snapshot-codec.ts';
 import type { Context } from '../parsing/command.ts';
 import { fromFolder } from '../parsing/paths.ts';
 import { badConfiguration, CommandError, EXIT } from '../process/exit.ts';
-import { HALF_RESTORED } from '../server/data-directory.ts';
+import { RESTORE_MARKER } from '../server/data-directory.ts';
 import { readIdentity } from '../server/server-config.ts';
-import { counting, readPayload } from './backup.ts';
+import { progressCounter, readPayload } from './backup.ts';
 import { BackupReader } from './backup-file.ts';
 import { chooseFloor, type FloorInput, isoTime } from './restore-floor.ts';
-import { startLine } from './start-line.ts';
+import { startCommand } from './start-line.ts';
 
-interface Restored {
+interface RestoreSummary {
   readonly data: string;
   readonly logs: number;
   readonly floor: number;
@@ -41,28 +41,28 @@ export async function restore(context: Context): Promise<number> {
   const { positionals, folder, settings, output } = context;
   const directory = fromFolder(folder, settings.text('data') as string);
   const { node, cluster, address } = readIdentity(settings);
-  const given = givenFloor(context);
+  const given = readFloorFlag(context);
   const path = fromFolder(folder, positionals[0] as string);
   const file = await BackupReader.open(path);
   const { mtimeMs: modifiedMs } = await stat(path);
   const logger = createLogger({ node });
   const ports = { fileSystem: realFileSystem, clock: nodeClock, entropy: nodeEntropy, logger };
-  const before = await namesIn(directory);
+  const existingNames = await listDirectory(directory);
   const storage = await openForRestore({ directory, ...ports });
-  let isWhole = false;
+  let isComplete = false;
   const work = async (): Promise<number> => {
     if (!storage.recovered.fresh) {
       throw badConfiguration(`${directory} already contains data; set --data to an empty directory`);
     }
     // Without this marker, a server that starts during the restore would treat the directory as empty.
-    await writeFile(join(directory, HALF_RESTORED), '');
+    await writeFile(join(directory, RESTORE_MARKER), '');
     await realFileSystem.syncDirectory(directory);
     const self = { node, storageId: storage.recovered.storageId, address, voter: true };
     const payload = readPayload(await file.block());
     checkNames(payload);
     const { image, floor } = restoredState(payload, { given, nowMs: Date.now(), modifiedMs });
-    const old = decodeConfiguration(payload.configuration);
-    const version = old.ok ? old.value.version : 1;
+    const oldConfiguration = decodeConfiguration(payload.configuration);
+    const version = oldConfiguration.ok ? oldConfiguration.value.version : 1;
     // With the retention policies, storage can restore a trimmed log as segments, so that the next trim frees space.
     const keeps = new Map(image.keeps.map(({ log, keep }) => [log, keep]));
     storage.setRetentionSource({ version: () => version, keep: (log) => keeps.get(log) ?? {} });
@@ -75,33 +75,33 @@ export async function restore(context: Context): Promise<number> {
       members: [self],
     });
     const logs: LogInfo[] = [];
-    const tell = counting(output, 'Restored');
+    const countBytes = progressCounter(output, 'Restored');
     const next = async (): Promise<Uint8Array> => {
       const data = await file.block();
-      tell(data);
+      countBytes(data);
       return data;
     };
     for (const log of image.logs) logs.push(await restoreLog(storage, log, next));
     if ((await file.block()).length > 0)
       throw new CommandError('The backup has data after its end', EXIT.refused);
     const machine = atOnce(atOnce(captureMachine({ ...image, logs })));
-    await write(storage, { ...payload, configuration, machine, logs });
-    await rm(join(directory, HALF_RESTORED));
-    isWhole = true;
+    await writeSnapshot(storage, { ...payload, configuration, machine, logs });
+    await rm(join(directory, RESTORE_MARKER));
+    isComplete = true;
     await report(context, { data: directory, logs: logs.length, floor });
     return EXIT.fine;
   };
-  const full = whenFull(storage, directory);
+  const diskFull = watchForFullDisk(storage, directory);
   try {
-    return await Promise.race([work(), full.failure]);
+    return await Promise.race([work(), diskFull.failure]);
   } finally {
-    full.forget();
+    diskFull.cancel();
     await storage.close();
     await file.close();
     // A server would treat a partial restore as a new, empty cluster, so remove whatever was written.
-    if (!isWhole && storage.recovered.fresh) {
-      for (const name of await namesIn(directory))
-        if (!before.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
+    if (!isComplete && storage.recovered.fresh) {
+      for (const name of await listDirectory(directory))
+        if (!existingNames.includes(name)) await rm(join(directory, name), { recursive: true, force: true });
     }
   }
 }
@@ -110,7 +110,7 @@ export async function restore(context: Context): Promise<number> {
  * Rejects once the disk is full. Storage would otherwise wait for free space, and the restore would hang without
  * explanation.
  */
-function whenFull(storage: Storage, directory: string) {
+function watchForFullDisk(storage: Storage, directory: string) {
   let timer: NodeJS.Timeout | undefined;
   const failure = new Promise<never>((_, reject) => {
     timer = setInterval(() => {
@@ -118,10 +118,10 @@ function whenFull(storage: Storage, directory: string) {
       reject(new CommandError(`Cannot restore into ${directory}: the disk is full`, EXIT.refused));
     }, SPACE_CHECK_MS);
   });
-  return { failure, forget: () => clearInterval(timer) };
+  return { failure, cancel: () => clearInterval(timer) };
 }
 
-function namesIn(directory: string): Promise<string[]> {
+function listDirectory(directory: string): Promise<string[]> {
   return readdir(directory).catch(() => []);
 }
 
@@ -145,9 +145,9 @@ async function openForRestore(options: Parameters<typeof openStorage>[0]): Promi
 
 /** Log names become file names, so a forged backup could otherwise write to any path. */
 function checkNames({ logs }: SnapshotPayload): void {
-  const wrong = logs.find(({ name }) => !isName(name));
-  if (wrong === undefined) return;
-  const problem = `${JSON.stringify(wrong.name)} is not a valid log name`;
+  const invalidLog = logs.find(({ name }) => !isName(name));
+  if (invalidLog === undefined) return;
+  const problem = `${JSON.stringify(invalidLog.name)} is not a valid log name`;
   throw new CommandError(
     `Cannot restore from this file: ${problem}; it was not written by bramble`,
     EXIT.refused,
@@ -188,24 +188,24 @@ function restoredState(payload: SnapshotPayload, input: Omit<FloorInput, 'highes
 }
 
 /** A floor in the environment or in a configuration file would be used again by the next restore. */
-function givenFloor({ settings }: Context): number | null {
+function readFloorFlag({ settings }: Context): number | null {
   const floor = settings.number('floor');
   if (floor === null || settings.source('floor') === 'flag') return floor;
   throw badConfiguration('Each restore needs its own floor: pass --floor on the command line only');
 }
 
-async function report(context: Context, { data, logs, floor }: Restored): Promise<void> {
+async function report(context: Context, { data, logs, floor }: RestoreSummary): Promise<void> {
   const { settings, output } = context;
   if (settings.switch('json')) return output.json({ data, logs, floor });
   const source = settings.number('floor') === null ? ` (from the clock, ${isoTime(floor / 1_000)})` : '';
   await output.line(`Fencing tokens, revisions and ids continue above ${floor}${source}.`);
-  const { before, command } = await startLine(context, data);
+  const { prerequisite: existingNames, command } = await startCommand(context, data);
   await output.line(`${data} holds ${logs} logs. Start a server on it:`);
-  if (before !== null) await output.line(`  ${before}     # or the key that the cluster had`);
+  if (existingNames !== null) await output.line(`  ${existingNames}     # or the key that the cluster had`);
   await output.line(`  ${command}`);
 }
 
-async function write(storage: Storage, payload: NewSnapshot): Promise<void> {
+async function writeSnapshot(storage: Storage, payload: NewSnapshot): Promise<void> {
   const { term, index } = payload;
   const durable = new Promise<void>((resolve, reject) => {
     storage.onDurable(() => resolve());

@@ -2,7 +2,7 @@
 
 import { UnreachableError } from '../../base/errors.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
-import { type Versions, versionsOf } from '../io/versions.ts';
+import { clusterVersions, type Versions } from '../io/versions.ts';
 import type { Command, Context } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
@@ -30,7 +30,7 @@ export const CLUSTER_VERSION_SHOW: Command = {
   examples: ['bramble cluster-version'],
   run: (context) =>
     withClient(context, async (client) =>
-      show(context, versionsOf(await client.status({ everyMember: true }))),
+      show(context, clusterVersions(await client.status({ everyMember: true }))),
     ),
 };
 
@@ -56,6 +56,6 @@ export const CLUSTER_VERSION_RAISE: Command = {
           EXIT.unknown,
         );
       });
-      return show(context, versionsOf(status));
+      return show(context, clusterVersions(status));
     }),
 };

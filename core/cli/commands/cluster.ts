@@ -4,8 +4,8 @@ import type { ClusterStatus } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { describeSize, pathSizes } from '../io/path-sizes.ts';
 import { columns } from '../io/record-text.ts';
-import { tableRows, tableUses } from '../io/tables.ts';
-import { dueRaise } from '../io/versions.ts';
+import { tableRows, tableUsage } from '../io/tables.ts';
+import { describeAvailableRaise } from '../io/versions.ts';
 import type { Command } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
@@ -54,7 +54,7 @@ export const STATUS: Command = {
     const { output, settings } = context;
     return withClient(context, async (client) => {
       const status = await client.status({ everyMember: true });
-      const tables = tableUses(status);
+      const tables = tableUsage(status);
       if (settings.switch('json')) {
         await output.json({ ...status, tables });
         return EXIT.fine;
@@ -73,8 +73,8 @@ export const STATUS: Command = {
         }
       }
       for (const size of pathSizes(status)) await output.line(describeSize(size));
-      const due = dueRaise(status);
-      if (due !== null) await output.line(`\`bramble cluster-version raise\` is due: ${due}`);
+      const raiseNotice = describeAvailableRaise(status);
+      if (raiseNotice !== null) await output.line(`\`bramble cluster-version raise\` is due: ${raiseNotice}`);
       if (status.servers.some((server) => server.status?.insecure === true)) {
         output.message('This cluster is insecure: anyone who can send it a datagram has full access.');
       }
@@ -85,12 +85,12 @@ export const STATUS: Command = {
 
 function memberRows(status: ClusterStatus): string[][] {
   const rows = [['MEMBER', 'ADDRESS', 'ROLE', 'COMMITTED', 'APPLIED', 'LAG', 'REACHABLE']];
-  const newest = Math.max(0, ...status.members.map((member) => member.commitIndex));
+  const commitIndexMax = Math.max(0, ...status.members.map((member) => member.commitIndex));
   for (const member of status.members) {
     // The Raft log is never empty, so a commit index of 0 means unknown: this member has not responded to the current
     // leader.
     const isKnown = member.commitIndex > 0;
-    const indexes = [member.commitIndex, member.appliedIndex, newest - member.appliedIndex];
+    const indexes = [member.commitIndex, member.appliedIndex, commitIndexMax - member.appliedIndex];
     rows.push([
       member.id,
       member.address,

@@ -14,13 +14,13 @@ import { readInsecure, readServerConfig, type ServerConfig } from '../server/ser
 import { STATUS } from './cluster.ts';
 import { SERVER } from './server.ts';
 
-interface Installed {
+interface InstalledPaths {
   readonly config: string;
   readonly data: string;
 }
 
 /** Where the Debian package's systemd unit has its configuration and its data. */
-const INSTALLED: Installed = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
+const INSTALLED: InstalledPaths = { config: '/etc/bramble/server.json', data: '/var/lib/bramble' };
 
 const COLOURS = { ok: 'green', warning: 'yellow', wrong: 'red' } as const;
 
@@ -44,9 +44,9 @@ export const DOCTOR: Command = {
 /** `installed`: the default paths of a server installed on this machine. */
 export async function runDoctor(context: Context, installed = INSTALLED): Promise<number> {
   const { output, settings } = context;
-  let anyWrong = false;
-  for await (const finding of examine(context, installed)) {
-    anyWrong ||= finding.state === 'wrong';
+  let hasFailure = false;
+  for await (const finding of runChecks(context, installed)) {
+    hasFailure ||= finding.state === 'wrong';
     if (settings.switch('json')) {
       await output.json(finding);
       continue;
@@ -55,18 +55,22 @@ export async function runDoctor(context: Context, installed = INSTALLED): Promis
     await output.line(`${state}  ${finding.about}: ${finding.text}`);
     if (finding.remedy !== null) await output.line(`         → ${finding.remedy}`);
   }
-  return anyWrong ? EXIT.no : EXIT.fine;
+  return hasFailure ? EXIT.no : EXIT.fine;
 }
 
 /** Yields each finding as soon as it is available, so that output appears while slow checks run. */
-async function* examine(context: Context, installed: Installed): AsyncGenerator<Finding> {
+async function* runChecks(context: Context, installed: InstalledPaths): AsyncGenerator<Finding> {
   yield ok('program', `bramble ${context.version}, Node ${process.version}`);
-  const [{ examineDisk }, { examineMachine }, { examineCluster, examineServers }] = await Promise.all([
+  const [
+    { checkDisk: examineDisk },
+    { checkMachine: examineMachine },
+    { checkCluster: examineCluster, checkServers: examineServers },
+  ] = await Promise.all([
     import('../doctor/disk.ts'),
     import('../doctor/machine.ts'),
     import('../doctor/cluster.ts'),
   ]);
-  const servers = namedServers(context, installed);
+  const servers = serversFromEnvironment(context, installed);
   if (servers !== null) {
     yield* await examineMachine();
     yield* await examineServers(servers, context.version);
@@ -76,7 +80,7 @@ async function* examine(context: Context, installed: Installed): AsyncGenerator<
   if ('about' in config) yield config;
   else {
     yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
-    yield await examineKey(config, context);
+    yield await checkKey(config, context);
     yield* await examineDisk(config.dataDir);
   }
   yield* await examineMachine();
@@ -87,14 +91,15 @@ async function* examine(context: Context, installed: Installed): AsyncGenerator<
 const SERVER_VARIABLES = ['BRAMBLE_CONFIG', 'BRAMBLE_DATA', 'BRAMBLE_LISTEN', 'BRAMBLE_NODE'];
 
 /** Returns the cluster in BRAMBLE_SERVERS, or null if this machine has its own server or the variable is unset. */
-function namedServers(
+function serversFromEnvironment(
   context: Context,
-  installed: Installed,
+  installed: InstalledPaths,
 ): { servers: string[]; keyFile: string | null } | null {
   const { positionals, commands, environment, folder } = context;
-  const isNamed = (variable: string): boolean => (environment[variable] ?? '') !== '';
-  const isHere = positionals.length > 0 || existsSync(installed.config) || SERVER_VARIABLES.some(isNamed);
-  if (isHere || !isNamed('BRAMBLE_SERVERS')) return null;
+  const isSet = (variable: string): boolean => (environment[variable] ?? '') !== '';
+  const hasLocalServer =
+    positionals.length > 0 || existsSync(installed.config) || SERVER_VARIABLES.some(isSet);
+  if (hasLocalServer || !isSet('BRAMBLE_SERVERS')) return null;
   const readFile = (path: string): string => readTextFile(folder, path);
   const settings = readSettings({ command: STATUS, commands, flags: new Map(), environment, readFile });
   const keyFile = readInsecure(settings) ? null : fromFolder(folder, settings.text('key-file') as string);
@@ -104,7 +109,7 @@ function namedServers(
 /** Returns the configuration that the server would read, or a finding that explains why it would not start. */
 function readConfig(
   { positionals, commands, environment, folder }: Context,
-  installed: Installed,
+  installed: InstalledPaths,
 ): ServerConfig | Finding {
   const file = positionals[0] ?? (existsSync(installed.config) ? installed.config : null);
   const flags = new Map<string, string>();
@@ -123,7 +128,7 @@ function readConfig(
   }
 }
 
-async function examineKey(config: ServerConfig, { environment }: Context): Promise<Finding> {
+async function checkKey(config: ServerConfig, { environment }: Context): Promise<Finding> {
   if (config.keyFile === null) {
     return warning(
       'key',

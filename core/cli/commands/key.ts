@@ -57,11 +57,11 @@ export const KEY_DERIVE: Command = {
   ],
   examples: ['bramble key derive cluster.key --role client client.key'],
   async run({ positionals, folder, output, settings }) {
-    const wanted = settings.text('role');
-    const role = ROLES.find((each) => each === wanted);
+    const requestedRole = settings.text('role');
+    const role = ROLES.find((candidate) => candidate === requestedRole);
     if (role === undefined) {
       throw wrongUsage(
-        `bramble key derive: --role must be client, observer or gateway${wanted === null ? '' : `, not "${wanted}"`}`,
+        `bramble key derive: --role must be client, observer or gateway${requestedRole === null ? '' : `, not "${requestedRole}"`}`,
       );
     }
     const from = fromFolder(folder, positionals[0] as string);

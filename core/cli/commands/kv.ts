@@ -4,24 +4,24 @@ import { CODES } from '../../base/codes.ts';
 import { RefusedError } from '../../base/errors.ts';
 import { KEY_TTL_MAX_MS, VALUE_BYTES_MAX } from '../../base/limits.ts';
 import type { PutOptions, RevisionOptions } from '../../index.ts';
-import { CONNECTION_EXITS, stillTrying, withClient } from '../client.ts';
+import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
 import { runForChange } from '../job/change-command.ts';
-import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../lock/fence.ts';
+import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { parseLongDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isGivenAsText } from '../parsing/given-bytes.ts';
+import { isUtf8Argument } from '../parsing/given-bytes.ts';
 import { CommandError, EXIT, wrongUsage } from '../process/exit.ts';
 
-const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
+const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
 const EXITS = [EXIT.no, ...CONNECTION_EXITS];
-const KEY_FORM =
+const KEY_HELP =
   'A key has 1 to 128 characters, excluding [, ] and control characters. A value is up to 64 KiB of UTF-8.';
 
 /** Returns the command's first argument, a key or prefix; '' if it is optional and absent. */
 export function readKey({ positionals: [key = ''] }: Context): string {
-  if (isGivenAsText(key)) return key;
+  if (isUtf8Argument(key)) return key;
   throw wrongUsage(`The key ${JSON.stringify(key)} is not UTF-8`);
 }
 
@@ -41,7 +41,7 @@ export const KV_GET: Command = {
   words: ['kv', 'get'],
   family: 'client',
   summary: 'Print the value of a key',
-  details: [KEY_FORM],
+  details: [KEY_HELP],
   positionals: [{ name: 'KEY' }],
   flags: [
     { name: 'stale', type: 'switch', help: 'read from any server; the result may be stale' },
@@ -101,7 +101,7 @@ export const KV_PUT: Command = {
   words: ['kv', 'put'],
   family: 'client',
   summary: 'Set the value of a key and print its revision',
-  details: [KEY_FORM, 'Without VALUE, the value is read from stdin.', FENCE_FORM],
+  details: [KEY_HELP, 'Without VALUE, the value is read from stdin.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'VALUE', optional: true }],
   flags: [IF_REVISION, BOUND, KEY_TTL, ...WRITE_FLAGS],
   exits: [...EXITS, EXIT.lockLost],
@@ -117,16 +117,16 @@ export const KV_PUT: Command = {
     const fence = readFence(context);
     const ttl = keyTtl(context);
     const value = context.positionals[1] ?? (await readValue(context));
-    checkText(value);
+    checkUtf8(value);
     const bound = context.settings.switch('bound');
     if (bound && fence?.token == null)
       throw wrongUsage(
         'bramble kv put: --bound requires a held lock: run this inside bramble lock NAME -- CMD, or pass --lock and --token',
       );
     return withClient(context, async (client) => {
-      const { revision } = await asAnswer(
+      const { revision } = await withNegativeResult(
         () =>
-          underFence(context, client, fence, (options) =>
+          withFence(context, client, fence, (options) =>
             client.kv.put(key, value, { ...options, ...ifRevision(context), ...ttl, bound }),
           ),
         [CODES.comparisonFailed],
@@ -137,8 +137,8 @@ export const KV_PUT: Command = {
   },
 };
 
-function checkText(value: string): void {
-  if (isGivenAsText(value)) return;
+function checkUtf8(value: string): void {
+  if (isUtf8Argument(value)) return;
   throw wrongUsage(`The value ${JSON.stringify(value)} is not UTF-8; use a log for binary data`);
 }
 
@@ -158,7 +158,7 @@ export const KV_DELETE: Command = {
   words: ['kv', 'delete'],
   family: 'client',
   summary: 'Delete a key',
-  details: [FENCE_FORM],
+  details: [FENCE_HELP],
   positionals: [{ name: 'KEY' }],
   flags: [IF_REVISION, ...WRITE_FLAGS],
   exits: [...EXITS, EXIT.lockLost],
@@ -167,9 +167,9 @@ export const KV_DELETE: Command = {
     const key = readKey(context);
     const fence = readFence(context);
     return withClient(context, async (client) => {
-      const deleted = await asAnswer(
+      const deleted = await withNegativeResult(
         () =>
-          underFence(context, client, fence, (options) =>
+          withFence(context, client, fence, (options) =>
             client.kv.delete(key, { ...options, ...ifRevision(context) }),
           ),
         [CODES.notFound, CODES.comparisonFailed],
@@ -184,7 +184,7 @@ export const KV_CAS: Command = {
   words: ['kv', 'cas'],
   family: 'client',
   summary: 'Compare-and-swap: set a key if its value is EXPECT',
-  details: [KEY_FORM, 'bramble kv cas --absent KEY NEW sets the key only if it does not exist.', FENCE_FORM],
+  details: [KEY_HELP, 'bramble kv cas --absent KEY NEW sets the key only if it does not exist.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'EXPECT' }, { name: 'NEW', optional: true }],
   flags: [
     { name: 'absent', type: 'switch', help: 'set the key only if it does not exist; omit EXPECT' },
@@ -204,14 +204,14 @@ export const KV_CAS: Command = {
     }
     const value = absent ? second : (third as string);
     const expect = absent ? null : second;
-    checkText(value);
-    if (expect !== null) checkText(expect);
+    checkUtf8(value);
+    if (expect !== null) checkUtf8(expect);
     const ttl = keyTtl(context);
     const fence = readFence(context);
     return withClient(context, async (client) => {
-      const { revision } = await asAnswer(
+      const { revision } = await withNegativeResult(
         () =>
-          underFence(context, client, fence, (options) =>
+          withFence(context, client, fence, (options) =>
             client.kv.cas(key, expect, value, { ...options, ...ttl }),
           ),
         [CODES.comparisonFailed],
@@ -223,11 +223,11 @@ export const KV_CAS: Command = {
 };
 
 /** Treats a refusal with one of `codes` as a negative result (exit code 1) instead of a failure. */
-async function asAnswer<T>(ask: () => Promise<T>, no: readonly number[]): Promise<T> {
+async function withNegativeResult<T>(request: () => Promise<T>, codes: readonly number[]): Promise<T> {
   try {
-    return await ask();
+    return await request();
   } catch (error) {
-    if (error instanceof RefusedError && no.includes(error.code as number))
+    if (error instanceof RefusedError && codes.includes(error.code as number))
       throw new CommandError(error.message, EXIT.no);
     throw error;
   }
@@ -253,8 +253,8 @@ export const KV_LIST: Command = {
         isEmpty = false;
       }
       if (isEmpty && !context.settings.switch('json')) {
-        const words = prefix === '' ? 'There are no keys.' : `No key begins with ${JSON.stringify(prefix)}.`;
-        context.output.message(words);
+        const notice = prefix === '' ? 'There are no keys.' : `No key begins with ${JSON.stringify(prefix)}.`;
+        context.output.message(notice);
       }
       return EXIT.fine;
     });
@@ -300,7 +300,7 @@ export const KV_WATCH: Command = {
     return withClient(
       context,
       async (client) => {
-        const onOutage = (error: Error) => context.output.message(stillTrying(error));
+        const onOutage = (error: Error) => context.output.message(retryNotice(error));
         const changes = client.kv.watch(readKey(context), { initial, since, onOutage });
         for await (const change of changes) {
           if (child !== null) await runForChange(context, child, change);

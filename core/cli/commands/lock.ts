@@ -10,7 +10,7 @@ import type { HoldOptions } from '../lock/obtain.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { formatDuration } from '../parsing/durations.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { isGivenAsText } from '../parsing/given-bytes.ts';
+import { isUtf8Argument } from '../parsing/given-bytes.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { needsWsl } from '../process/windows.ts';
 
@@ -81,8 +81,8 @@ export const LOCK: Command = {
   async run(context) {
     const { settings } = context;
     const name = context.positionals[0] as string;
-    const tries = settings.switch('try') && !settings.outranks('wait', 'try');
-    if (tries && settings.source('wait') === 'flag') {
+    const isTry = settings.switch('try') && !settings.outranks('wait', 'try');
+    if (isTry && settings.source('wait') === 'flag') {
       throw wrongUsage('bramble lock: --try and --wait are mutually exclusive');
     }
     const conflictExit = settings.number('conflict-exit-code') as number;
@@ -94,10 +94,10 @@ export const LOCK: Command = {
       shared: settings.switch('shared'),
       slots: readSlots(context),
       ttlMs: readTtl(context),
-      waitMs: tries ? null : settings.number('wait'),
-      try: tries,
+      waitMs: isTry ? null : settings.number('wait'),
+      try: isTry,
       conflictExit,
-      waiting: `Waiting for lock "${name}"`,
+      progressLabel: `Waiting for lock "${name}"`,
     });
   },
 };
@@ -126,7 +126,7 @@ export const ELECT: Command = {
       waitMs: null,
       try: false,
       conflictExit: EXIT.no,
-      waiting: `Waiting to be leader of "${name}"`,
+      progressLabel: `Waiting to be leader of "${name}"`,
     });
   },
 };
@@ -143,13 +143,13 @@ function readTtl({ command, settings }: Context): number {
 async function hold(context: Context, options: HoldOptions): Promise<number> {
   const { child, command } = context;
   // Imported lazily: the wrapper also loads this file, and does not need that module.
-  const { holdFor, holdOpen } = await import('../lock/hold.ts');
+  const { holdForCommand: holdFor, holdUntilSignal: holdOpen } = await import('../lock/hold.ts');
   if (child === null) return holdOpen(context, options);
   if (process.platform === 'win32') throw needsWsl(`bramble ${command.words[0]} NAME -- CMD`);
-  const changed = child.find((argument) => !isGivenAsText(argument, process.ppid));
-  if (changed === undefined) return holdFor(context, options, child);
+  const invalidArgument = child.find((argument) => !isUtf8Argument(argument, process.ppid));
+  if (invalidArgument === undefined) return holdFor(context, options, child);
   throw wrongUsage(
-    `bramble ${command.words[0]}: ${JSON.stringify(changed)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
+    `bramble ${command.words[0]}: ${JSON.stringify(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
   );
 }
 

@@ -3,7 +3,7 @@
 import type { KeepOptions } from '../../index.ts';
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { columns } from '../io/record-text.ts';
-import { ONCE_FLAG, onceOptions } from '../lock/fence.ts';
+import { IDEMPOTENCY_KEY_FLAG, idempotencyOptions } from '../lock/fence.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
@@ -32,7 +32,7 @@ export const LOG_LIST: Command = {
       }
       const rows = [['LOG', 'GUARD', 'FIRST', 'NEXT', 'BYTES', 'KEEPS']];
       for (const { name, guard, start, count, bytes, keep } of logs) {
-        rows.push([name, guard ?? '-', String(start), String(count), String(bytes), keepText(keep)]);
+        rows.push([name, guard ?? '-', String(start), String(count), String(bytes), formatRetention(keep)]);
       }
       for (const line of columns(rows)) await output.line(line);
       return EXIT.fine;
@@ -40,7 +40,7 @@ export const LOG_LIST: Command = {
   },
 };
 
-const KEEP_FLAGS: readonly Flag[] = [
+const RETENTION_FLAGS: readonly Flag[] = [
   {
     name: 'keep-size',
     type: 'text',
@@ -54,13 +54,13 @@ const KEEP_FLAGS: readonly Flag[] = [
     help: 'retention by age: delete records after N days, not counting cluster downtime',
   },
 ];
-const SIZES: Readonly<Record<string, number>> = { '': 1, K: 1_000, M: 1_000_000, G: 1_000_000_000 };
+const SIZE_UNITS: Readonly<Record<string, number>> = { '': 1, K: 1_000, M: 1_000_000, G: 1_000_000_000 };
 const DAY_MS = 86_400_000;
 
 /** Formats a retention policy in the units of the flags, such as `20M, 30 days`. */
-function keepText({ bytes, ageMs }: KeepOptions = {}): string {
+function formatRetention({ bytes, ageMs }: KeepOptions = {}): string {
   const fits = ([, unit]: [string, number]): boolean => (bytes ?? 0) % unit === 0;
-  const [letter, unit] = Object.entries(SIZES).findLast(fits) as [string, number];
+  const [letter, unit] = Object.entries(SIZE_UNITS).findLast(fits) as [string, number];
   const size = bytes === undefined ? [] : [`${bytes / unit}${letter || ' bytes'}`];
   const days = Math.round((ageMs ?? 0) / (DAY_MS / 100)) / 100;
   const age = ageMs === undefined ? [] : [days === 1 ? '1 day' : `${days} days`];
@@ -68,15 +68,15 @@ function keepText({ bytes, ageMs }: KeepOptions = {}): string {
 }
 
 /** Returns the retention policy from --keep-size and --keep-days; null if neither is given. */
-function readKeep({ command, settings }: Context): KeepOptions | null {
+function readRetention({ command, settings }: Context): KeepOptions | null {
   const [size, days] = [settings.text('keep-size'), settings.number('keep-days')];
   const [, digits = '0', unit = ''] = /^(\d{1,15})([KMG]?)$/.exec(size ?? '') ?? [];
-  const bytes = Number(digits) * (SIZES[unit] as number);
-  const wrong = (words: string) =>
-    wrongUsage(`bramble ${command.words.join(' ')}: ${words}; for no limit, omit the flag`);
+  const bytes = Number(digits) * (SIZE_UNITS[unit] as number);
+  const usageError = (problem: string) =>
+    wrongUsage(`bramble ${command.words.join(' ')}: ${problem}; for no limit, omit the flag`);
   if (size !== null && bytes === 0)
-    throw wrong(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
-  if (days === 0) throw wrong('--keep-days must be at least 1');
+    throw usageError(`--keep-size must be a size above 0, such as 500K, 20M or 1G, not "${size}"`);
+  if (days === 0) throw usageError('--keep-days must be at least 1');
   if (size === null && days === null) return null;
   return { ...(size === null ? {} : { bytes }), ...(days === null ? {} : { ageMs: days * DAY_MS }) };
 }
@@ -89,15 +89,15 @@ export const LOG_KEEP: Command = {
     'Without flags, retention is unlimited. When a log exceeds --keep-size, the servers delete its older half. For --keep-days, the age of existing records counts from now.',
   ],
   positionals: [{ name: 'NAME' }],
-  flags: [...KEEP_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS],
+  flags: [...RETENTION_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: ['bramble log keep audit --keep-size 20M --keep-days 30'],
   async run(context) {
     const { output, settings, positionals } = context;
     const name = positionals[0] as string;
-    const keep = readKeep(context) ?? {};
+    const keep = readRetention(context) ?? {};
     return withClient(context, async (client) => {
-      await client.logs.keep(name, keep, onceOptions(context));
+      await client.logs.keep(name, keep, idempotencyOptions(context));
       if (settings.switch('json')) await output.json({ log: name, keep });
       else
         output.message(
@@ -120,8 +120,8 @@ export const LOG_CREATE: Command = {
       placeholder: 'LOCK',
       help: 'allow only the holder of this lock to append (default: any client)',
     },
-    ...KEEP_FLAGS,
-    ONCE_FLAG,
+    ...RETENTION_FLAGS,
+    IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: CONNECTION_EXITS,
@@ -130,10 +130,10 @@ export const LOG_CREATE: Command = {
     const { output, settings, positionals } = context;
     const name = positionals[0] as string;
     const guard = settings.text('guard');
-    const keep = readKeep(context);
+    const keep = readRetention(context);
     return withClient(context, async (client) => {
       await client.logs.create(name, {
-        ...onceOptions(context),
+        ...idempotencyOptions(context),
         ...(guard === null ? {} : { guard }),
         ...(keep === null ? {} : { keep }),
       });
@@ -149,14 +149,14 @@ export const LOG_DELETE: Command = {
   family: 'client',
   summary: 'Delete a log and all of its records',
   positionals: [{ name: 'NAME' }],
-  flags: [ONCE_FLAG, ...CLIENT_FLAGS],
+  flags: [IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
   examples: ['bramble log delete audit'],
   async run(context) {
     const { output, settings, positionals } = context;
     const name = positionals[0] as string;
     return withClient(context, async (client) => {
-      await client.logs.delete(name, onceOptions(context));
+      await client.logs.delete(name, idempotencyOptions(context));
       if (settings.switch('json')) await output.json({ log: name, deleted: true });
       else output.message(`Deleted log "${name}".`);
       return EXIT.fine;
@@ -181,7 +181,7 @@ export const LOG_TRIM: Command = {
       placeholder: 'N',
       help: 'the first offset to keep (required)',
     },
-    ONCE_FLAG,
+    IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: CONNECTION_EXITS,
@@ -194,7 +194,7 @@ export const LOG_TRIM: Command = {
       throw wrongUsage('bramble log trim: --before N is required (the first offset to keep)');
     }
     return withClient(context, async (client) => {
-      await client.logs.trim(name, before, onceOptions(context));
+      await client.logs.trim(name, before, idempotencyOptions(context));
       if (settings.switch('json')) await output.json({ log: name, before });
       else output.message(`Trimmed log "${name}" before offset ${before}.`);
       return EXIT.fine;

@@ -48,17 +48,17 @@ export const MEMBERS_ADD: Command = {
   async run(context) {
     const { node, address } = readMember(context.positionals[0] as string);
     return withClient(context, async (client) => {
-      const before = await find(client, node);
+      const before = await findMember(client, node);
       await client.members.add(node, address);
-      const moved =
+      const addressNote =
         before === undefined || before.address === address
           ? ''
           : `; its address changed from ${before.address} to ${address}`;
-      const words =
+      const notice =
         before === undefined
           ? `Added ${node}. It becomes a voter once it has caught up.`
-          : `${node} is already a member${moved}.`;
-      return done(context, words, { member: node, added: before === undefined });
+          : `${node} is already a member${addressNote}.`;
+      return reportResult(context, notice, { member: node, added: before === undefined });
     });
   },
 };
@@ -75,10 +75,10 @@ export const MEMBERS_REMOVE: Command = {
   async run(context) {
     const node = readNode(context.positionals[0] as string);
     return withClient(context, async (client) => {
-      const before = await find(client, node);
+      const before = await findMember(client, node);
       await client.members.remove(node);
-      const words = before === undefined ? `${node} is not a member.` : `Removed ${node}.`;
-      return done(context, words, { member: node, removed: before !== undefined });
+      const notice = before === undefined ? `${node} is not a member.` : `Removed ${node}.`;
+      return reportResult(context, notice, { member: node, removed: before !== undefined });
     });
   },
 };
@@ -97,7 +97,7 @@ export const TRANSFER_LEADER: Command = {
     const node = id === undefined ? '' : readNode(id);
     return withClient(context, async (client) => {
       await client.members.transferLeader(node);
-      return done(context, `${id ?? 'Another server'} is now the leader.`, {
+      return reportResult(context, `${id ?? 'Another server'} is now the leader.`, {
         transferred: true,
         to: id ?? null,
       });
@@ -111,13 +111,13 @@ type MemberStatus = ClusterStatus['members'][number];
  * Finds a member by name. Queries all members, because a leader that has moved reports its new address, and only the
  * others report the address stored in the membership.
  */
-async function find(client: Client, node: string): Promise<MemberStatus | undefined> {
+async function findMember(client: Client, node: string): Promise<MemberStatus | undefined> {
   return (await client.status({ everyMember: true })).members.find(({ id }) => id === node);
 }
 
-async function done({ output, settings }: Context, words: string, json: object): Promise<number> {
+async function reportResult({ output, settings }: Context, notice: string, json: object): Promise<number> {
   if (settings.switch('json')) await output.json(json);
-  else output.message(words);
+  else output.message(notice);
   return EXIT.fine;
 }
 

@@ -1,23 +1,23 @@
 /** `bramble append`, `bramble read` and `bramble tail`. */
 
 import { PAGE_BYTES_MAX, PAGE_RECORDS_MAX, RECORD_BYTES_MAX, RECORD_BYTES_MIN } from '../../base/limits.ts';
-import { CONNECTION_EXITS, stillTrying, withClient } from '../client.ts';
+import { CONNECTION_EXITS, retryNotice, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
-import { linesOf } from '../io/lines.ts';
+import { splitLines } from '../io/lines.ts';
 import { recordJson, recordLine } from '../io/record-text.ts';
 import {
   FENCE_FLAGS,
-  FENCE_FORM,
-  type GivenFence,
-  ONCE_FLAG,
-  onceOptions,
+  FENCE_HELP,
+  type FenceArguments,
+  IDEMPOTENCY_KEY_FLAG,
+  idempotencyOptions,
   readFence,
-  underFence,
+  withFence,
 } from '../lock/fence.ts';
-import { throughOutages } from '../outages.ts';
+import { retryThroughOutages } from '../outages.ts';
 import type { Command, Context, Flag } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
-import { givenBytes } from '../parsing/given-bytes.ts';
+import { rawArgumentBytes } from '../parsing/given-bytes.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 
 export const APPEND: Command = {
@@ -28,13 +28,13 @@ export const APPEND: Command = {
     'The record is TEXT, or all of stdin if TEXT is omitted. No newline is added. A record is 1 byte to 1 MiB of arbitrary data.',
     'With --lines, each line of stdin is appended as it arrives, including its newline, and each offset is printed. The command waits out outages. If the outcome of a line is unknown, it exits with 3. With --idempotency-key it retries that line instead, and rerunning the command within ten minutes appends no duplicates. If an outage lasts longer than that, the command reports the line that may be duplicated, continues, and exits with 3 at the end.',
     'A guarded log accepts only the fencing token of the current exclusive holder of its lock.',
-    FENCE_FORM,
+    FENCE_HELP,
   ],
   positionals: [{ name: 'LOG' }, { name: 'TEXT', optional: true }],
   flags: [
     { name: 'lines', type: 'switch', help: 'append a record for each line of stdin' },
     ...FENCE_FLAGS,
-    ONCE_FLAG,
+    IDEMPOTENCY_KEY_FLAG,
     ...CLIENT_FLAGS,
   ],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
@@ -53,7 +53,9 @@ export const APPEND: Command = {
       throw wrongUsage('bramble append: --lines and TEXT are mutually exclusive');
     }
     const data =
-      positionals[1] === undefined ? await readInput(context, RECORD_BYTES_MAX) : givenBytes(positionals[1]);
+      positionals[1] === undefined
+        ? await readInput(context, RECORD_BYTES_MAX)
+        : rawArgumentBytes(positionals[1]);
     if (data.length < RECORD_BYTES_MIN || data.length > RECORD_BYTES_MAX) {
       throw wrongUsage(
         `Cannot append to "${log}": the record has ${data.length > RECORD_BYTES_MAX ? 'more than 1 MiB' : 'no bytes'}; ` +
@@ -61,7 +63,7 @@ export const APPEND: Command = {
       );
     }
     return withClient(context, async (client) => {
-      const result = await underFence(context, client, fence, (options) => client.append(log, data, options));
+      const result = await withFence(context, client, fence, (options) => client.append(log, data, options));
       await printOffset(context, log, result.offset);
       return EXIT.fine;
     });
@@ -74,29 +76,34 @@ async function printOffset({ settings, output }: Context, log: string, offset: n
 }
 
 /** Appends one record per line of stdin, sequentially, so that the log preserves their order. */
-function appendLines(context: Context, log: string, fence: GivenFence | null): Promise<number> {
+function appendLines(context: Context, log: string, fence: FenceArguments | null): Promise<number> {
   const { output, stdin } = context;
-  const { idempotencyKey } = onceOptions(context);
+  const { idempotencyKey } = idempotencyOptions(context);
   // Keep appending even if the reader of the offsets has closed stdout.
   context.outliveStdout();
   return withClient(
     context,
     async (client) => {
-      let number = 0;
+      let lineNumber = 0;
       let exit: number = EXIT.fine;
-      for await (const line of linesOf(stdin(), RECORD_BYTES_MAX)) {
-        number += 1;
-        const once = idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/${number}` };
+      for await (const line of splitLines(stdin(), RECORD_BYTES_MAX)) {
+        lineNumber += 1;
+        const idempotency =
+          idempotencyKey === undefined ? {} : { idempotencyKey: `${idempotencyKey}/${lineNumber}` };
         const write = () =>
-          underFence(context, client, fence, (options) => client.append(log, line, { ...options, ...once }));
-        const { result, mayBeDuplicate } = await throughOutages(write, {
+          withFence(context, client, fence, (options) =>
+            client.append(log, line, { ...options, ...idempotency }),
+          );
+        const { result, mayBeDuplicate } = await retryThroughOutages(write, {
           clock: client.clock,
-          isKeyed: idempotencyKey !== undefined,
-          onOutage: (error) => output.message(stillTrying(error)),
+          hasIdempotencyKey: idempotencyKey !== undefined,
+          onOutage: (error) => output.message(retryNotice(error)),
         });
         await printOffset(context, log, result.offset);
         if (!mayBeDuplicate) continue;
-        output.message(`Line ${number} may be in the log twice: the outage outlasted its idempotency key.`);
+        output.message(
+          `Line ${lineNumber} may be in the log twice: the outage outlasted its idempotency key.`,
+        );
         exit = EXIT.unknown;
       }
       return exit;
@@ -124,14 +131,14 @@ const STALE: Flag = {
   help: 'read from any server; the result may be stale',
 };
 
-const RECORD_FORM =
+const RECORD_HELP =
   'Prints each record verbatim, adding a newline if it lacks one. With --json, each line is {"log","offset","data"}, plus "encoding":"base64" if the data is not UTF-8.';
 
 export const READ: Command = {
   words: ['read'],
   family: 'client',
   summary: 'Print the records of a log in order',
-  details: [RECORD_FORM],
+  details: [RECORD_HELP],
   positionals: [{ name: 'LOG' }],
   flags: [FROM, LAST, LIMIT, STALE, ...CLIENT_FLAGS],
   exits: CONNECTION_EXITS,
@@ -145,18 +152,18 @@ export const READ: Command = {
     const log = positionals[0] as string;
     const limit = settings.number('limit') ?? Number.POSITIVE_INFINITY;
     const stale = settings.switch('stale');
-    const begin = readBegin(context);
+    const start = readStart(context);
     return withClient(context, async (client) => {
-      let place: { readonly from?: number | string; readonly last?: number } = begin;
-      let next = begin.from ?? 0;
-      let left = Math.min(limit, begin.last ?? Number.POSITIVE_INFINITY);
+      let position: { readonly from?: number | string; readonly last?: number } = start;
+      let next = start.from ?? 0;
+      let remaining = Math.min(limit, start.last ?? Number.POSITIVE_INFINITY);
       let end: number | null = null;
       // Read in pages to bound memory use. The first page fixes the end of the log, so records appended later are not
       // read.
       let pageRecords = PAGE_RECORDS_FIRST;
-      while (left > 0 && (end === null || next < end)) {
-        const most = Math.min(left, pageRecords, (end ?? Number.POSITIVE_INFINITY) - next);
-        const page = await client.read(log, { ...place, limit: most, stale });
+      while (remaining > 0 && (end === null || next < end)) {
+        const pageLimit = Math.min(remaining, pageRecords, (end ?? Number.POSITIVE_INFINITY) - next);
+        const page = await client.read(log, { ...position, limit: pageLimit, stale });
         end ??= page.count;
         let bytes = 0;
         for (const record of page.records) {
@@ -164,9 +171,9 @@ export const READ: Command = {
           await printRecord(context, record);
         }
         if (page.records.length === 0) break;
-        place = { from: page.cursor };
+        position = { from: page.cursor };
         next = page.next;
-        left -= page.records.length;
+        remaining -= page.records.length;
         pageRecords =
           bytes < PAGE_BYTES_MAX ? Math.min(2 * pageRecords, PAGE_RECORDS_MAX) : PAGE_RECORDS_FIRST;
       }
@@ -176,7 +183,7 @@ export const READ: Command = {
 };
 
 /** Returns where to start reading. If both --from and --last are set, the source with higher precedence wins. */
-function readBegin({ settings, command }: Context): { readonly from?: number; readonly last?: number } {
+function readStart({ settings, command }: Context): { readonly from?: number; readonly last?: number } {
   const [from, last] = [settings.number('from'), settings.number('last')];
   if (from === null && last === null) return {};
   if (from === null || (last !== null && settings.outranks('last', 'from'))) return { last: last as number };
@@ -189,7 +196,7 @@ export const TAIL: Command = {
   family: 'client',
   summary: 'Print the records of a log and, with --follow, wait for new ones',
   details: [
-    RECORD_FORM,
+    RECORD_HELP,
     '--last 0 --follow prints only new records.',
     'When piped to head -1, the command exits at the second record, because it detects a closed pipe only when it writes.',
   ],
@@ -206,13 +213,13 @@ export const TAIL: Command = {
     const { settings, positionals, output } = context;
     const log = positionals[0] as string;
     const follow = settings.switch('follow');
-    const begin = readBegin(context);
+    const start = readStart(context);
     return withClient(
       context,
       async (client) => {
         // An outage does not end the command; Ctrl-C does.
-        const onOutage = (error: Error) => output.message(stillTrying(error));
-        for await (const record of client.tail(log, { ...begin, follow, onOutage }))
+        const onOutage = (error: Error) => output.message(retryNotice(error));
+        for await (const record of client.tail(log, { ...start, follow, onOutage }))
           await printRecord(context, record);
         return EXIT.fine;
       },

@@ -14,8 +14,8 @@ export const VERSION: Command = {
   positionals: [],
   flags: [JSON_FLAG],
   examples: ['bramble version --json'],
-  async run({ output, settings, version, commit: built, checkout }) {
-    const commit = built ?? (checkout === null ? 'unknown' : findCommit(checkout));
+  async run({ output, settings, version, commit: buildCommit, checkout }) {
+    const commit = buildCommit ?? (checkout === null ? 'unknown' : findCommit(checkout));
     if (settings.switch('json')) {
       await output.json({ version, commit, node: process.version });
     } else {
@@ -27,10 +27,10 @@ export const VERSION: Command = {
 
 /** Returns the commit of the git checkout around `folder`, read from git's files; 'unknown' if there is no checkout. */
 export function findCommit(folder: string): string {
-  for (let at = resolve(folder); ; at = dirname(at)) {
-    const commit = commitAt(at);
+  for (let directory = resolve(folder); ; directory = dirname(directory)) {
+    const commit = commitAt(directory);
     if (commit !== null) return commit;
-    if (dirname(at) === at) return 'unknown';
+    if (dirname(directory) === directory) return 'unknown';
   }
 }
 

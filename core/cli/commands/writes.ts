@@ -3,19 +3,19 @@
 import { CONNECTION_EXITS, withClient } from '../client.ts';
 import { readInput } from '../io/input.ts';
 import { parseWrites, WRITE_LINES_BYTES_MAX } from '../io/write-lines.ts';
-import { FENCE_FLAGS, FENCE_FORM, ONCE_FLAG, readFence, underFence } from '../lock/fence.ts';
+import { FENCE_FLAGS, FENCE_HELP, IDEMPOTENCY_KEY_FLAG, readFence, withFence } from '../lock/fence.ts';
 import type { Command } from '../parsing/command.ts';
 import { CLIENT_FLAGS } from '../parsing/flags.ts';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import { KEY_TTL, keyTtl, readKey } from './kv.ts';
 
-const WRITE_FLAGS = [...FENCE_FLAGS, ONCE_FLAG, ...CLIENT_FLAGS];
+const WRITE_FLAGS = [...FENCE_FLAGS, IDEMPOTENCY_KEY_FLAG, ...CLIENT_FLAGS];
 
 export const KV_ADD: Command = {
   words: ['kv', 'add'],
   family: 'client',
   summary: 'Atomically add N to a counter and print the new value',
-  details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.', FENCE_FORM],
+  details: ['N is 1 by default, and may be negative. A key that does not exist counts as 0.', FENCE_HELP],
   positionals: [{ name: 'KEY' }, { name: 'N', optional: true }],
   flags: [KEY_TTL, ...WRITE_FLAGS],
   exits: [...CONNECTION_EXITS, EXIT.lockLost],
@@ -27,7 +27,7 @@ export const KV_ADD: Command = {
     const fence = readFence(context);
     const ttl = keyTtl(context);
     return withClient(context, async (client) => {
-      const { value, revision } = await underFence(context, client, fence, (options) =>
+      const { value, revision } = await withFence(context, client, fence, (options) =>
         client.kv.add(key, Number(text), { ...options, ...ttl }),
       );
       if (context.settings.switch('json')) await context.output.json({ key, value, revision });
@@ -44,7 +44,7 @@ export const WRITE: Command = {
   details: [
     'Reads one JSON object per line from stdin: {"put":KEY,"value":TEXT}, {"delete":KEY}, {"cas":KEY,"expect":TEXT or null,"value":TEXT}, {"add":KEY,"by":N} or {"append":LOG,"data":TEXT}. Key operations accept "ifRevision":N and, except for delete, "ttlMs":N and "bound":true (an ephemeral key). Unknown fields are rejected.',
     'Prints one line per operation: the revision, the counter value or the offset. If any operation fails, none is applied.',
-    FENCE_FORM,
+    FENCE_HELP,
   ],
   positionals: [],
   flags: WRITE_FLAGS,
@@ -57,9 +57,7 @@ export const WRITE: Command = {
     const fence = readFence(context);
     const writes = parseWrites(await readInput(context, WRITE_LINES_BYTES_MAX));
     return withClient(context, async (client) => {
-      const { results } = await underFence(context, client, fence, (options) =>
-        client.write(writes, options),
-      );
+      const { results } = await withFence(context, client, fence, (options) => client.write(writes, options));
       if (context.settings.switch('json')) await context.output.json({ results });
       else for (const result of results) await context.output.line(String(result));
       return EXIT.fine;

@@ -3,51 +3,57 @@
 import { UnreachableError } from '../../base/errors.ts';
 import type { ClusterStatus } from '../../index.ts';
 import { describeSize, pathSizes } from '../io/path-sizes.ts';
-import { dueRaise } from '../io/versions.ts';
+import { describeAvailableRaise } from '../io/versions.ts';
 import { checkableAddress } from '../server/self-check.ts';
 import type { ServerConfig } from '../server/server-config.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
 
-const ANSWER_MS_MAX = 3_000;
+const TIMEOUT_MS = 3_000;
 
-export async function examineCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
-  const own = checkableAddress(config.listen);
-  const ask = (servers: readonly string[]): Promise<ClusterStatus | null> => askAll(servers, config.keyFile);
-  const alone = await ask([own]);
-  if (alone === null) {
+export async function checkCluster(config: ServerConfig, version: string): Promise<readonly Finding[]> {
+  const localAddress = checkableAddress(config.listen);
+  const query = (servers: readonly string[]): Promise<ClusterStatus | null> =>
+    queryStatus(servers, config.keyFile);
+  const localStatus = await query([localAddress]);
+  if (localStatus === null) {
     const remedy = 'check that it is running and uses this key; see journalctl -u bramble, or its output';
-    return [wrong('server', `does not respond at ${own}`, remedy)];
+    return [wrong('server', `does not respond at ${localAddress}`, remedy)];
   }
-  const others = alone.members.filter((member) => member.id !== config.node).map((member) => member.address);
-  const all = await ask([own, ...others]);
-  return judgeCluster(all ?? alone, config.node, version);
+  const others = localStatus.members
+    .filter((member) => member.id !== config.node)
+    .map((member) => member.address);
+  const all = await query([localAddress, ...others]);
+  return assessCluster(all ?? localStatus, config.node, version);
 }
 
 /**
  * Checks a cluster through some of its servers, none of which has to run on this machine. `keyFile` is null for an
  * insecure cluster.
  */
-export async function examineServers(
+export async function checkServers(
   { servers, keyFile }: { readonly servers: readonly string[]; readonly keyFile: string | null },
   version: string,
 ): Promise<readonly Finding[]> {
-  const named = await askAll(servers, keyFile);
-  if (named === null) {
+  const seedStatus = await queryStatus(servers, keyFile);
+  if (seedStatus === null) {
     const remedy = 'check BRAMBLE_SERVERS, and that the servers are running and use this key';
     return [wrong('servers', `none responds at ${servers.join(', ')}`, remedy)];
   }
-  const all = await askAll([...servers, ...named.members.map(({ address }) => address)], keyFile);
-  return judgeCluster(all ?? named, null, version);
+  const all = await queryStatus([...servers, ...seedStatus.members.map(({ address }) => address)], keyFile);
+  return assessCluster(all ?? seedStatus, null, version);
 }
 
 /** Returns null if no server responds. */
-async function askAll(servers: readonly string[], keyFile: string | null): Promise<ClusterStatus | null> {
+async function queryStatus(
+  servers: readonly string[],
+  keyFile: string | null,
+): Promise<ClusterStatus | null> {
   const { connect } = await import('../../index.ts');
   const security = keyFile === null ? { insecure: true } : { keyFile };
   try {
     const client = await connect({
       servers: [...new Set(servers)],
-      timeoutMs: ANSWER_MS_MAX,
+      timeoutMs: TIMEOUT_MS,
       ...security,
     });
     try {
@@ -66,7 +72,7 @@ async function askAll(servers: readonly string[], keyFile: string | null): Promi
  *
  * `node` is the server whose health is reported; if null, every server's is. `version` is this program's version.
  */
-export function judgeCluster(
+export function assessCluster(
   status: ClusterStatus,
   node: string | null,
   version: string,
@@ -95,21 +101,22 @@ export function judgeCluster(
     findings.push(warning('members', `${id} (${address}): ${problem}`, remedy));
   }
   for (const size of pathSizes(status)) {
-    const why = size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
-    findings.push(ok('paths', `${describeSize(size)}${why}`));
+    const explanation =
+      size.lostBytes === 0 ? '' : ' (a tunnel or DSL link lowers the path MTU; the servers adapt)';
+    findings.push(ok('paths', `${describeSize(size)}${explanation}`));
   }
-  const versions = views.filter((view) => view.version !== version);
-  for (const view of versions) {
+  const mismatched = views.filter((view) => view.version !== version);
+  for (const view of mismatched) {
     const remedy = 'finish the upgrade, or restart the server that runs the old release';
     findings.push(
       warning('version', `${view.node} runs ${view.version}, this program is ${version}`, remedy),
     );
   }
-  if (versions.length === 0) findings.push(ok('version', `${version} on every server that responds`));
-  const due = dueRaise(status);
-  if (due !== null) {
+  if (mismatched.length === 0) findings.push(ok('version', `${version} on every server that responds`));
+  const raiseNotice = describeAvailableRaise(status);
+  if (raiseNotice !== null) {
     const remedy = 'run bramble cluster-version raise once you no longer need to roll back';
-    findings.push(warning('formats', due, remedy));
+    findings.push(warning('formats', raiseNotice, remedy));
   }
   return findings;
 }

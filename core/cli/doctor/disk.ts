@@ -8,7 +8,7 @@ import { OtherThingsError, refuseOtherThings } from '../../storage/directory/own
 import { rootedFileSystem } from '../../storage/fs/file-system.ts';
 import { realFileSystem } from '../../storage/fs/real-file-system.ts';
 import { type Finding, ok, warning, wrong } from './finding.ts';
-import { type Medium, mediumOf } from './medium.ts';
+import { detectMedium, type Medium } from './medium.ts';
 
 const FREE_BYTES_MIN = 1e9;
 const PROBES = 20;
@@ -18,31 +18,31 @@ const SYNC_MEDIAN_MS_MAX = 50;
 /** An fsync this slow makes a leader transfer its leadership. */
 const SYNC_MS_MAX = 1_000;
 
-export async function examineDisk(dataDir: string): Promise<readonly Finding[]> {
-  const there = await stat(dataDir).catch((error: NodeJS.ErrnoException) => error);
-  if (there instanceof Error) {
-    return there.code === 'ENOENT'
+export async function checkDisk(dataDir: string): Promise<readonly Finding[]> {
+  const stats = await stat(dataDir).catch((error: NodeJS.ErrnoException) => error);
+  if (stats instanceof Error) {
+    return stats.code === 'ENOENT'
       ? [warning('data', `${dataDir} does not exist`, 'start the server, which creates it')]
       : [
           wrong(
             'data',
-            `cannot access ${dataDir}: ${there.message}`,
+            `cannot access ${dataDir}: ${stats.message}`,
             'run this as root or as the server’s user',
           ),
         ];
   }
   const { bavail, bsize, blocks } = await statfs(dataDir);
   return [
-    ...(await examineOwner(dataDir)),
-    judgeSpace(dataDir, bavail * bsize, blocks * bsize),
-    judgeMedium(await mediumOf(dataDir)),
+    ...(await checkOwner(dataDir)),
+    assessSpace(dataDir, bavail * bsize, blocks * bsize),
+    assessMedium(await detectMedium(dataDir)),
     await probe(dataDir),
-    ...(await examineLocking(dataDir)),
+    ...(await checkLocking(dataDir)),
   ];
 }
 
 /** Returns no finding if the directory belongs to a server, or can become a server's. */
-async function examineOwner(dataDir: string): Promise<readonly Finding[]> {
+async function checkOwner(dataDir: string): Promise<readonly Finding[]> {
   const fileSystem = rootedFileSystem(realFileSystem, dataDir, () => {});
   try {
     await refuseOtherThings(fileSystem, dataDir);
@@ -60,7 +60,7 @@ async function examineOwner(dataDir: string): Promise<readonly Finding[]> {
  * Checks that the kernel can lock the directory. Otherwise, a server in another container or on another machine could
  * use it concurrently.
  */
-async function examineLocking(dataDir: string): Promise<readonly Finding[]> {
+async function checkLocking(dataDir: string): Promise<readonly Finding[]> {
   const lock = await realFileSystem.lock(temporaryPath(dataDir));
   if (lock.type === 'held') await lock.release();
   if (lock.type !== 'impossible') return [];
@@ -77,7 +77,7 @@ function temporaryPath(dataDir: string): string {
   return join(dataDir, `doctor-${process.pid}.tmp`);
 }
 
-export function judgeSpace(dataDir: string, freeBytes: number, totalBytes: number): Finding {
+export function assessSpace(dataDir: string, freeBytes: number, totalBytes: number): Finding {
   const text = `${gigabytes(freeBytes)} of ${gigabytes(totalBytes)} free at ${dataDir}`;
   if (freeBytes >= FREE_BYTES_MIN) return ok('space', text);
   return warning(
@@ -87,7 +87,7 @@ export function judgeSpace(dataDir: string, freeBytes: number, totalBytes: numbe
   );
 }
 
-export function judgeMedium(medium: Medium): Finding {
+export function assessMedium(medium: Medium): Finding {
   switch (medium) {
     case 'SD card':
       return warning(
@@ -120,7 +120,7 @@ async function probe(dataDir: string): Promise<Finding> {
         await file.datasync();
         timesMs.push(nodeClock.now() - startedAt);
       }
-      return judgeSyncs(timesMs);
+      return assessSyncLatency(timesMs);
     } finally {
       await file.close();
       await rm(path, { force: true });
@@ -135,12 +135,12 @@ async function probe(dataDir: string): Promise<Finding> {
   }
 }
 
-export function judgeSyncs(timesMs: readonly number[]): Finding {
+export function assessSyncLatency(timesMs: readonly number[]): Finding {
   const sorted = [...timesMs].sort((left, right) => left - right);
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0;
-  const most = sorted.at(-1) ?? 0;
-  const text = `fsync latency: median ${median.toFixed(1)} ms, maximum ${most.toFixed(1)} ms in ${sorted.length} writes`;
-  if (median <= SYNC_MEDIAN_MS_MAX && most <= SYNC_MS_MAX) return ok('writes', text);
+  const max = sorted.at(-1) ?? 0;
+  const text = `fsync latency: median ${median.toFixed(1)} ms, maximum ${max.toFixed(1)} ms in ${sorted.length} writes`;
+  if (median <= SYNC_MEDIAN_MS_MAX && max <= SYNC_MS_MAX) return ok('writes', text);
   return warning(
     'writes',
     text,

@@ -19,12 +19,12 @@ const PLATFORM = 'sys/devices/platform';
  * @param root - the folder that contains the machine's /sys; if it is not /, only the file is read
  */
 export async function readThrottled(root = '/'): Promise<number | null> {
-  const said = (root === '/' ? await askFirmware() : null) ?? (await readFirmwareFile(root));
-  const bits = Number.parseInt(said?.trim().replace(/^throttled=/, '') ?? '', 16);
+  const output = (root === '/' ? await runVcgencmd() : null) ?? (await readFirmwareFile(root));
+  const bits = Number.parseInt(output?.trim().replace(/^throttled=/, '') ?? '', 16);
   return Number.isNaN(bits) ? null : bits;
 }
 
-function askFirmware(): Promise<string | null> {
+function runVcgencmd(): Promise<string | null> {
   return new Promise((resolve) => {
     execFile('vcgencmd', ['get_throttled'], { timeout: 5_000 }, (error, stdout) =>
       resolve(error === null && stdout.startsWith('throttled=') ? stdout : null),

@@ -10,7 +10,7 @@ const BUFFER_LIMIT = '/proc/sys/net/core/rmem_max';
 /** The firmware's undervoltage bits: bit 0 for now, bit 16 for any time since boot. */
 const UNDER_VOLTAGE = 0x1_0001;
 
-export async function examineMachine(): Promise<readonly Finding[]> {
+export async function checkMachine(): Promise<readonly Finding[]> {
   const synchronized = await new Promise<string | null>((resolve) => {
     const args = ['show', '--property=NTPSynchronized', '--value'];
     execFile('timedatectl', args, { timeout: 5_000 }, (error, stdout) =>
@@ -19,7 +19,7 @@ export async function examineMachine(): Promise<readonly Finding[]> {
   });
   return [
     judgeClock(synchronized),
-    ...judgeBuffers(await readFile(BUFFER_LIMIT, 'utf8').catch(() => null)),
+    ...assessBuffers(await readFile(BUFFER_LIMIT, 'utf8').catch(() => null)),
     ...judgePower(await readThrottled()),
   ];
 }
@@ -35,7 +35,7 @@ export function judgeClock(synchronized: string | null): Finding {
 }
 
 /** `text` is the value of net.core.rmem_max, in bytes; null if the system has no such limit. */
-export function judgeBuffers(text: string | null): readonly Finding[] {
+export function assessBuffers(text: string | null): readonly Finding[] {
   if (text === null) return [];
   const bytes = Number(text);
   if (bytes >= SOCKET_BUFFER_BYTES) return [ok('datagrams', `the socket buffer limit is ${bytes} bytes`)];
@@ -51,11 +51,11 @@ export function judgeBuffers(text: string | null): readonly Finding[] {
 /** `throttled` has the firmware's bits (firmware.ts); null if this machine is not a Raspberry Pi. */
 export function judgePower(throttled: number | null): readonly Finding[] {
   if (throttled === null) return [];
-  if ((throttled & UNDER_VOLTAGE) === 0) return [ok('power', 'no undervoltage since boot')];
+  if ((throttled & UNDER_VOLTAGE) === 0) return [ok('power', 'supply has had no undervoltage since boot')];
   return [
     warning(
       'power',
-      'undervoltage detected since boot',
+      'supply has had undervoltage since boot',
       'use the board’s own power supply and a short cable',
     ),
   ];

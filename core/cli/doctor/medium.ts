@@ -9,7 +9,7 @@ export type Medium = 'SD card' | 'eMMC' | 'SSD' | 'hard disk' | 'memory' | 'unkn
 const IN_MEMORY = [0x0102_1994, 0x8584_58f6];
 const OVERLAY = 0x794c_7630;
 
-export async function mediumOf(path: string): Promise<Medium> {
+export async function detectMedium(path: string): Promise<Medium> {
   const [{ dev }, { type }] = await Promise.all([stat(path), statfs(path)]);
   if (IN_MEMORY.includes(type)) return 'memory';
   // An overlay writes to its upper directory, which is on a disk in a container, and in memory on a machine with a
@@ -17,9 +17,9 @@ export async function mediumOf(path: string): Promise<Medium> {
   if (type === OVERLAY) {
     const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
     const upper = upperDirectory(mounts, dev);
-    return upper === null ? 'unknown' : mediumOf(upper).catch(() => 'unknown' as const);
+    return upper === null ? 'unknown' : detectMedium(upper).catch(() => 'unknown' as const);
   }
-  return mediumOfDevice(dev);
+  return deviceMedium(dev);
 }
 
 /**
@@ -27,25 +27,25 @@ export async function mediumOf(path: string): Promise<Medium> {
  * is read-only.
  */
 export function upperDirectory(mounts: string, device: number): string | null {
-  const [major, minor] = numbersOf(device);
+  const [major, minor] = splitDeviceNumber(device);
   const line = mounts.split('\n').find((mount) => mount.split(' ')[2] === `${major}:${minor}`);
   return line === undefined ? null : (/[ ,]upperdir=([^, ]+)/.exec(line)?.[1] ?? null);
 }
 
 /** Splits a device number as makedev(3) packs it on Linux. */
-function numbersOf(device: number): readonly [major: number, minor: number] {
+function splitDeviceNumber(device: number): readonly [major: number, minor: number] {
   return [(device >> 8) & 0xfff, (device & 0xff) | ((device >> 12) & 0xfff00)];
 }
 
-async function mediumOfDevice(device: number): Promise<Medium> {
-  const [major, minor] = numbersOf(device);
+async function deviceMedium(device: number): Promise<Medium> {
+  const [major, minor] = splitDeviceNumber(device);
   // The kernel gives the major number 0 to file systems without a device, such as network file systems.
   if (major === 0) return 'unknown';
   const folder = await realpath(`/sys/dev/block/${major}:${minor}`).catch(() => null);
   if (folder === null) return 'unknown';
   const read = async (name: string): Promise<string | null> => {
-    for (const place of [folder, join(folder, '..')]) {
-      const text = await readFile(join(place, name), 'utf8').catch(() => null);
+    for (const directory of [folder, join(folder, '..')]) {
+      const text = await readFile(join(directory, name), 'utf8').catch(() => null);
       if (text !== null) return text.trim();
     }
     return null;

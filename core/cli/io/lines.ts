@@ -9,27 +9,27 @@ const NEWLINE = 0x0a;
  *
  * @throws CommandError (usage error) if a line exceeds `sizeMax` bytes, or stdin cannot be read to the end
  */
-export async function* linesOf(
+export async function* splitLines(
   stream: NodeJS.ReadableStream,
   sizeMax: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let parts: Buffer[] = [];
   let size = 0;
-  let count = 1;
+  let lineNumber = 1;
   const add = (part: Buffer): void => {
     size += part.length;
-    if (size > sizeMax) throw wrongUsage(`Line ${count} of stdin has more than ${sizeMax} bytes`);
+    if (size > sizeMax) throw wrongUsage(`Line ${lineNumber} of stdin has more than ${sizeMax} bytes`);
     parts.push(part);
   };
   for await (const chunk of readable(stream)) {
     let from = 0;
-    for (let at = chunk.indexOf(NEWLINE); at >= 0; at = chunk.indexOf(NEWLINE, from)) {
-      add(chunk.subarray(from, at + 1));
+    for (let newline = chunk.indexOf(NEWLINE); newline >= 0; newline = chunk.indexOf(NEWLINE, from)) {
+      add(chunk.subarray(from, newline + 1));
       yield Buffer.concat(parts);
       parts = [];
       size = 0;
-      count += 1;
-      from = at + 1;
+      lineNumber += 1;
+      from = newline + 1;
     }
     if (from < chunk.length) add(chunk.subarray(from));
   }

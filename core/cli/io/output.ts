@@ -43,10 +43,10 @@ const LAYOUT = /(\r?\n|\t)/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: a colour code begins with ESC
 const LAYOUT_AND_COLOURS = /(\r?\n|\t|\x1b\[(?:0|1|2|31|32|33)m)/;
 
-function harmless(text: string, kept = LAYOUT): string {
+function escapeForTerminal(text: string, unescaped = LAYOUT): string {
   return text
-    .split(kept)
-    .map((part, at) => (at % 2 === 0 ? escapeControls(part) : part))
+    .split(unescaped)
+    .map((part, index) => (index % 2 === 0 ? escapeControls(part) : part))
     .join('');
 }
 
@@ -69,7 +69,7 @@ export function streamOutput(
   let closed = false;
   let failed = false;
   let progressShown = false;
-  let kept = LAYOUT;
+  let unescaped = LAYOUT;
   let closedListener: (failed: boolean) => void = () => {};
   const onError = (error: Error): void => {
     if (closed) return;
@@ -93,7 +93,8 @@ export function streamOutput(
       });
     });
   }
-  const line = (text: string): Promise<void> => write(`${isTerminal ? harmless(text, kept) : text}\n`);
+  const line = (text: string): Promise<void> =>
+    write(`${isTerminal ? escapeForTerminal(text, unescaped) : text}\n`);
   function clearProgress(): void {
     if (progressShown) stderr.write('\r\x1b[K', () => {});
     progressShown = false;
@@ -106,7 +107,7 @@ export function streamOutput(
     json: (value) => line(escapeControls(JSON.stringify(value))),
     message(text) {
       clearProgress();
-      stderr.write(`${harmless(text, kept)}\n`, () => {});
+      stderr.write(`${escapeForTerminal(text, unescaped)}\n`, () => {});
     },
     progress(text) {
       if (!errorIsTerminal) return;
@@ -117,7 +118,7 @@ export function streamOutput(
     },
     colour(colour, text) {
       if (!isTerminal || noColour) return text;
-      kept = LAYOUT_AND_COLOURS;
+      unescaped = LAYOUT_AND_COLOURS;
       return `\x1b[${COLOUR_CODES[colour]}m${text}\x1b[0m`;
     },
     onClosed(listener) {

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus } from '../../index.ts';
 
-interface Size {
+interface PathSize {
   readonly bytes: number;
   /** The smallest datagram size that was repeatedly lost; 0 if none was. */
   readonly lostBytes: number;
@@ -14,26 +14,26 @@ interface Size {
  * Groups the paths by datagram size, smallest first. Omits servers that do not report sizes, and paths to members that
  * the leader cannot reach, whose measurements are stale.
  */
-export function pathSizes(status: ClusterStatus): readonly Size[] {
-  const sizes = new Map<string, Size>();
+export function pathSizes(status: ClusterStatus): readonly PathSize[] {
+  const sizes = new Map<string, PathSize>();
   for (const { status: view } of status.servers) {
-    const numbers = new Map(view?.metrics.map(({ name, value }) => [name, value]));
+    const metrics = new Map(view?.metrics.map(({ name, value }) => [name, value]));
     for (const { id, reachable } of status.members) {
       if (status.leader !== null && !reachable) continue;
-      const bytes = numbers.get(`peer_datagram_bytes.${id}`);
+      const bytes = metrics.get(`peer_datagram_bytes.${id}`);
       if (view === null || bytes === undefined) continue;
-      const lostBytes = numbers.get(`peer_datagram_lost_bytes.${id}`) ?? 0;
+      const lostBytes = metrics.get(`peer_datagram_lost_bytes.${id}`) ?? 0;
       const key = `${bytes} ${lostBytes}`;
       const size = sizes.get(key) ?? { bytes, lostBytes, paths: [] };
       size.paths.push(`${view.node} → ${id}`);
       sizes.set(key, size);
     }
   }
-  return [...sizes.values()].sort((one, other) => one.bytes - other.bytes);
+  return [...sizes.values()].sort((a, b) => a.bytes - b.bytes);
 }
 
 /** `datagrams of 1232 bytes arrive, of 1452 bytes get lost: n1 → n2` */
-export function describeSize({ bytes, lostBytes, paths }: Size): string {
+export function describeSize({ bytes, lostBytes, paths }: PathSize): string {
   const lost = lostBytes === 0 ? '' : `, of ${lostBytes} bytes get lost`;
   return `datagrams of ${bytes} bytes arrive${lost}: ${paths.join(', ')}`;
 }

@@ -2,37 +2,37 @@
 
 import type { ClusterStatus } from '../../index.ts';
 
-export interface TableUse {
+export interface TableUsage {
   readonly table: string;
   readonly used: number;
   readonly limit: number;
   readonly unit: 'bytes' | 'entries';
 }
 
-const USED = 'table_used.';
-const IN_BYTES: readonly string[] = ['values', 'idempotency-keys'];
+const USED_PREFIX = 'table_used.';
+const BYTE_TABLES: readonly string[] = ['values', 'idempotency-keys'];
 /** The same threshold as in the alert BrambleTableNearlyFull. */
 const NEARLY_FULL = 0.8;
 
 /**
  * Uses the metrics of the server with the highest applied index, among those that report them. Earlier releases do not.
  */
-export function tableUses({ servers }: Pick<ClusterStatus, 'servers'>): TableUse[] {
-  const [numbers = new Map<string, number>()] = servers
+export function tableUsage({ servers }: Pick<ClusterStatus, 'servers'>): TableUsage[] {
+  const [metrics = new Map<string, number>()] = servers
     .map(({ status }) => new Map(status?.metrics.map(({ name, value }) => [name, value])))
-    .filter((reported) => reported.has(`${USED}sessions`))
+    .filter((reported) => reported.has(`${USED_PREFIX}sessions`))
     .sort((a, b) => (b.get('applied_index') ?? 0) - (a.get('applied_index') ?? 0));
-  return [...numbers].flatMap(([name, used]) => {
-    if (!name.startsWith(USED)) return [];
-    const table = name.slice(USED.length);
-    const limit = numbers.get(`table_limit.${table}`) ?? 0;
-    return [{ table, used, limit, unit: IN_BYTES.includes(table) ? 'bytes' : 'entries' }];
+  return [...metrics].flatMap(([name, used]) => {
+    if (!name.startsWith(USED_PREFIX)) return [];
+    const table = name.slice(USED_PREFIX.length);
+    const limit = metrics.get(`table_limit.${table}`) ?? 0;
+    return [{ table, used, limit, unit: BYTE_TABLES.includes(table) ? 'bytes' : 'entries' }];
   });
 }
 
-export function tableRows(uses: readonly TableUse[]): string[][] {
-  if (uses.length === 0) return [];
-  const rows = uses.map(({ table, used, limit, unit }) => {
+export function tableRows(usage: readonly TableUsage[]): string[][] {
+  if (usage.length === 0) return [];
+  const rows = usage.map(({ table, used, limit, unit }) => {
     const share = `${Math.floor((100 * used) / limit)}%`;
     return [
       unit === 'bytes' ? `${table} (bytes)` : table,

@@ -9,23 +9,26 @@ export interface Versions {
   readonly supported: Readonly<Record<string, number | null>>;
 }
 
-export function versionsOf({ leader, members, servers }: ClusterStatus): Versions {
-  const numberOf = (id: string, name: string): number | null => {
+export function clusterVersions({ leader, members, servers }: ClusterStatus): Versions {
+  const metricValue = (id: string, name: string): number | null => {
     const status = servers.find((server) => server.status?.node === id)?.status;
     return status?.metrics.find((metric) => metric.name === name)?.value ?? null;
   };
   return {
-    version: leader === null ? null : numberOf(leader, 'cluster_version'),
-    supported: Object.fromEntries(members.map(({ id }) => [id, numberOf(id, 'cluster_version_max')])),
+    version: leader === null ? null : metricValue(leader, 'cluster_version'),
+    supported: Object.fromEntries(members.map(({ id }) => [id, metricValue(id, 'cluster_version_max')])),
   };
 }
 
 /** Describes what raising the cluster version would enable. Null if it cannot be raised or a server did not respond. */
-export function dueRaise(status: ClusterStatus): string | null {
-  const { version, supported } = versionsOf(status);
-  const highest = Math.min(...Object.values(supported).map((one) => one ?? 0));
+export function describeAvailableRaise(status: ClusterStatus): string | null {
+  const { version, supported } = clusterVersions(status);
+  const highest = Math.min(...Object.values(supported).map((max) => max ?? 0));
   if (version === null || !Number.isFinite(highest) || highest <= version) return null;
-  const brought = Object.entries(BROUGHT_BY).filter(([at]) => Number(at) > version && Number(at) <= highest);
-  const what = brought.length === 0 ? `version ${highest}` : brought.map(([, words]) => words).join('; ');
-  return `every server supports cluster version ${highest}, and ${version} is in force; the raise brings: ${what}`;
+  const features = Object.entries(BROUGHT_BY).filter(
+    ([introducedIn]) => Number(introducedIn) > version && Number(introducedIn) <= highest,
+  );
+  const summary =
+    features.length === 0 ? `version ${highest}` : features.map(([, description]) => description).join('; ');
+  return `every server supports cluster version ${highest}, and ${version} is in force; the raise brings: ${summary}`;
 }

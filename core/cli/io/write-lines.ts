@@ -15,16 +15,16 @@ export function parseWrites(bytes: Uint8Array): Write[] {
   if (bytes.length > WRITE_LINES_BYTES_MAX)
     throw wrongUsage(`bramble write: stdin has more than ${WRITE_LINES_BYTES_MAX} bytes`);
   const writes: Write[] = [];
-  let place = '';
+  let location = '';
   try {
-    for (const [at, line] of decodeText(bytes)
+    for (const [index, line] of decodeText(bytes)
       .split(/\r\n?|\n/)
       .entries()) {
-      place = `line ${at + 1}: `;
+      location = `line ${index + 1}: `;
       if (line.trim() !== '') writes.push(parseWrite(line.trim()));
     }
   } catch (error) {
-    throw wrongUsage(`bramble write: stdin, ${place}${(error as Error).message}`);
+    throw wrongUsage(`bramble write: stdin, ${location}${(error as Error).message}`);
   }
   return writes;
 }
@@ -44,10 +44,10 @@ function parseWrite(line: string): Write {
     throw new Error(
       `an operation needs exactly one of ${VERBS.join(', ')}, but this has ${JSON.stringify(names)}`,
     );
-  const known = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
-  const unknown = names.find((name) => name !== verb && !known.includes(name));
+  const validFields = Object.keys(WRITE_FIELDS[verb]).filter((name) => name !== verb);
+  const unknown = names.find((name) => name !== verb && !validFields.includes(name));
   if (unknown !== undefined)
-    throw new Error(`unknown field ${JSON.stringify(unknown)}; "${verb}" takes ${known.join(', ')}`);
+    throw new Error(`unknown field ${JSON.stringify(unknown)}; "${verb}" takes ${validFields.join(', ')}`);
   if ('bound' in write && typeof write.bound !== 'boolean') throw new Error('"bound" must be true or false');
   return write as Write;
 }

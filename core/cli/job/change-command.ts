@@ -16,12 +16,12 @@ export async function runForChange(
   const [program, ...rest] = argv as [string, ...string[]];
   const { key, value } = change;
   const child = spawn(program, rest, {
-    env: environmentOf(context, change),
+    env: changeEnvironment(context, change),
     stdio: ['pipe', 'inherit', 'inherit'],
   });
   // Forward a signal sent to this process alone (`kill`). A terminal signals both processes itself.
-  const pass = (): void => void child.kill('SIGTERM');
-  process.on('SIGTERM', pass);
+  const forwardSignal = (): void => void child.kill('SIGTERM');
+  process.on('SIGTERM', forwardSignal);
   // CMD need not read its input.
   child.stdin.on('error', () => {});
   child.stdin.end(value ?? '');
@@ -29,14 +29,14 @@ export async function runForChange(
     const problem = await new Promise<string | null>((resolve, reject) => {
       child.on('error', (error: NodeJS.ErrnoException) => reject(cannotRun(program, error)));
       child.on('close', (code, signal) => {
-        const how = signal === null ? `exited with ${code}` : `was killed by ${signal}`;
-        resolve(code === 0 ? null : how);
+        const description = signal === null ? `exited with ${code}` : `was killed by ${signal}`;
+        resolve(code === 0 ? null : description);
       });
     });
     if (problem !== null)
       context.output.message(`${program} ${problem} while handling the change of "${key}"`);
   } finally {
-    process.off('SIGTERM', pass);
+    process.off('SIGTERM', forwardSignal);
   }
 }
 
@@ -45,7 +45,7 @@ function cannotRun(program: string, { code, message }: NodeJS.ErrnoException): C
   return new CommandError(`Cannot run ${program}: ${message}`, exit);
 }
 
-function environmentOf(context: Context, { key, value, revision }: KvChange): NodeJS.ProcessEnv {
+function changeEnvironment(context: Context, { key, value, revision }: KvChange): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = { ...process.env };
   for (const [name, text] of Object.entries(connectionVariables(context))) {
     if (text === null) delete environment[name];

@@ -10,14 +10,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
 /** How long to wait for a sender that signals each process in turn. */
-const SENDER_MS = 20;
+const SIGNAL_SPREAD_MS = 20;
 
 export class GroupProbe {
   readonly #environment: NodeJS.ProcessEnv;
   #cat: ChildProcess | null = null;
-  #ended: Promise<boolean> = Promise.resolve(false);
+  #wasKilled: Promise<boolean> = Promise.resolve(false);
   /** The result of the probe in progress. Signals that arrive meanwhile share it. */
-  #answer: Promise<boolean> | null = null;
+  #result: Promise<boolean> | null = null;
 
   constructor(environment: NodeJS.ProcessEnv) {
     this.#environment = { ...environment };
@@ -26,8 +26,8 @@ export class GroupProbe {
 
   /** Whether the signal that just arrived was sent to the whole group. */
   wasForGroup(): Promise<boolean> {
-    this.#answer ??= this.#ask();
-    return this.#answer;
+    this.#result ??= this.#probe();
+    return this.#result;
   }
 
   close(): void {
@@ -35,11 +35,11 @@ export class GroupProbe {
     this.#cat = null;
   }
 
-  async #ask(): Promise<boolean> {
-    await new Promise((resolve) => setTimeout(resolve, SENDER_MS));
+  async #probe(): Promise<boolean> {
+    await new Promise((resolve) => setTimeout(resolve, SIGNAL_SPREAD_MS));
     this.#cat?.stdin?.end();
-    const wasForGroup = await this.#ended;
-    this.#answer = null;
+    const wasForGroup = await this.#wasKilled;
+    this.#result = null;
     if (this.#cat !== null) this.#start();
     return wasForGroup;
   }
@@ -49,7 +49,7 @@ export class GroupProbe {
     const cat = spawn('cat', [], { cwd: '/', env: this.#environment, stdio: ['pipe', 'ignore', 'ignore'] });
     this.#cat = cat;
     cat.stdin.on('error', () => {});
-    this.#ended = new Promise((resolve) => {
+    this.#wasKilled = new Promise((resolve) => {
       cat.on('error', () => resolve(false));
       cat.on('exit', (_exit, signal) => resolve(signal !== null));
     });

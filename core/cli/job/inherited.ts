@@ -8,7 +8,7 @@ import { fstatSync, type Stats, statSync } from 'node:fs';
 import process from 'node:process';
 
 /** At startup, Node sets close-on-exec on the first 16 descriptors, and on those that follow without a gap. */
-const ALWAYS_KEPT = 16;
+const CLOEXEC_DESCRIPTORS_MIN = 16;
 /** The resolution of the kernel's timestamps on pipes. */
 const CLOCK_STEP_MS = 4;
 
@@ -22,29 +22,29 @@ const CLOCK_STEP_MS = 4;
 export function inheritedDescriptors(environment: Readonly<Record<string, string | undefined>>): number[] {
   const open = new Map<number, Stats>();
   for (let descriptor = 3; ; descriptor++) {
-    const stats = statOf(descriptor);
+    const stats = tryFstat(descriptor);
     if (stats !== null) open.set(descriptor, stats);
-    else if (descriptor >= ALWAYS_KEPT) break;
+    else if (descriptor >= CLOEXEC_DESCRIPTORS_MIN) break;
   }
   const jobServer = /--jobserver-(?:auth|fds)=(\d+),(\d+)/.exec(environment.MAKEFLAGS ?? '') ?? [];
-  const named = jobServer.slice(1).map(Number);
-  const ends = [...open.values()].map((stats) => stats.ino);
-  const lastQueue = Math.max(...[...open].filter(([, stats]) => !hasKind(stats)).map(([each]) => each));
+  const jobServerDescriptors = jobServer.slice(1).map(Number);
+  const inodes = [...open.values()].map((stats) => stats.ino);
+  const lastQueue = Math.max(...[...open].filter(([, stats]) => !hasFileType(stats)).map(([fd]) => fd));
   const reserve = statSync('/dev/null').rdev;
   const isOwn = (descriptor: number, stats: Stats): boolean => {
     if (stats.isFIFO()) {
       const since = performance.timeOrigin - CLOCK_STEP_MS;
       const isNew = Math.min(stats.atimeMs, stats.mtimeMs, stats.ctimeMs) >= since;
-      return isNew && ends.filter((inode) => inode === stats.ino).length > 1;
+      return isNew && inodes.filter((inode) => inode === stats.ino).length > 1;
     }
-    return !hasKind(stats) || (stats.rdev === reserve && descriptor > lastQueue);
+    return !hasFileType(stats) || (stats.rdev === reserve && descriptor > lastQueue);
   };
   return [...open]
-    .filter(([each, stats]) => named.includes(each) || !isOwn(each, stats))
-    .map(([each]) => each);
+    .filter(([fd, stats]) => jobServerDescriptors.includes(fd) || !isOwn(fd, stats))
+    .map(([fd]) => fd);
 }
 
-function hasKind(stats: Stats): boolean {
+function hasFileType(stats: Stats): boolean {
   const kinds = [
     'isFile',
     'isDirectory',
@@ -56,7 +56,7 @@ function hasKind(stats: Stats): boolean {
   return kinds.some((kind) => stats[kind]());
 }
 
-function statOf(descriptor: number): Stats | null {
+function tryFstat(descriptor: number): Stats | null {
   try {
     return fstatSync(descriptor);
   } catch {
@@ -65,10 +65,10 @@ function statOf(descriptor: number): Stats | null {
 }
 
 /** Returns the `stdio` option that passes 0 to 2 and each of `descriptors` to a child under the same number. */
-export function handedOn(descriptors: readonly number[]): ('inherit' | 'ignore' | number)[] {
+export function inheritedStdio(descriptors: readonly number[]): ('inherit' | 'ignore' | number)[] {
   const stdio: ('inherit' | 'ignore' | number)[] = ['inherit', 'inherit', 'inherit'];
-  for (const each of descriptors) stdio[each] = each;
-  return Array.from(stdio, (each) => each ?? 'ignore');
+  for (const fd of descriptors) stdio[fd] = fd;
+  return Array.from(stdio, (fd) => fd ?? 'ignore');
 }
 
 /**
@@ -80,7 +80,7 @@ export function spawnWithEnvironment(
   options: { readonly folder: string; readonly descriptors: readonly number[] },
 ): ChildProcess {
   const child = new ChildProcess() as ChildProcess & { spawn(options: object): number };
-  child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio: handedOn(options.descriptors) });
+  child.spawn({ file: argv[0], args: argv, cwd: options.folder, stdio: inheritedStdio(options.descriptors) });
   return child;
 }
 

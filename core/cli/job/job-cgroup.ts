@@ -30,10 +30,10 @@ export interface JobGroup {
 /** Moves this process, and therefore its future children, into a new cgroup. Null if none can be created. */
 export function enterJobGroup(mark: string): JobGroup | null {
   try {
-    const outside = ownGroup();
-    if (outside === null) return null;
-    accessSync(join(outside, 'cgroup.procs'), constants.W_OK);
-    const directory = join(outside, PREFIX + mark);
+    const parentGroup = ownGroup();
+    if (parentGroup === null) return null;
+    accessSync(join(parentGroup, 'cgroup.procs'), constants.W_OK);
+    const directory = join(parentGroup, PREFIX + mark);
     mkdirSync(directory);
     try {
       move(process.pid, directory);
@@ -43,7 +43,7 @@ export function enterJobGroup(mark: string): JobGroup | null {
     }
     const leave = (): void => {
       try {
-        move(process.pid, outside);
+        move(process.pid, parentGroup);
       } catch {
         // This process stays in the cgroup, and listJobProcesses() excludes it by pid.
       }
@@ -58,8 +58,8 @@ export function enterJobGroup(mark: string): JobGroup | null {
 export function removeJobGroup(directory: string): void {
   try {
     // The cgroups of nested locks, whose watchers have also exited.
-    const within = readdirSync(directory).filter((name) => name.startsWith(PREFIX));
-    for (const name of within) removeJobGroup(join(directory, name));
+    const nested = readdirSync(directory).filter((name) => name.startsWith(PREFIX));
+    for (const name of nested) removeJobGroup(join(directory, name));
     const pids = readFileSync(join(directory, 'cgroup.procs'), 'utf8').trim().split('\n');
     for (const pid of pids.map(Number)) if (pid > 0) move(pid, join(directory, '..'));
     rmdirSync(directory);

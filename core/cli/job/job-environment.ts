@@ -4,17 +4,17 @@
  */
 
 import { resolve } from 'node:path';
-import { locksAround } from '../lock/fence.ts';
+import { enclosingLocks } from '../lock/fence.ts';
 import type { Context } from '../parsing/command.ts';
-import { fromFolder, UNNAMED_FOLDER } from '../parsing/paths.ts';
+import { fromFolder, PROC_SELF_CWD } from '../parsing/paths.ts';
 import { readInsecure } from '../server/server-config.ts';
 
 /** Null removes the variable from CMD's environment. */
 type Variables = Record<string, string | null>;
 
-export function variablesOfCommand(context: Context, name: string, token: number): Variables {
+export function jobVariables(context: Context, name: string, token: number): Variables {
   const variables = { BRAMBLE_LOCK: name, BRAMBLE_TOKEN: String(token), ...connectionVariables(context) };
-  const outer = [...locksAround(context.environment)].map((each) => each.join('='));
+  const outer = [...enclosingLocks(context.environment)].map((entry) => entry.join('='));
   return outer.length > 0 ? { ...variables, BRAMBLE_OUTER_LOCKS: outer.join(',') } : variables;
 }
 
@@ -28,7 +28,7 @@ export function connectionVariables({ settings, folder }: Context): Variables {
     // npm sets this for bramble. CMD runs in a different directory, so it would be wrong there.
     INIT_CWD: null,
     // PWD must not be PROC_SELF_CWD, whose meaning changes with every cd. A shell recomputes an unset PWD.
-    PWD: folder === UNNAMED_FOLDER ? null : resolve(folder),
+    PWD: folder === PROC_SELF_CWD ? null : resolve(folder),
   };
   const config = settings.text('config');
   if (config !== null) variables.BRAMBLE_CONFIG = fromFolder(folder, config);

@@ -13,11 +13,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { nodeClock } from '../../node/clock.ts';
-import { isOtherUsers, type JobIdentity, type JobProcess, processesOf } from './job-processes.ts';
+import { type JobIdentity, type JobProcess, listJobProcesses, runsAsOtherUser } from './job-processes.ts';
 import { type StopState, stopTimes } from './watch-protocol.ts';
 
 /** How often to poll for remaining processes while a job is terminating. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** A process that survives KILL for this long is blocked on a device, possibly forever. */
 const KILLED_MS_MAX = 1_000;
 
@@ -40,7 +40,7 @@ export class JobGuard {
   #state: StopState;
   #timer: NodeJS.Timeout | null = null;
   /** True if the whole job must be terminated, not only the processes left in CMD's session. */
-  #isForAll = false;
+  #isWholeJob = false;
   #terminated = false;
   #stopped = false;
   #isStuck = false;
@@ -50,7 +50,7 @@ export class JobGuard {
   constructor(options: GuardOptions) {
     this.#options = options;
     this.#job = options.job;
-    this.#state = { ttlMs: options.ttlMs, deadlineMs: options.deadlineMs, orderedAtMs: null };
+    this.#state = { ttlMs: options.ttlMs, deadlineMs: options.deadlineMs, stopRequestedAtMs: null };
     this.done = new Promise((resolve) => {
       this.#finish = () => {
         this.#isDone = true;
@@ -66,7 +66,7 @@ export class JobGuard {
   }
 
   processes(): JobProcess[] {
-    return processesOf(this.#job);
+    return listJobProcesses(this.#job);
   }
 
   deadline(deadlineMs: number): void {
@@ -80,17 +80,17 @@ export class JobGuard {
 
   /** Terminates the whole job, because the lock is lost or the wrapper has exited. */
   stop(): void {
-    this.#isForAll ||= this.#job.pid !== null;
-    this.#order();
+    this.#isWholeJob ||= this.#job.pid !== null;
+    this.#requestStop();
   }
 
   commandEnded(): void {
     this.#job = { ...this.#job, pid: null };
-    this.#order();
+    this.#requestStop();
   }
 
-  #order(): void {
-    this.#state = { ...this.#state, orderedAtMs: this.#state.orderedAtMs ?? nodeClock.now() };
+  #requestStop(): void {
+    this.#state = { ...this.#state, stopRequestedAtMs: this.#state.stopRequestedAtMs ?? nodeClock.now() };
     this.#check();
   }
 
@@ -105,37 +105,40 @@ export class JobGuard {
     if (this.#isDone) return;
     const now = nodeClock.now();
     const { terminateAtMs, killAtMs } = stopTimes(this.#state);
-    if (now < terminateAtMs) return this.#comeBack(terminateAtMs - now);
-    this.#isForAll ||= this.#job.pid !== null;
-    const left = this.processes().filter((each) => this.#isForAll || each.place !== 'detached');
-    if (left.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
+    if (now < terminateAtMs) return this.#scheduleCheck(terminateAtMs - now);
+    this.#isWholeJob ||= this.#job.pid !== null;
+    const remaining = this.processes().filter(
+      (jobProcess) => this.#isWholeJob || jobProcess.scope !== 'detached',
+    );
+    if (remaining.length === 0 || (this.#isStuck && this.#job.pid === null)) return this.#finish();
     this.#stopped ||= this.#job.pid !== null;
     if (now >= killAtMs) {
-      this.#kill(left, now >= killAtMs + KILLED_MS_MAX);
+      this.#kill(remaining, now >= killAtMs + KILLED_MS_MAX);
     } else if (!this.#terminated) {
-      for (const { pid } of left) {
+      for (const { pid } of remaining) {
         signalProcess(pid, 'SIGTERM');
         // A stopped process handles its TERM only when it continues.
         signalProcess(pid, 'SIGCONT');
       }
     }
     this.#terminated = true;
-    this.#comeBack(this.#isStuck ? KILLED_MS_MAX : LOOK_MS);
+    this.#scheduleCheck(this.#isStuck ? KILLED_MS_MAX : POLL_MS);
   }
 
-  #comeBack(waitMs: number): void {
+  #scheduleCheck(waitMs: number): void {
     const delayMs = Math.min(0x7fff_ffff, Math.max(1, Math.ceil(waitMs)));
     this.#timer = setTimeout(() => this.#checkSoon(), delayMs);
   }
 
-  #kill(left: readonly JobProcess[], isLate: boolean): void {
+  #kill(remaining: readonly JobProcess[], isLate: boolean): void {
     // Do not KILL sudo: its child would keep running, and could then be neither found nor terminated.
-    const others = left.filter((each) => isOtherUsers(each.pid));
-    for (const each of left) if (!others.includes(each)) signalProcess(each.pid, 'SIGKILL');
-    const stuck = isLate ? left : others;
+    const otherUserProcesses = remaining.filter((jobProcess) => runsAsOtherUser(jobProcess.pid));
+    for (const jobProcess of remaining)
+      if (!otherUserProcesses.includes(jobProcess)) signalProcess(jobProcess.pid, 'SIGKILL');
+    const stuck = isLate ? remaining : otherUserProcesses;
     if (stuck.length === 0 || this.#isStuck) return;
     // cgroup.kill kills processes regardless of their user.
-    if (!isLate && this.#isForAll && killGroup(this.#options.cgroup)) return;
+    if (!isLate && this.#isWholeJob && killGroup(this.#options.cgroup)) return;
     this.#isStuck = true;
     this.#options.onStuck(stuck);
   }

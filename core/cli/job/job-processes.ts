@@ -20,10 +20,10 @@ export interface JobProcess {
    * (`timeout`, a shell with `set -m`). `detached`: in another session (`setsid`, a daemon). Only Linux distinguishes
    * the last two; elsewhere both are `detached`.
    */
-  readonly place: 'group' | 'session' | 'detached';
+  readonly scope: 'group' | 'session' | 'detached';
 }
 
-interface Seen extends JobProcess {
+interface ProcessInfo extends JobProcess {
   readonly parent: number;
   readonly isMarked: boolean;
 }
@@ -37,27 +37,27 @@ export interface JobIdentity {
 }
 
 /** Returns the job's running processes, excluding zombies. */
-export function processesOf(job: JobIdentity): JobProcess[] {
-  const seen = process.platform === 'linux' ? seenInProc(job) : seenByPs(job);
+export function listJobProcesses(job: JobIdentity): JobProcess[] {
+  const candidates = process.platform === 'linux' ? scanProc(job) : scanWithPs(job);
   // If the system shows no processes (a chroot without /proc), only CMD itself is known.
-  if (seen.length === 0 && isThere(job.pid)) return [{ pid: job.pid, name: 'CMD', place: 'group' }];
-  const children = new Map<number, Seen[]>();
-  for (const each of seen) {
-    const siblings = children.get(each.parent);
-    if (siblings === undefined) children.set(each.parent, [each]);
-    else siblings.push(each);
+  if (candidates.length === 0 && isAlive(job.pid)) return [{ pid: job.pid, name: 'CMD', scope: 'group' }];
+  const children = new Map<number, ProcessInfo[]>();
+  for (const info of candidates) {
+    const siblings = children.get(info.parent);
+    if (siblings === undefined) children.set(info.parent, [info]);
+    else siblings.push(info);
   }
   const found = new Map<number, JobProcess>();
-  const add = (each: Seen): void => {
-    if (found.has(each.pid) || each.pid === process.pid || each.pid === job.wrapper) return;
-    found.set(each.pid, each);
-    for (const child of children.get(each.pid) ?? []) add(child);
+  const add = (info: ProcessInfo): void => {
+    if (found.has(info.pid) || info.pid === process.pid || info.pid === job.wrapper) return;
+    found.set(info.pid, info);
+    for (const child of children.get(info.pid) ?? []) add(child);
   };
-  for (const each of seen) if (each.isMarked || each.pid === job.pid) add(each);
+  for (const info of candidates) if (info.isMarked || info.pid === job.pid) add(info);
   return [...found.values()];
 }
 
-function isThere(pid: number | null): pid is number {
+function isAlive(pid: number | null): pid is number {
   try {
     return pid !== null && pid > 0 && process.kill(pid, 0);
   } catch {
@@ -76,16 +76,16 @@ export function isStopped(pid: number): boolean {
  * Whether a process runs as another user (sudo). The user who started it may still be allowed to signal it, but not its
  * children.
  */
-export function isOtherUsers(pid: number): boolean {
-  const own = process.geteuid?.();
-  if (own === undefined || own === 0) return false;
+export function runsAsOtherUser(pid: number): boolean {
+  const ownUid = process.geteuid?.();
+  if (ownUid === undefined || ownUid === 0) return false;
   if (process.platform !== 'linux') {
     const { stdout } = spawnSync('ps', ['-o', 'uid=', '-p', String(pid)], { encoding: 'utf8' });
-    return (stdout ?? '').trim() !== '' && Number(stdout) !== own;
+    return (stdout ?? '').trim() !== '' && Number(stdout) !== ownUid;
   }
   try {
     const effective = /^Uid:\t\d+\t(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    return Number(effective) !== own;
+    return Number(effective) !== ownUid;
   } catch {
     return false;
   }
@@ -100,27 +100,27 @@ interface Stat {
   readonly startedAtTicks: number;
 }
 
-function seenInProc({ mark, wrapper }: JobIdentity): Seen[] {
-  const from = readStat(wrapper);
+function scanProc({ mark, wrapper }: JobIdentity): ProcessInfo[] {
+  const wrapperStat = readStat(wrapper);
   // If the wrapper has exited, the caller is the watcher, which is also older than CMD.
-  const since = (from ?? readStat(process.pid))?.startedAtTicks ?? 0;
-  const placeOf = ({ group, session }: Stat): JobProcess['place'] => {
-    if (group === from?.group) return 'group';
-    return session === from?.session ? 'session' : 'detached';
+  const since = (wrapperStat ?? readStat(process.pid))?.startedAtTicks ?? 0;
+  const classify = ({ group, session }: Stat): JobProcess['scope'] => {
+    if (group === wrapperStat?.group) return 'group';
+    return session === wrapperStat?.session ? 'session' : 'detached';
   };
-  const seen: Seen[] = [];
+  const candidates: ProcessInfo[] = [];
   for (const name of existsSync('/proc') ? readdirSync('/proc') : []) {
     const pid = Number(name);
     if (!(pid > 0)) continue;
     const stat = readStat(pid);
     if (stat === null || stat.startedAtTicks < since) continue;
-    const isMarked = holds(`/proc/${pid}/environ`, mark) || holds(`/proc/${pid}/cgroup`, mark);
-    seen.push({ pid, name: stat.name, parent: stat.parent, place: placeOf(stat), isMarked });
+    const isMarked = fileContains(`/proc/${pid}/environ`, mark) || fileContains(`/proc/${pid}/cgroup`, mark);
+    candidates.push({ pid, name: stat.name, parent: stat.parent, scope: classify(stat), isMarked });
   }
-  return seen;
+  return candidates;
 }
 
-function holds(path: string, mark: string): boolean {
+function fileContains(path: string, mark: string): boolean {
   try {
     return readFileSync(path).includes(mark);
   } catch {
@@ -152,7 +152,7 @@ function readStat(pid: number): Stat | null {
 }
 
 /** Uses POSIX's columns, and BSD's -E, which shows the environment after the command. */
-function seenByPs({ mark, wrapper }: JobIdentity): Seen[] {
+function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
   // Match the variable, not the bare mark: the watcher has the mark in its arguments, but is not part of the job.
   const marked = new RegExp(`\\bBRAMBLE_JOB=[\\w,]*${mark}`);
   const columns = ['-o', 'pid=', '-o', 'ppid=', '-o', 'pgid=', '-o', 'stat=', '-o', 'command='];

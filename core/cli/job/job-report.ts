@@ -8,49 +8,51 @@ import { EXIT } from '../process/exit.ts';
 import type { JobEnd } from './job.ts';
 import type { JobProcess } from './job-processes.ts';
 
-export class JobStory {
+export class JobReporter {
   readonly #output: Output;
   readonly #name: string;
   readonly #program: string;
   /** Null until the lock is held. */
   lock: LockHandle | null = null;
-  #isToldOfLoss = false;
+  #isLossReported = false;
 
-  constructor(how: { readonly output: Output; readonly name: string; readonly program: string }) {
-    this.#output = how.output;
-    this.#name = how.name;
-    this.#program = how.program;
+  constructor(options: { readonly output: Output; readonly name: string; readonly program: string }) {
+    this.#output = options.output;
+    this.#name = options.name;
+    this.#program = options.program;
   }
 
   /** Warns early, because the user can no longer act once the lock is lost. */
-  otherUser(program: string): void {
+  warnOtherUser(program: string): void {
     this.#output.message(
       `${program} runs as another user: if lock "${this.#name}" is lost, bramble can send it SIGTERM, but cannot kill it`,
     );
   }
 
   /** Reports that a suspended job yields its lock to a waiting client. */
-  gaveWay(): void {
-    if (this.#isToldOfLoss) return;
-    this.#isToldOfLoss = true;
+  reportYielded(): void {
+    if (this.#isLossReported) return;
+    this.#isLossReported = true;
     this.#output.message(
       `Terminating ${this.#program}: it is suspended (Ctrl-Z, or terminal input from the background), and another client is waiting for lock "${this.#name}"`,
     );
   }
 
   /** Reports the processes that could not be killed. */
-  stuck(processes: readonly JobProcess[]): void {
-    const names = [...new Set(processes.map((each) => `${each.name} (process ${each.pid})`))].join(', ');
+  reportStuck(processes: readonly JobProcess[]): void {
+    const names = [
+      ...new Set(processes.map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)),
+    ].join(', ');
     const verb = `${processes.length === 1 ? 'is' : 'are'} still running and cannot be killed`;
     if (this.lock?.signal.aborted === true) {
-      this.#isToldOfLoss = true;
+      this.#isLossReported = true;
       this.#output.message(`${lostError(this.#name, this.lock).message}; ${names} ${verb}`);
     } else {
       this.#output.message(`Lock "${this.#name}" is being released, but ${names} ${verb}`);
     }
   }
 
-  exitOf(end: JobEnd, isLost: boolean): number {
+  exitCode(end: JobEnd, isLost: boolean): number {
     if (end.type === 'failed') return this.#failed(end);
     if (end.type === 'too-late') return this.#lost('was not started');
     if (end.stopped && end.isOrphan) {
@@ -64,9 +66,9 @@ export class JobStory {
     return end.exit ?? EXIT.lockLost;
   }
 
-  #lost(what: string): number {
-    if (!this.#isToldOfLoss && this.lock !== null) {
-      this.#output.message(`${lostError(this.#name, this.lock).message}; ${this.#program} ${what}`);
+  #lost(outcome: string): number {
+    if (!this.#isLossReported && this.lock !== null) {
+      this.#output.message(`${lostError(this.#name, this.lock).message}; ${this.#program} ${outcome}`);
     }
     return EXIT.lockLost;
   }

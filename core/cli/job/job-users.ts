@@ -7,23 +7,23 @@
 import { accessSync, constants } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
-import { isOtherUsers, type JobProcess } from './job-processes.ts';
+import { type JobProcess, runsAsOtherUser } from './job-processes.ts';
 
 /** The first poll is early, since most jobs start their programs immediately. The interval then doubles. */
-const FIRST_LOOK_MS = 250;
-const LOOK_MS_MAX = 60_000;
+const FIRST_POLL_MS = 250;
+const POLL_MS_MAX = 60_000;
 
-const CHANGES_USER = ['sudo', 'su', 'doas', 'pkexec', 'run0'];
+const USER_SWITCHING_PROGRAMS = ['sudo', 'su', 'doas', 'pkexec', 'run0'];
 
 /**
  * Whether `program` switches to a user whose processes bramble cannot kill. This is known in advance, so the warning
  * precedes any password prompt.
  */
 export function changesUser(program: string, cgroup: string | null): boolean {
-  return CHANGES_USER.includes(basename(program)) && !canEndAll(cgroup);
+  return USER_SWITCHING_PROGRAMS.includes(basename(program)) && !canKillAll(cgroup);
 }
 
-function canEndAll(cgroup: string | null): boolean {
+function canKillAll(cgroup: string | null): boolean {
   if (process.getuid?.() === 0) return true;
   if (cgroup === null) return false;
   try {
@@ -37,20 +37,20 @@ function canEndAll(cgroup: string | null): boolean {
 /**
  * Calls `onOtherUser` once, with the name of the first process of another user. Returns a function that stops polling.
  */
-export function watchForOthers(how: {
+export function watchForOtherUsers(options: {
   readonly processes: () => readonly JobProcess[];
   readonly cgroup: string | null;
   readonly onOtherUser: (name: string) => void;
 }): () => void {
-  if (canEndAll(how.cgroup)) return () => {};
+  if (canKillAll(options.cgroup)) return () => {};
   let timer: NodeJS.Timeout;
-  const lookAfter = (delayMs: number): void => {
+  const schedulePoll = (delayMs: number): void => {
     timer = setTimeout(() => {
-      const other = how.processes().find(({ pid }) => isOtherUsers(pid));
-      if (other !== undefined) how.onOtherUser(other.name);
-      else lookAfter(Math.min(2 * delayMs, LOOK_MS_MAX));
+      const other = options.processes().find(({ pid }) => runsAsOtherUser(pid));
+      if (other !== undefined) options.onOtherUser(other.name);
+      else schedulePoll(Math.min(2 * delayMs, POLL_MS_MAX));
     }, delayMs).unref();
   };
-  lookAfter(FIRST_LOOK_MS);
+  schedulePoll(FIRST_POLL_MS);
   return () => clearTimeout(timer);
 }

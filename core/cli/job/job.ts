@@ -18,10 +18,10 @@ import type { Signals } from '../process/signals.ts';
 import { removeJobGroup } from './job-cgroup.ts';
 import { JobGuard } from './job-guard.ts';
 import { isStopped, type JobProcess } from './job-processes.ts';
-import { changesUser, watchForOthers } from './job-users.ts';
+import { changesUser, watchForOtherUsers } from './job-users.ts';
 import { eachLine, type FromWrapper, type ToWrapper, type WrapperLink } from './watch-protocol.ts';
 
-const STANDSTILL_LOOK_MS = 100;
+const RESUME_POLL_MS = 100;
 
 export type JobEnd =
   | Extract<FromWrapper, { type: 'failed' | 'too-late' }>
@@ -60,8 +60,8 @@ export class Job implements LockUser {
   #isWrapperGone = false;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
   /** True once all processes that must be terminated have exited. */
-  #isOver = false;
-  #toldOfOther = false;
+  #allExited = false;
+  #isOtherUserReported = false;
 
   constructor(options: JobOptions) {
     this.#options = options;
@@ -71,33 +71,33 @@ export class Job implements LockUser {
     // The event loop reads a socket directly on every iteration. A file stream would use the thread pool, which could
     // delay messages.
     this.#socket = new Socket({ fd: options.link.descriptor });
-    eachLine(this.#socket, (line) => this.#take(JSON.parse(line) as FromWrapper));
-    const gone = (): void => this.#wrapperGone();
-    this.#socket.on('end', gone).on('error', gone).on('close', gone);
+    eachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as FromWrapper));
+    const onDisconnect = (): void => this.#onWrapperExit();
+    this.#socket.on('end', onDisconnect).on('error', onDisconnect).on('close', onDisconnect);
   }
 
   run(run: Omit<Extract<ToWrapper, { type: 'run' }>, 'type'>): void {
     if (this.#isWrapperGone) return this.#settle({ type: 'too-late' });
     const { program } = this.#options;
-    if (changesUser(program, this.#cgroup)) this.#tellOfOther(basename(program));
-    this.#tell({ type: 'run', ...run });
+    if (changesUser(program, this.#cgroup)) this.#reportOtherUser(basename(program));
+    this.#send({ type: 'run', ...run });
     // CMD may run from now on. The wrapper may be stopped or killed before it can report that.
     this.#watch(run);
   }
 
   deadline(deadlineMs: number): void {
     this.#guard?.deadline(deadlineMs);
-    this.#tell({ type: 'deadline', deadlineMs });
+    this.#send({ type: 'deadline', deadlineMs });
   }
 
   /** Terminates the job, because the lock was lost or yielded. */
   lost(): void {
-    if (!this.#isStarted) this.#tell({ type: 'cancel' });
+    if (!this.#isStarted) this.#send({ type: 'cancel' });
     this.#guard?.stop();
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.#tell({ type: 'signal', signal });
+    this.#send({ type: 'signal', signal });
   }
 
   /** Whether the wrapper is suspended (Ctrl-Z), which usually means that the job is too. */
@@ -105,8 +105,8 @@ export class Job implements LockUser {
     return !this.#isWrapperGone && isStopped(this.#wrapper);
   }
 
-  async awake(): Promise<void> {
-    while (this.isStopped) await new Promise((resolve) => setTimeout(resolve, STANDSTILL_LOOK_MS));
+  async whenResumed(): Promise<void> {
+    while (this.isStopped) await new Promise((resolve) => setTimeout(resolve, RESUME_POLL_MS));
     if (!this.#isWrapperGone) return;
     throw new CommandError('The bramble process that was waiting for the lock died', EXIT.lockLost);
   }
@@ -117,17 +117,17 @@ export class Job implements LockUser {
     this.#socket.destroy();
   }
 
-  #tell(message: ToWrapper): void {
+  #send(message: ToWrapper): void {
     if (this.#socket.writable) this.#socket.write(`${JSON.stringify(message)}\n`);
   }
 
-  #take(message: FromWrapper): void {
+  #onMessage(message: FromWrapper): void {
     switch (message.type) {
       case 'cgroup':
         this.#cgroup = message.directory;
         return;
       case 'signal':
-        return this.#options.signals.give(message.signal);
+        return this.#options.signals.dispatch(message.signal);
       case 'started':
         this.#isStarted = true;
         return this.#guard?.started(message.pid);
@@ -150,11 +150,11 @@ export class Job implements LockUser {
     const job = { mark: link.mark, pid: 0, wrapper: this.#wrapper };
     const guard = new JobGuard({ job, cgroup, ttlMs, deadlineMs, onStuck });
     this.#guard = guard;
-    const onOtherUser = (name: string): void => this.#tellOfOther(name);
-    const stopWatching = watchForOthers({ processes: () => guard.processes(), cgroup, onOtherUser });
+    const onOtherUser = (name: string): void => this.#reportOtherUser(name);
+    const stopWatching = watchForOtherUsers({ processes: () => guard.processes(), cgroup, onOtherUser });
     void guard.done.then(() => {
       stopWatching();
-      this.#isOver = true;
+      this.#allExited = true;
       this.#settleEnd();
     });
   }
@@ -164,7 +164,7 @@ export class Job implements LockUser {
    * wrapper reports the status, so this waits for the report.
    */
   #settleEnd(): void {
-    if (!this.#isOver) return;
+    if (!this.#allExited) return;
     const stopped = this.#guard?.stopped === true;
     const isOrphan = this.#isWrapperGone;
     const { exit, signal } = this.#commandEnd ?? { exit: null, signal: null };
@@ -175,15 +175,15 @@ export class Job implements LockUser {
     }
   }
 
-  #tellOfOther(name: string): void {
-    if (!this.#toldOfOther) this.#options.onOtherUser(name);
-    this.#toldOfOther = true;
+  #reportOtherUser(name: string): void {
+    if (!this.#isOtherUserReported) this.#options.onOtherUser(name);
+    this.#isOtherUserReported = true;
   }
 
-  #wrapperGone(): void {
+  #onWrapperExit(): void {
     if (this.#isWrapperGone) return;
     this.#isWrapperGone = true;
-    if (this.#guard === null) this.#options.signals.give('SIGTERM');
+    if (this.#guard === null) this.#options.signals.dispatch('SIGTERM');
     else this.#guard.stop();
     this.#settleEnd();
   }

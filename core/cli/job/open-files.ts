@@ -11,12 +11,12 @@ import process from 'node:process';
  * Sets this process's limit, and so that of future children, to its parent's. Best effort: it works only on Linux, and
  * never rejects.
  */
-export function takeParentsFileLimit(): Promise<void> {
-  const own = softLimit('self');
-  const parents = softLimit(process.ppid);
-  if (parents === undefined || parents === own) return Promise.resolve();
+export function restoreOpenFileLimit(): Promise<void> {
+  const ownLimit = softLimit('self');
+  const parentLimit = softLimit(process.ppid);
+  if (parentLimit === undefined || parentLimit === ownLimit) return Promise.resolve();
   return new Promise((resolve) => {
-    const args = ['--pid', String(process.pid), `--nofile=${parents}:`];
+    const args = ['--pid', String(process.pid), `--nofile=${parentLimit}:`];
     spawn('prlimit', args, { stdio: 'ignore' })
       .on('error', () => resolve())
       .on('exit', () => resolve());

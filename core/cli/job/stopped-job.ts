@@ -8,12 +8,12 @@ import type { Client, LockHandle } from '../../index.ts';
 import { nodeClock } from '../../node/clock.ts';
 
 /** Returns a function that reports whether to yield the lock now. Call it periodically. */
-export function givingWay(how: {
+export function createYieldCheck(options: {
   readonly client: Client;
   readonly lock: LockHandle;
   readonly isStopped: () => boolean;
 }): () => Promise<boolean> {
-  const { client, lock, isStopped } = how;
+  const { client, lock, isStopped } = options;
   let sinceMs: number | null = null;
   return async () => {
     if (!isStopped()) sinceMs = null;
@@ -21,7 +21,7 @@ export function givingWay(how: {
     if (sinceMs === null || nodeClock.now() - sinceMs < lock.ttlMs) return false;
     // If no server responds, the next call retries.
     const locks = await client.locks.list().catch(() => []);
-    const isWanted = locks.some((each) => each.lock === lock.name && each.waiters.length > 0);
-    return isWanted && isStopped();
+    const hasWaiters = locks.some((info) => info.lock === lock.name && info.waiters.length > 0);
+    return hasWaiters && isStopped();
   };
 }

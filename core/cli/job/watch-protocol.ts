@@ -14,7 +14,7 @@ import {
  * The first argument of a watcher process. It is followed by the socket's descriptor, the job's mark, and the wrapper's
  * own command line, which the watcher executes.
  */
-export const WATCH_WORD = '__watch';
+export const WATCHER_ARGUMENT = '__watch';
 
 /** How a watcher reaches its wrapper, and how it recognizes the job's processes. */
 export interface WrapperLink {
@@ -52,7 +52,7 @@ export interface StopState {
   readonly ttlMs: number;
   readonly deadlineMs: number;
   /** When termination was requested for a reason other than lease expiry, or null. */
-  readonly orderedAtMs: number | null;
+  readonly stopRequestedAtMs: number | null;
 }
 
 /**
@@ -64,10 +64,10 @@ export function stopTimes(state: StopState): { readonly terminateAtMs: number; r
   const graceMs = state.ttlMs * KILL_GRACE_FRACTION;
   const terminateAtMs = state.deadlineMs - graceMs;
   const killAtMs = state.deadlineMs - marginMs;
-  if (state.orderedAtMs === null) return { terminateAtMs, killAtMs };
+  if (state.stopRequestedAtMs === null) return { terminateAtMs, killAtMs };
   return {
-    terminateAtMs: Math.min(state.orderedAtMs, terminateAtMs),
-    killAtMs: Math.min(state.orderedAtMs + Math.min(STOP_GRACE_MS_MAX, graceMs), killAtMs),
+    terminateAtMs: Math.min(state.stopRequestedAtMs, terminateAtMs),
+    killAtMs: Math.min(state.stopRequestedAtMs + Math.min(STOP_GRACE_MS_MAX, graceMs), killAtMs),
   };
 }
 
@@ -75,17 +75,17 @@ export function stopTimes(state: StopState): { readonly terminateAtMs: number; r
  * Returns when the wrapper kills the job if the watcher has not: between the watcher's KILL and the deadline. The
  * wrapper must not act first, because it sends KILL without a preceding TERM.
  */
-export function lastMoment({ ttlMs, deadlineMs }: Pick<StopState, 'ttlMs' | 'deadlineMs'>): number {
+export function fallbackKillTime({ ttlMs, deadlineMs }: Pick<StopState, 'ttlMs' | 'deadlineMs'>): number {
   return deadlineMs - Math.min(KILL_MARGIN_MS_MAX, ttlMs * KILL_MARGIN_FRACTION) / 2;
 }
 
 /** Calls `onLine` for each line of a text stream. */
-export function eachLine(stream: NodeJS.ReadableStream, take: (line: string) => void): void {
+export function eachLine(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
   let rest = '';
   stream.setEncoding('utf8');
   stream.on('data', (text: string) => {
     const lines = (rest + text).split('\n');
     rest = lines.pop() as string;
-    for (const line of lines) take(line);
+    for (const line of lines) onLine(line);
   });
 }

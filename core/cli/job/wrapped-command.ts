@@ -1,9 +1,9 @@
 /** Recognizes the command lines of a wrapper (such as `lock NAME -- CMD`) and of its watcher. */
 
 import process from 'node:process';
-import { findCommand, flagsLast, parseArguments } from '../parsing/arguments.ts';
+import { findCommand, moveFlagsAfterCommand, parseArguments } from '../parsing/arguments.ts';
 import type { Command } from '../parsing/command.ts';
-import { WATCH_WORD, type WrapperLink } from './watch-protocol.ts';
+import { WATCHER_ARGUMENT, type WrapperLink } from './watch-protocol.ts';
 
 /**
  * Returns the CMD of a command line. Null if there is none or the command line is invalid, so that no wrapper is
@@ -13,7 +13,7 @@ export function commandToWrap(
   commands: readonly Command[],
   argv: readonly string[],
 ): readonly string[] | null {
-  const words = findCommand(commands, argv) === null ? flagsLast(commands, argv) : argv;
+  const words = findCommand(commands, argv) === null ? moveFlagsAfterCommand(commands, argv) : argv;
   const command = findCommand(commands, words);
   // On Windows, the command itself refuses a CMD.
   if (command?.child === undefined || process.platform === 'win32') return null;
@@ -28,5 +28,5 @@ export function commandToWrap(
 
 export function linkToWrapper(argv: readonly string[]): WrapperLink | undefined {
   const [word, descriptor, mark] = argv;
-  return word === WATCH_WORD ? { descriptor: Number(descriptor), mark: mark as string } : undefined;
+  return word === WATCHER_ARGUMENT ? { descriptor: Number(descriptor), mark: mark as string } : undefined;
 }

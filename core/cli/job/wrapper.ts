@@ -24,23 +24,23 @@ import { EXIT } from '../process/exit.ts';
 import { spawnSelf } from '../process/self.ts';
 import { Signals } from '../process/signals.ts';
 import { GroupProbe } from './group-probe.ts';
-import { handedOn, setVariables, spawnWithEnvironment } from './inherited.ts';
+import { inheritedStdio, setVariables, spawnWithEnvironment } from './inherited.ts';
 import { enterJobGroup, type JobGroup, removeJobGroup } from './job-cgroup.ts';
 import { JobGuard, signalProcess } from './job-guard.ts';
-import { processesOf } from './job-processes.ts';
+import { listJobProcesses } from './job-processes.ts';
 import { isUnderNohup } from './nohup.ts';
-import { takeParentsFileLimit } from './open-files.ts';
+import { restoreOpenFileLimit } from './open-files.ts';
 import {
   eachLine,
   type FromWrapper,
-  lastMoment,
+  fallbackKillTime,
   stopTimes,
   type ToWrapper,
-  WATCH_WORD,
+  WATCHER_ARGUMENT,
 } from './watch-protocol.ts';
 
 /** How long a stalled watcher gets to report why the job was terminated. */
-const LAST_WORD_MS = 1_000;
+const WATCHER_GRACE_MS = 1_000;
 
 type Run = Extract<ToWrapper, { type: 'run' }>;
 
@@ -65,14 +65,14 @@ export class Wrapper {
   readonly #mark = randomBytes(12).toString('hex');
   readonly #watcher: ChildProcess;
   readonly #probe: GroupProbe;
-  readonly #isPrepared: Promise<void>;
+  readonly #fileLimitRestored: Promise<void>;
   readonly #socket: Socket;
   readonly #group: JobGroup | null;
   #lease: { ttlMs: number; deadlineMs: number } | null = null;
   #isCancelled = false;
   #child: ChildProcess | null = null;
   #commandEnd: Extract<FromWrapper, { type: 'ended' }> | null = null;
-  #lastMoment: NodeJS.Timeout | null = null;
+  #fallbackTimer: NodeJS.Timeout | null = null;
   /** Whether Ctrl-C was received. A shell aborts its script only if the running program also died from SIGINT. */
   #isInterrupted = false;
   #finish: (exit: number) => void = () => {};
@@ -80,17 +80,17 @@ export class Wrapper {
   constructor(options: WrapperOptions) {
     this.#options = options;
     this.#program = options.command[0] as string;
-    const stdio: ('inherit' | 'ignore' | 'pipe' | number)[] = handedOn(options.descriptors);
+    const stdio: ('inherit' | 'ignore' | 'pipe' | number)[] = inheritedStdio(options.descriptors);
     const free = stdio.indexOf('ignore');
     const descriptor = free < 0 ? stdio.length : free;
     stdio[descriptor] = 'pipe';
-    const args = [WATCH_WORD, String(descriptor), this.#mark, ...options.argv];
+    const args = [WATCHER_ARGUMENT, String(descriptor), this.#mark, ...options.argv];
     this.#watcher = spawnSelf(options.entry, args, { stdio, detached: true });
     this.#socket = this.#watcher.stdio[descriptor] as Socket;
     // The watcher's `exit` event reports its death.
     this.#socket.on('error', () => {});
     this.#probe = new GroupProbe(process.env);
-    this.#isPrepared = takeParentsFileLimit();
+    this.#fileLimitRestored = restoreOpenFileLimit();
     // Everything that this process starts from now on belongs to the job.
     this.#group = enterJobGroup(this.#mark);
   }
@@ -102,11 +102,11 @@ export class Wrapper {
     });
     const signals = new Signals();
     signals.listen();
-    signals.take((signal) => void this.#signal(signal));
-    this.#tell({ type: 'cgroup', directory: this.#group?.directory ?? null });
-    eachLine(this.#socket, (line) => this.#take(JSON.parse(line) as ToWrapper));
+    signals.setHandler((signal) => void this.#signal(signal));
+    this.#send({ type: 'cgroup', directory: this.#group?.directory ?? null });
+    eachLine(this.#socket, (line) => this.#onMessage(JSON.parse(line) as ToWrapper));
     this.#watcher.on('error', (error) => {
-      this.#say(`Cannot start the watcher for ${this.#program}: ${error.message}`);
+      this.#report(`Cannot start the watcher for ${this.#program}: ${error.message}`);
       this.#finish(EXIT.lockLost);
     });
     // If CMD has also exited, its event fires in the same event loop iteration, so wait for the end of it.
@@ -123,12 +123,12 @@ export class Wrapper {
     process.kill(process.pid, 'SIGINT');
   }
 
-  #take(message: ToWrapper): void {
+  #onMessage(message: ToWrapper): void {
     switch (message.type) {
       case 'run':
         this.#lease = { ttlMs: message.ttlMs, deadlineMs: message.deadlineMs };
         // Handle queued messages before starting CMD: they may report a lease renewal or the loss of the lock.
-        void this.#isPrepared.then(() => setImmediate(() => this.#start(message)));
+        void this.#fileLimitRestored.then(() => setImmediate(() => this.#start(message)));
         return;
       case 'deadline':
         if (this.#lease === null) return;
@@ -137,7 +137,7 @@ export class Wrapper {
       case 'cancel':
         this.#isCancelled = true;
         // CMD may have just started, and the watcher may not know it yet.
-        void this.#endJob();
+        void this.#terminateJob();
         return;
       case 'signal':
         setImmediate(() => this.#signalJob(message.signal));
@@ -149,8 +149,8 @@ export class Wrapper {
 
   #start(run: Run): void {
     const lease = this.#lease ?? run;
-    const { terminateAtMs } = stopTimes({ ...lease, orderedAtMs: null });
-    if (this.#isCancelled || nodeClock.now() >= terminateAtMs) return this.#tell({ type: 'too-late' });
+    const { terminateAtMs } = stopTimes({ ...lease, stopRequestedAtMs: null });
+    if (this.#isCancelled || nodeClock.now() >= terminateAtMs) return this.#send({ type: 'too-late' });
     const outerMarks = process.env.BRAMBLE_JOB;
     const marks = outerMarks === undefined ? this.#mark : `${outerMarks},${this.#mark}`;
     setVariables({ ...run.variables, BRAMBLE_JOB: marks });
@@ -161,60 +161,60 @@ export class Wrapper {
     this.#group?.leave();
     child.on('error', (error: NodeJS.ErrnoException) => {
       if (child.pid !== undefined) return;
-      this.#tell({ type: 'failed', code: error.code ?? 'unknown', message: error.message });
+      this.#send({ type: 'failed', code: error.code ?? 'unknown', message: error.message });
     });
     if (child.pid === undefined) return;
     this.#child = child;
-    this.#tell({ type: 'started', pid: child.pid });
+    this.#send({ type: 'started', pid: child.pid });
     child.on('exit', (exit, signal) => {
       this.#child = null;
       this.#commandEnd = { type: 'ended', exit, signal };
-      this.#tell(this.#commandEnd);
+      this.#send(this.#commandEnd);
     });
     this.#watchLease();
   }
 
   /** Fallback for a stalled watcher: kills the job just before the lease's deadline. */
   #watchLease(): void {
-    if (this.#lastMoment !== null) clearTimeout(this.#lastMoment);
+    if (this.#fallbackTimer !== null) clearTimeout(this.#fallbackTimer);
     if (this.#child === null || this.#lease === null) return;
-    const leftMs = lastMoment(this.#lease) - nodeClock.now();
-    if (leftMs > 0) {
-      const soon = (): void => void setImmediate(() => this.#watchLease());
-      this.#lastMoment = setTimeout(soon, Math.min(0x7fff_ffff, Math.ceil(leftMs)));
+    const remainingMs = fallbackKillTime(this.#lease) - nodeClock.now();
+    if (remainingMs > 0) {
+      const recheck = (): void => void setImmediate(() => this.#watchLease());
+      this.#fallbackTimer = setTimeout(recheck, Math.min(0x7fff_ffff, Math.ceil(remainingMs)));
       return;
     }
-    void this.#endJob().then(() => {
+    void this.#terminateJob().then(() => {
       setTimeout(() => {
-        this.#say(
+        this.#report(
           `The watcher for ${this.#program} stalled and cannot renew the lock, so ${this.#program} was terminated`,
         );
         // The stalled watcher would keep the caller's pipe open. The lease has expired, so it is no longer needed.
         this.#watcher.kill('SIGKILL');
         this.#finish(EXIT.lockLost);
-      }, LAST_WORD_MS);
+      }, WATCHER_GRACE_MS);
     });
   }
 
   async #watcherEnded(exit: number | null, signal: NodeJS.Signals | null): Promise<void> {
     if (this.#child !== null) {
-      await this.#endJob();
-      this.#say(`The watcher for ${this.#program} died, so ${this.#program} was terminated`);
+      await this.#terminateJob();
+      this.#report(`The watcher for ${this.#program} died, so ${this.#program} was terminated`);
       return this.#finish(EXIT.lockLost);
     }
     if (signal === null) return this.#finish(exit as number);
     const end = this.#commandEnd;
     if (end === null) {
-      this.#say(`The watcher for ${this.#program} died before the command could start`);
+      this.#report(`The watcher for ${this.#program} died before the command could start`);
       return this.#finish(EXIT.lockLost);
     }
-    this.#say(
+    this.#report(
       `The watcher for ${this.#program} died before releasing the lock, which will expire with its lease`,
     );
     this.#finish(end.exit ?? EXIT.signalBase + constants.signals[end.signal as NodeJS.Signals]);
   }
 
-  async #endJob(): Promise<void> {
+  async #terminateJob(): Promise<void> {
     const pid = this.#child?.pid;
     if (pid === undefined || this.#lease === null) return;
     const guard = new JobGuard({
@@ -222,8 +222,10 @@ export class Wrapper {
       cgroup: this.#group?.directory ?? null,
       ...this.#lease,
       onStuck: (processes) => {
-        const names = processes.map((each) => `${each.name} (process ${each.pid})`).join(', ');
-        this.#say(`The lock is lost, but these processes cannot be killed: ${names}`);
+        const names = processes
+          .map((jobProcess) => `${jobProcess.name} (process ${jobProcess.pid})`)
+          .join(', ');
+        this.#report(`The lock is lost, but these processes cannot be killed: ${names}`);
       },
     });
     this.#child?.on('exit', () => guard.commandEnded());
@@ -235,7 +237,7 @@ export class Wrapper {
     const hadCommand = this.#child !== null;
     const wasForGroup = await this.#probe.wasForGroup();
     if (wasForGroup && signal === 'SIGINT') this.#isInterrupted = true;
-    if (!hadCommand) this.#tell({ type: 'signal', signal });
+    if (!hadCommand) this.#send({ type: 'signal', signal });
     else if (!wasForGroup) this.#signalJob(signal);
   }
 
@@ -243,16 +245,16 @@ export class Wrapper {
   #signalJob(signal: NodeJS.Signals): void {
     const pid = this.#child?.pid;
     if (pid === undefined) return;
-    for (const each of processesOf({ mark: this.#mark, pid, wrapper: process.pid })) {
-      if (each.place === 'group') signalProcess(each.pid, signal);
+    for (const jobProcess of listJobProcesses({ mark: this.#mark, pid, wrapper: process.pid })) {
+      if (jobProcess.scope === 'group') signalProcess(jobProcess.pid, signal);
     }
   }
 
-  #tell(message: FromWrapper): void {
+  #send(message: FromWrapper): void {
     if (this.#socket.writable) this.#socket.write(`${JSON.stringify(message)}\n`);
   }
 
-  #say(text: string): void {
+  #report(text: string): void {
     this.#options.output.message(text);
   }
 }

@@ -18,7 +18,7 @@ export const FENCE_FLAGS: readonly Flag[] = [
   },
 ];
 
-export const ONCE_FLAG: Flag = {
+export const IDEMPOTENCY_KEY_FLAG: Flag = {
   name: 'idempotency-key',
   type: 'text',
   placeholder: 'KEY',
@@ -26,15 +26,15 @@ export const ONCE_FLAG: Flag = {
 };
 
 /** Returns the client option for --idempotency-key. */
-export function onceOptions({ settings }: Pick<Context, 'settings'>): OnceOptions {
+export function idempotencyOptions({ settings }: Pick<Context, 'settings'>): OnceOptions {
   const idempotencyKey = settings.text('idempotency-key');
   return idempotencyKey === null ? {} : { idempotencyKey };
 }
 
-export const FENCE_FORM =
+export const FENCE_HELP =
   'With --lock, the command acquires the lock, writes, and releases it. With --token as well, it writes under a lock that you already hold. Inside bramble lock … -- CMD, both default to that lock; if locks are nested, the innermost applies unless --lock names another.';
 
-export interface GivenFence {
+export interface FenceArguments {
   readonly lock: string;
   /** Null if the command has to acquire the lock. */
   readonly token: number | null;
@@ -44,9 +44,9 @@ export interface GivenFence {
  * Returns the locks that this command runs under, with their fencing tokens, innermost last. BRAMBLE_LOCK is the
  * innermost; BRAMBLE_OUTER_LOCKS (`a=3,b=4`) lists the others.
  */
-export function locksAround(environment: Context['environment']): ReadonlyMap<string, string> {
+export function enclosingLocks(environment: Context['environment']): ReadonlyMap<string, string> {
   const { BRAMBLE_LOCK = '', BRAMBLE_TOKEN = '', BRAMBLE_OUTER_LOCKS = '' } = environment;
-  const outer = BRAMBLE_OUTER_LOCKS.split(',').map((each) => each.split('=') as [string, string]);
+  const outer = BRAMBLE_OUTER_LOCKS.split(',').map((pair) => pair.split('=') as [string, string]);
   return new Map([...outer, [BRAMBLE_LOCK, BRAMBLE_TOKEN] as const].filter(([lock]) => lock !== ''));
 }
 
@@ -57,12 +57,12 @@ export function locksAround(environment: Context['environment']): ReadonlyMap<st
 export function readFence({
   settings,
   environment,
-}: Pick<Context, 'settings' | 'environment'>): GivenFence | null {
+}: Pick<Context, 'settings' | 'environment'>): FenceArguments | null {
   const lock = settings.text('lock');
   let token = settings.number('token');
   if (settings.source('lock') === 'flag' && settings.source('token') === 'environment') {
-    const around = locksAround(environment).get(lock as string);
-    token = around === undefined ? null : Number(around);
+    const enclosingToken = enclosingLocks(environment).get(lock as string);
+    token = enclosingToken === undefined ? null : Number(enclosingToken);
   }
   if (lock === null && token !== null) {
     throw wrongUsage(`--token ${token} needs --lock NAME, the lock that issued it`);
@@ -75,23 +75,23 @@ export function readFence({
  * Calls `write` with the given lock and token, or with nothing if `fence` is null. If there is no token, the lock is
  * acquired before the write and released after it.
  */
-export async function underFence<T>(
+export async function withFence<T>(
   context: Context,
   client: Client,
-  fence: GivenFence | null,
+  fence: FenceArguments | null,
   write: (options: WriteOptions) => Promise<T>,
 ): Promise<T> {
-  const once = onceOptions(context);
-  if (fence === null) return write(once);
+  const idempotency = idempotencyOptions(context);
+  if (fence === null) return write(idempotency);
   if (fence.token !== null) {
     const token = { lock: fence.lock, token: fence.token };
-    return write({ ...once, token }).catch((error: unknown) =>
-      withoutInherited(context, error, () => write(once)),
+    return write({ ...idempotency, token }).catch((error: unknown) =>
+      retryWithoutInheritedToken(context, error, () => write(idempotency)),
     );
   }
   const lock = await client.lock(fence.lock);
   try {
-    return await write({ ...once, lock });
+    return await write({ ...idempotency, lock });
   } finally {
     // A failed release does not affect the write's result. The lock then expires with its lease.
     const released = lock.held ? lock.release({ durable: true }) : lock[Symbol.asyncDispose]();
@@ -105,13 +105,13 @@ export async function underFence<T>(
  * The refusals after which a write is retried without an inherited token: CMD runs under a shared lock, whose token
  * does not permit writes, or the servers do not yet support fenced key writes.
  */
-const UNASKED = ['token-is-shared', 'version-too-low', 'malformed'];
+const RETRY_UNFENCED_REASONS = ['token-is-shared', 'version-too-low', 'malformed'];
 
 /**
  * Handles the refusal of a token inherited from the environment. Retries the write without the token if that may
  * succeed; otherwise rethrows `error`.
  */
-async function withoutInherited<T>(
+async function retryWithoutInheritedToken<T>(
   { settings, output }: Context,
   error: unknown,
   write: () => Promise<T>,
@@ -124,10 +124,10 @@ async function withoutInherited<T>(
       'BRAMBLE_TOKEN and BRAMBLE_LOCK were inherited from an enclosing bramble lock. Unset them in processes that outlive that lock or write to another cluster',
     );
   }
-  const isAsked = settings.source('lock') === 'flag' || settings.switch('bound');
-  if (isAsked || !UNASKED.includes(error.reason)) throw error;
+  const isExplicit = settings.source('lock') === 'flag' || settings.switch('bound');
+  if (isExplicit || !RETRY_UNFENCED_REASONS.includes(error.reason)) throw error;
   // Keys and unguarded logs need no token. For a guarded log, the first error is more informative.
-  return write().catch((second: unknown) => {
-    throw second instanceof RefusedError && second.reason === 'token-required' ? error : second;
+  return write().catch((retryError: unknown) => {
+    throw retryError instanceof RefusedError && retryError.reason === 'token-required' ? error : retryError;
   });
 }

@@ -12,15 +12,15 @@ import { LockLostError } from '../../base/errors.ts';
 import type { LockHandle } from '../../index.ts';
 import { withClient } from '../client.ts';
 import { Job } from '../job/job.ts';
-import { variablesOfCommand } from '../job/job-environment.ts';
-import { JobStory, lostError } from '../job/job-report.ts';
-import { givingWay } from '../job/stopped-job.ts';
+import { jobVariables } from '../job/job-environment.ts';
+import { JobReporter, lostError } from '../job/job-report.ts';
+import { createYieldCheck } from '../job/stopped-job.ts';
 import type { Context } from '../parsing/command.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { Signals } from '../process/signals.ts';
 import { holderName } from './holder-name.ts';
-import { type HoldOptions, obtain } from './obtain.ts';
+import { acquireLock, type HoldOptions } from './obtain.ts';
 
 /**
  * How long a release may continue after a further signal. With responsive servers, two quick signals then behave like
@@ -29,7 +29,7 @@ import { type HoldOptions, obtain } from './obtain.ts';
 const RELEASE_GRACE_MS = 500;
 
 /** Holds the lock until a signal arrives (exit code 0) or the lock is lost (exit code 75). */
-export async function holdOpen(context: Context, options: HoldOptions): Promise<number> {
+export async function holdUntilSignal(context: Context, options: HoldOptions): Promise<number> {
   const signals = new Signals();
   const stopListening = signals.listen();
   // If another program started this one to hold a lock, the lock is released when that program dies.
@@ -38,11 +38,13 @@ export async function holdOpen(context: Context, options: HoldOptions): Promise<
     return await withClient(
       context,
       async (client) => {
-        const lock = await obtain({ context, client, options, signals });
-        const released = context.onEnd(() => lock.release({ durable: true }));
-        const interrupted = new Promise<'interrupted'>((done) => signals.take(() => done('interrupted')));
+        const lock = await acquireLock({ context, client, options, signals });
+        const unregisterCleanup = context.onEnd(() => lock.release({ durable: true }));
+        const interrupted = new Promise<'interrupted'>((done) =>
+          signals.setHandler(() => done('interrupted')),
+        );
         const lost = new Promise<'lost'>((done) => whenLost(lock, () => done('lost')));
-        const runsOn = keepRunning(context, options.name);
+        const allowSuspend = ignoreSuspend(context, options.name);
         if (context.settings.switch('json')) {
           await context.output.json({ lock: options.name, token: lock.token });
         } else {
@@ -50,10 +52,10 @@ export async function holdOpen(context: Context, options: HoldOptions): Promise<
           if (context.output.errorIsTerminal) context.output.message('Held until Ctrl-C.');
         }
         const end = await Promise.race([interrupted, lost]);
-        runsOn();
-        released();
+        allowSuspend();
+        unregisterCleanup();
         if (end === 'lost') throw lostError(options.name, lock);
-        await leave(lock, signals);
+        await releaseLock(lock, signals);
         return EXIT.fine;
       },
       { endless: true, handlesSignals: true, name: holderName(context) },
@@ -67,7 +69,7 @@ export async function holdOpen(context: Context, options: HoldOptions): Promise<
  * Ignores Ctrl-Z until the returned function is called. A suspended process cannot renew its lock, and would lose it
  * within the TTL.
  */
-function keepRunning({ output }: Context, name: string): () => void {
+function ignoreSuspend({ output }: Context, name: string): () => void {
   const explain = (): void =>
     output.message(
       `Ignoring Ctrl-Z: suspending would lose lock "${name}". Ctrl-C releases the lock; to hold it in the background, run the command with &`,
@@ -77,7 +79,7 @@ function keepRunning({ output }: Context, name: string): () => void {
 }
 
 /** Lets the wrapper run CMD while the lock is held. Resolves to the exit code. */
-export async function holdFor(
+export async function holdForCommand(
   context: Context,
   options: HoldOptions,
   argv: readonly string[],
@@ -90,36 +92,36 @@ export async function holdFor(
   const stopListening = new Signals().listen();
   const signals = new Signals();
   const program = argv[0] as string;
-  const story = new JobStory({ output: context.output, name: options.name, program });
+  const reporter = new JobReporter({ output: context.output, name: options.name, program });
   const job = new Job({
     link: wrapper,
     program,
     signals,
-    onStuck: (processes) => story.stuck(processes),
-    onOtherUser: (other) => story.otherUser(other),
+    onStuck: (processes) => reporter.reportStuck(processes),
+    onOtherUser: (other) => reporter.warnOtherUser(other),
   });
   try {
     return await withClient(
       context,
       async (client) => {
-        const lock = await obtain({ context, client, options, signals, user: job });
-        story.lock = lock;
-        signals.take((signal) => job.signal(signal));
+        const lock = await acquireLock({ context, client, options, signals, user: job });
+        reporter.lock = lock;
+        signals.setHandler((signal) => job.signal(signal));
         if (context.settings.switch('json')) {
           await context.output.json({ lock: options.name, token: lock.token });
         }
         job.run({
-          variables: variablesOfCommand(context, options.name, lock.token),
+          variables: jobVariables(context, options.name, lock.token),
           ttlMs: lock.ttlMs,
           deadlineMs: lock.deadline,
         });
         whenLost(lock, () => job.lost());
-        const isToGiveWay = givingWay({ client, lock, isStopped: () => job.isStopped });
+        const shouldYield = createYieldCheck({ client, lock, isStopped: () => job.isStopped });
         lock.onRenewed((deadlineMs) => {
           job.deadline(deadlineMs);
-          void isToGiveWay().then((isToGive) => {
-            if (!isToGive) return;
-            story.gaveWay();
+          void shouldYield().then((mustYield) => {
+            if (!mustYield) return;
+            reporter.reportYielded();
             job.lost();
           });
         });
@@ -128,17 +130,17 @@ export async function holdFor(
         const isStopped = end.type === 'ended' && end.stopped;
         // If CMD was terminated, the servers are probably unreachable. Wait for the release only until the lease
         // expires, so that the caller gets the exit code promptly.
-        const patienceMs = isStopped ? lock.remainingMs : null;
-        await leave(lock, signals, patienceMs).catch((error: Error) => {
+        const timeoutMs = isStopped ? lock.remainingMs : null;
+        await releaseLock(lock, signals, timeoutMs).catch((error: Error) => {
           // In these cases `exitCode` reports the lost lock below.
           if (lost || isStopped) return;
-          const isOver = error instanceof LockLostError;
-          const what = isOver
+          const isExpired = error instanceof LockLostError;
+          const outcome = isExpired
             ? 'expired before it was released'
             : 'was not released and will expire with its lease';
-          context.output.message(`The lock ${what}: ${error.message}`);
+          context.output.message(`The lock ${outcome}: ${error.message}`);
         });
-        return story.exitOf(end, lost);
+        return reporter.exitCode(end, lost);
       },
       { endless: true, handlesSignals: true, name: holderName(context) },
     );
@@ -152,19 +154,19 @@ export async function holdFor(
  * Releases the lock. During an outage this waits for --timeout, a further signal or `timeoutMs`, whichever comes first.
  * The release must be durable, because this process exits and cannot retry it.
  */
-function leave(lock: LockHandle, signals: Signals, patienceMs: number | null = null): Promise<void> {
-  const tired = new Promise<never>((_resolve, giveUp) => {
-    if (patienceMs !== null) setTimeout(giveUp, patienceMs).unref();
-    signals.take((signal) => {
+function releaseLock(lock: LockHandle, signals: Signals, timeoutMs: number | null = null): Promise<void> {
+  const aborted = new Promise<never>((_resolve, reject) => {
+    if (timeoutMs !== null) setTimeout(reject, timeoutMs).unref();
+    signals.setHandler((signal) => {
       const exit = EXIT.signalBase + constants.signals[signal];
       const error = new CommandError(`Cannot release lock "${lock.name}": interrupted by ${signal}`, exit);
-      setTimeout(() => giveUp(error), RELEASE_GRACE_MS).unref();
+      setTimeout(() => reject(error), RELEASE_GRACE_MS).unref();
     });
   });
-  return Promise.race([lock.release({ durable: true }), tired]);
+  return Promise.race([lock.release({ durable: true }), aborted]);
 }
 
-function whenLost(lock: LockHandle, tell: () => void): void {
-  if (lock.signal.aborted) tell();
-  else lock.signal.addEventListener('abort', tell, { once: true });
+function whenLost(lock: LockHandle, callback: () => void): void {
+  if (lock.signal.aborted) callback();
+  else lock.signal.addEventListener('abort', callback, { once: true });
 }

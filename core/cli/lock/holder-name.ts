@@ -12,10 +12,10 @@ export const CLIENT_NAME: Flag = {
 };
 
 export function holderName({ child, settings }: Pick<Context, 'child' | 'settings'>): string {
-  return settings.text('client-name') ?? (child === null ? ownName() : programName(child));
+  return settings.text('client-name') ?? (child === null ? userAtHost() : programName(child));
 }
 
-function ownName(): string {
+function userAtHost(): string {
   const [machine = ''] = hostname().split('.');
   try {
     return `${userInfo().username}@${machine}`;
@@ -26,7 +26,7 @@ function ownName(): string {
 }
 
 /** The display name of a holder or waiter. */
-export function clientShown({
+export function clientDisplayName({
   client,
   session,
 }: {

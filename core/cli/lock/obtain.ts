@@ -5,13 +5,13 @@ import process from 'node:process';
 import { CODES } from '../../base/codes.ts';
 import { RefusedError, UnknownOutcomeError, UnreachableError } from '../../base/errors.ts';
 import type { Client, LockHandle } from '../../index.ts';
-import { stillTrying } from '../client.ts';
+import { retryNotice } from '../client.ts';
 import type { Context } from '../parsing/command.ts';
 import { humanDuration } from '../parsing/durations.ts';
 import { CommandError, EXIT } from '../process/exit.ts';
 import type { Signals } from '../process/signals.ts';
-import { locksAround } from './fence.ts';
-import { clientShown } from './holder-name.ts';
+import { enclosingLocks } from './fence.ts';
+import { clientDisplayName } from './holder-name.ts';
 
 /** How often the terminal's progress line is updated. */
 const WAITING_LINE_MS = 1_000;
@@ -25,10 +25,10 @@ export interface HoldOptions {
   readonly try: boolean;
   readonly conflictExit: number;
   /** The start of the progress line, such as `Waiting for lock "files"`. */
-  readonly waiting: string;
+  readonly progressLabel: string;
 }
 
-interface Asking {
+interface AcquireRequest {
   readonly context: Context;
   readonly client: Client;
   readonly options: HoldOptions;
@@ -41,34 +41,34 @@ export interface LockUser {
   /** Whether the job is suspended (Ctrl-Z). */
   readonly isStopped: boolean;
   /** Resolves when the job resumes; throws if it has exited. */
-  awake(): Promise<void>;
+  whenResumed(): Promise<void>;
 }
 
 /**
  * Acquires the lock. A grant to a suspended job would block other clients for nothing, so it is released, and the lock
  * is requested again when the job resumes.
  */
-export async function obtain(how: Asking): Promise<LockHandle> {
+export async function acquireLock(request: AcquireRequest): Promise<LockHandle> {
   for (;;) {
-    const lock = await obtainOnce(how);
-    if (how.user?.isStopped !== true) return lock;
+    const lock = await acquireOnce(request);
+    if (request.user?.isStopped !== true) return lock;
     await lock.release().catch(() => {});
-    await how.user.awake();
+    await request.user.whenResumed();
   }
 }
 
 /** Makes one attempt, as configured by `options`. Throws with the conflict exit code if the lock is not acquired. */
-async function obtainOnce(how: Asking): Promise<LockHandle> {
-  const { context, client, options, signals } = how;
+async function acquireOnce(request: AcquireRequest): Promise<LockHandle> {
+  const { context, client, options, signals } = request;
   const interrupt = new AbortController();
   let interruptedBy: NodeJS.Signals | null = null;
-  signals.take((signal) => {
+  signals.setHandler((signal) => {
     interruptedBy = signal;
     interrupt.abort();
   });
   const line = showWaiting(context, client, options);
   try {
-    return await throughOutages(how, (waitMs) =>
+    return await acquireThroughOutages(request, (waitMs) =>
       client.lock(options.name, {
         ...(options.slots === null ? { shared: options.shared } : { slots: options.slots }),
         ...(options.ttlMs === null ? {} : { ttlMs: options.ttlMs }),
@@ -77,7 +77,7 @@ async function obtainOnce(how: Asking): Promise<LockHandle> {
         signal: interrupt.signal,
         onQueued: () => {
           // Warn of a likely deadlock: a script that holds the lock has called another script that requests it.
-          if (!locksAround(context.environment).has(options.name)) return;
+          if (!enclosingLocks(context.environment).has(options.name)) return;
           const advice = 'this deadlocks if the outer command waits for this one; acquire the lock only once';
           context.output.message(
             `Waiting for lock "${options.name}", which an enclosing bramble lock holds: ${advice}`,
@@ -106,36 +106,36 @@ async function obtainOnce(how: Asking): Promise<LockHandle> {
  * The client cancels a failed request, so a retry is safe. An attempt during which this process or the job was
  * suspended (Ctrl-Z) did not get its full timeout, and is also retried.
  */
-async function throughOutages(
-  { context, options: { waitMs }, user }: Asking,
+async function acquireThroughOutages(
+  { context, options: { waitMs }, user }: AcquireRequest,
   acquire: (waitMs: number | null) => Promise<LockHandle>,
 ): Promise<LockHandle> {
   const startedAt = performance.now();
-  let isTold = false;
+  let isOutageReported = false;
   let wasStopped = false;
   const onContinued = (): void => {
     wasStopped = true;
   };
   process.on('SIGCONT', onContinued);
   try {
-    for (let leftMs = waitMs; ; ) {
+    for (let remainingMs = waitMs; ; ) {
       try {
-        return await acquire(leftMs);
+        return await acquire(remainingMs);
       } catch (error) {
         // Node runs expired timers before signal handlers, so SIGCONT may not be delivered until the next iteration.
         await new Promise((resolve) => setImmediate(resolve));
         const isOutage = error instanceof UnreachableError || error instanceof UnknownOutcomeError;
         if (isOutage && user?.isStopped === true) {
-          await user.awake();
+          await user.whenResumed();
           wasStopped = true;
         }
-        if (waitMs !== null) leftMs = waitMs - (performance.now() - startedAt);
+        if (waitMs !== null) remainingMs = waitMs - (performance.now() - startedAt);
         // A timer may fire a fraction of a millisecond early.
-        const hasTime = leftMs === null ? wasStopped : leftMs >= 1;
+        const hasTime = remainingMs === null ? wasStopped : remainingMs >= 1;
         if (!isOutage || !hasTime) throw error;
         wasStopped = false;
-        if (!isTold) context.output.message(stillTrying(error));
-        isTold = true;
+        if (!isOutageReported) context.output.message(retryNotice(error));
+        isOutageReported = true;
       }
     }
   } finally {
@@ -157,20 +157,22 @@ function showWaiting(context: Context, client: Client, options: HoldOptions): { 
   if (!output.errorIsTerminal) return { close: () => {} };
   const startedAt = performance.now();
   let closed = false;
-  let asking = false;
-  let who = '';
+  let isQuerying = false;
+  let holderText = '';
   const show = (): void => {
     if (closed) return;
-    output.progress(`${options.waiting} for ${humanDuration(performance.now() - startedAt)}${who}`);
+    output.progress(
+      `${options.progressLabel} for ${humanDuration(performance.now() - startedAt)}${holderText}`,
+    );
   };
   const timer = setInterval(() => {
     // Keep the elapsed time current even while no server responds.
     show();
-    if (asking) return;
-    asking = true;
-    void describe(client, options.name).then((now) => {
-      asking = false;
-      who = now;
+    if (isQuerying) return;
+    isQuerying = true;
+    void describeHolders(client, options.name).then((text) => {
+      isQuerying = false;
+      holderText = text;
       show();
     });
   }, WAITING_LINE_MS);
@@ -183,11 +185,11 @@ function showWaiting(context: Context, client: Client, options: HoldOptions): { 
   };
 }
 
-async function describe(client: Client, name: string): Promise<string> {
+async function describeHolders(client: Client, name: string): Promise<string> {
   try {
-    const lock = (await client.locks.list()).find((each) => each.lock === name);
+    const lock = (await client.locks.list()).find((info) => info.lock === name);
     if (lock === undefined) return '';
-    const holders = lock.grants.map((grant) => `${clientShown(grant)} (token ${grant.token})`);
+    const holders = lock.grants.map((grant) => `${clientDisplayName(grant)} (token ${grant.token})`);
     const others = lock.waiters.length - 1;
     return `: held by ${holders.join(', ')}${others > 0 ? `, ${others} more waiting` : ''}`;
   } catch {

@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { EXIT, wrongUsage } from '../process/exit.ts';
 import type { Command, Flag } from './command.ts';
 
-export interface Parsed {
+export interface ParsedArguments {
   readonly positionals: readonly string[];
   readonly child: readonly string[] | null;
   /** The values by flag name; a switch has 'true'. If a flag is given twice, the last value counts. */
@@ -34,10 +34,13 @@ export function findCommand(commands: readonly Command[], argv: readonly string[
  * Moves flags after the command name: `--json kv get k` and `kv --json get k` become `kv get --json k`. Use it only if
  * `argv` does not start with a command, because `lock --shared list` refers to a lock named "list".
  */
-export function flagsLast(commands: readonly Command[], argv: readonly string[]): readonly string[] {
-  const withValue = new Set<string>();
+export function moveFlagsAfterCommand(
+  commands: readonly Command[],
+  argv: readonly string[],
+): readonly string[] {
+  const valueFlags = new Set<string>();
   for (const flag of commands.flatMap((command) => command.flags)) {
-    if (flag.type !== 'switch') withValue.add(`--${flag.name}`);
+    if (flag.type !== 'switch') valueFlags.add(`--${flag.name}`);
   }
   const words: string[] = [];
   const flags: string[] = [];
@@ -47,7 +50,7 @@ export function flagsLast(commands: readonly Command[], argv: readonly string[])
     const next = [...words, argument];
     if (/^--./.test(argument)) {
       flags.push(argument);
-      if (withValue.has(argument) && at + 1 < argv.length) flags.push(argv[++at] as string);
+      if (valueFlags.has(argument) && at + 1 < argv.length) flags.push(argv[++at] as string);
     } else if (commands.some((command) => next.every((word, index) => command.words[index] === word))) {
       words.push(argument);
     } else break;
@@ -56,7 +59,7 @@ export function flagsLast(commands: readonly Command[], argv: readonly string[])
 }
 
 /** Parses the arguments after the command name. Throws a usage error if they are invalid. */
-export function parseArguments(command: Command, rest: readonly string[]): Parsed {
+export function parseArguments(command: Command, rest: readonly string[]): ParsedArguments {
   const options: Record<string, { type: 'string' | 'boolean'; short?: string }> = {
     help: { type: 'boolean', short: 'h' },
   };
@@ -66,7 +69,7 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
     options[flag.name] = { type: flag.type === 'switch' ? 'boolean' : 'string' };
   }
   const { tokens } = parseArgs({
-    args: rest.map(hideValue),
+    args: rest.map(escapeValue),
     options,
     strict: false,
     tokens: true,
@@ -86,13 +89,13 @@ export function parseArguments(command: Command, rest: readonly string[]): Parse
       if (command.child !== undefined && !isName) child = [];
     } else if (token.kind === 'positional') {
       if (token.value === '--' && command.child !== undefined && child === null) child = [];
-      else (child ?? positionals).push(showValue(token.value));
+      else (child ?? positionals).push(unescapeValue(token.value));
     } else if (token.name === 'help') {
       help = true;
     } else {
       const flag = flagsByName.get(token.name);
       if (flag === undefined || token.rawName !== `--${flag.name}`) throw unknownFlag(command, token.rawName);
-      const value = token.value === undefined ? undefined : showValue(token.value);
+      const value = token.value === undefined ? undefined : unescapeValue(token.value);
       flags.set(flag.name, flagValue(command, flag, value, token.inlineValue === true));
     }
   }
@@ -107,11 +110,11 @@ const VALUE_MARK = '\0';
  * Marks a value that begins with a dash, so that parseArgs does not read it as a flag: `kv put celsius -5` or `append
  * notes "- milk"`. A flag has a letter or a second dash after the first.
  */
-function hideValue(argument: string): string {
+function escapeValue(argument: string): string {
   return /^-[^-a-z]/i.test(argument) ? VALUE_MARK + argument : argument;
 }
 
-function showValue(argument: string): string {
+function unescapeValue(argument: string): string {
   return argument.startsWith(VALUE_MARK) ? argument.slice(VALUE_MARK.length) : argument;
 }
 
@@ -138,25 +141,30 @@ function valueError(command: Command, problem: string): Error {
 }
 
 function unknownFlag(command: Command, rawName: string): Error {
-  const known = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
-  const near = nearest(rawName, known);
+  const validFlags = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
+  const suggestion = closestMatch(rawName, validFlags);
   const value = command.positionals.length > 0 ? '; if it is a value, write -- before it' : '';
-  const hint = near === null ? `valid flags are ${known.join(', ')}${value}` : `did you mean ${near}?`;
+  const hint =
+    suggestion === null ? `valid flags are ${validFlags.join(', ')}${value}` : `did you mean ${suggestion}?`;
   return wrongUsage(`${name(command)}: unknown flag ${rawName}; ${hint}`);
 }
 
-function checkPositionals(command: Command, given: readonly string[], child: readonly string[] | null): void {
-  const most = command.positionals.length;
+function checkPositionals(
+  command: Command,
+  supplied: readonly string[],
+  child: readonly string[] | null,
+): void {
+  const countMax = command.positionals.length;
   const least = command.positionals.filter((positional) => positional.optional !== true).length;
-  if (given.length < least) {
+  if (supplied.length < least) {
     throw wrongUsage(
-      `${name(command)}: ${command.positionals[given.length]?.name} is missing; usage: ${usageLine(command)}`,
+      `${name(command)}: ${command.positionals[supplied.length]?.name} is missing; usage: ${usageLine(command)}`,
     );
   }
-  if (given.length > most) {
+  if (supplied.length > countMax) {
     const hint = command.child === undefined ? '' : '; put -- before the command to run';
     throw wrongUsage(
-      `${name(command)}: unexpected argument ${JSON.stringify(given[most])}${hint}; usage: ${usageLine(command)}`,
+      `${name(command)}: unexpected argument ${JSON.stringify(supplied[countMax])}${hint}; usage: ${usageLine(command)}`,
     );
   }
   if (command.child === 'required' && child === null) {
@@ -174,19 +182,21 @@ export function unknownCommand(commands: readonly Command[], argv: readonly stri
   const group = visible.filter((command) => command.words[0] === first);
   if (group.length > 0) {
     const words = group.map((command) => command.words[1] ?? '');
-    const given = argv[1];
-    if (given === undefined || given.startsWith('-')) {
+    const supplied = argv[1];
+    if (supplied === undefined || supplied.startsWith('-')) {
       return wrongUsage(`bramble ${first}: missing subcommand; expected one of ${words.join(', ')}`);
     }
-    return wrongUsage(`bramble ${first}: unknown subcommand "${given}"; expected one of ${words.join(', ')}`);
+    return wrongUsage(
+      `bramble ${first}: unknown subcommand "${supplied}"; expected one of ${words.join(', ')}`,
+    );
   }
   // Other tools have top-level `get` and `put` commands, so suggest `kv get` and `kv put`.
-  const inGroups = visible
+  const subcommandMatches = visible
     .filter((command) => command.words[1] === first)
     .map(({ words }) => words.join(' '));
-  const near = nearest(first, [...new Set(visible.map((command) => command.words[0] as string))]);
-  const meant = inGroups.length > 0 ? inGroups.join(' or ') : near;
-  const hint = meant === null ? 'bramble help lists the commands' : `did you mean ${meant}?`;
+  const suggestion = closestMatch(first, [...new Set(visible.map((command) => command.words[0] as string))]);
+  const suggestions = subcommandMatches.length > 0 ? subcommandMatches.join(' or ') : suggestion;
+  const hint = suggestions === null ? 'bramble help lists the commands' : `did you mean ${suggestions}?`;
   return wrongUsage(`bramble: unknown command "${first}"; ${hint}`);
 }
 
@@ -209,7 +219,7 @@ export function usageLine(command: Command): string {
  * Returns the candidate with the smallest edit distance to `word`, or null if none is close. The distance may be up to
  * a third of the candidate's length, and one edit is always allowed.
  */
-export function nearest(word: string, candidates: readonly string[]): string | null {
+export function closestMatch(word: string, candidates: readonly string[]): string | null {
   let best: string | null = null;
   let bestDistance = Number.POSITIVE_INFINITY;
   for (const candidate of candidates) {
@@ -224,22 +234,22 @@ export function nearest(word: string, candidates: readonly string[]): string | n
 
 /** Counts insertions, deletions, replacements and swaps of neighbours (optimal string alignment). */
 function editDistance(a: string, b: string): number {
-  let beforeLast: number[] = [];
-  let last = Array.from({ length: b.length + 1 }, (_, index) => index);
+  let secondLastRow: number[] = [];
+  let lastRow = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {
     const row = [i];
     for (let j = 1; j <= b.length; j++) {
-      const replaced = (last[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      let least = Math.min(replaced, (last[j] as number) + 1, (row[j - 1] as number) + 1);
+      const replaced = (lastRow[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      let least = Math.min(replaced, (lastRow[j] as number) + 1, (row[j - 1] as number) + 1);
       if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
-        least = Math.min(least, (beforeLast[j - 2] as number) + 1);
+        least = Math.min(least, (secondLastRow[j - 2] as number) + 1);
       }
       row.push(least);
     }
-    beforeLast = last;
-    last = row;
+    secondLastRow = lastRow;
+    lastRow = row;
   }
-  return last[b.length] as number;
+  return lastRow[b.length] as number;
 }
 
 /**

@@ -10,20 +10,20 @@ import { readFileSync } from 'node:fs';
 const REPLACEMENT = '\uFFFD';
 
 /** Returns the raw bytes of the argument that Node decoded as `text`. */
-export function givenBytes(text: string, readCommandLine = () => commandLine('self')): Uint8Array {
-  const asText = Buffer.from(text, 'utf8');
-  if (!text.includes(REPLACEMENT)) return asText;
+export function rawArgumentBytes(text: string, readCommandLine = () => commandLine('self')): Uint8Array {
+  const encoded = Buffer.from(text, 'utf8');
+  if (!text.includes(REPLACEMENT)) return encoded;
   const line = Buffer.from(readCommandLine());
   for (let start = 0, end = line.indexOf(0); end >= 0; start = end + 1, end = line.indexOf(0, start)) {
     const argument = line.subarray(start, end);
     if (!isUtf8(argument) && argument.toString('utf8') === text) return argument;
   }
-  return asText;
+  return encoded;
 }
 
 /** Whether the argument was valid UTF-8, so that `text` represents it exactly. */
-export function isGivenAsText(text: string, pid: number | 'self' = 'self'): boolean {
-  return isUtf8(givenBytes(text, () => commandLine(pid)));
+export function isUtf8Argument(text: string, pid: number | 'self' = 'self'): boolean {
+  return isUtf8(rawArgumentBytes(text, () => commandLine(pid)));
 }
 
 /** Returns all arguments, each terminated by a NUL byte. Empty if the system does not expose them. */

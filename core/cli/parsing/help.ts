@@ -51,13 +51,13 @@ export function commandHelp(command: Command): string {
 }
 
 function flagRows(flags: readonly Flag[]): string[] {
-  const column = Math.max(...flags.map((flag) => flagForm(flag).length)) + 4;
-  return flags.flatMap((flag) => row(flagForm(flag), flagText(flag), column));
+  const column = Math.max(...flags.map((flag) => flagSyntax(flag).length)) + 4;
+  return flags.flatMap((flag) => row(flagSyntax(flag), flagText(flag), column));
 }
 
 function allFlags(command: Command): string[] {
   const rows = flagRows([...command.flags, HELP_FLAG]);
-  return command.flags.length === 0 ? rows : [...rows, '', ...wrap(elsewhere(command), 0)];
+  return command.flags.length === 0 ? rows : [...rows, '', ...wrap(settingSourcesNote(command), 0)];
 }
 
 /** Explains the command's own flags, and only names those that every client command has. */
@@ -80,27 +80,27 @@ function exitCodes({ exits = [], exitNotes = [], flags, isBrief }: Command): str
   ];
   const general = EXIT_MEANINGS.filter(({ code }) => codes.includes(code));
   if (isBrief === true) {
-    const rows = [general.slice(0, 5), general.slice(5)].map((some) =>
-      some.map(({ code, brief }) => `${code} ${brief}`).join(' · '),
+    const rows = [general.slice(0, 5), general.slice(5)].map((group) =>
+      group.map(({ code, brief }) => `${code} ${brief}`).join(' · '),
     );
     return [...rows, ...exitNotes].flatMap((text) => wrap(text, 2));
   }
   const meanings = new Map(general.map(({ code, meaning }) => [code, meaning]));
-  const others: string[] = [];
+  const extraNotes: string[] = [];
   for (const note of exitNotes.flatMap((notes) => notes.split(' · '))) {
     const [, code, meaning] = /^(\d+) (.*?)\.?$/.exec(note) ?? [];
-    if (meaning === undefined) others.push(note);
+    if (meaning === undefined) extraNotes.push(note);
     else meanings.set(Number(code), meaning);
   }
   const sorted = [...meanings].sort(([left], [right]) => left - right);
   return [
     ...sorted.flatMap(([code, meaning]) => row(String(code), meaning, 6)),
-    ...others.flatMap((note) => wrap(note, 2)),
+    ...extraNotes.flatMap((note) => wrap(note, 2)),
   ];
 }
 
 /** Explains how to set flags in the environment and in a configuration file. */
-function elsewhere({ flags }: Command): string {
+function settingSourcesNote({ flags }: Command): string {
   const example = (flags.find(({ name }) => name === 'key-file') ?? flags[0]) as Flag;
   const variable = `You can also set a flag in the environment: --${example.name} is ${variableName(example)}`;
   if (!flags.some(({ name }) => name === 'config')) return `${variable}. The command line takes precedence.`;
@@ -113,7 +113,7 @@ function synopsis(command: Command): string {
     .replace(' [FLAGS]', '');
 }
 
-function flagForm(flag: Flag): string {
+function flagSyntax(flag: Flag): string {
   return flag.type === 'switch' ? `--${flag.name}` : `--${flag.name} ${flag.placeholder ?? 'VALUE'}`;
 }
 
@@ -127,9 +127,9 @@ function flagText(flag: Flag): string {
 
 /** Lays out a name and its description, which is wrapped and indented to `column`. */
 export function row(left: string, right: string, column: number): string[] {
-  const texts = wrap(right, 0, Math.max(30, WIDTH - column - 2));
-  if (left.length + 2 > column) return [`  ${left}`, ...texts.map((text) => ' '.repeat(column + 2) + text)];
-  return texts.map((text, index) => `  ${(index === 0 ? left : '').padEnd(column)}${text}`);
+  const lines = wrap(right, 0, Math.max(30, WIDTH - column - 2));
+  if (left.length + 2 > column) return [`  ${left}`, ...lines.map((text) => ' '.repeat(column + 2) + text)];
+  return lines.map((text, index) => `  ${(index === 0 ? left : '').padEnd(column)}${text}`);
 }
 
 function wrap(text: string, indent: number, width = WIDTH): string[] {
@@ -144,5 +144,5 @@ function wrap(text: string, indent: number, width = WIDTH): string[] {
     }
   }
   lines.push(line);
-  return lines.map((each) => ' '.repeat(indent) + each);
+  return lines.map((wrapped) => ' '.repeat(indent) + wrapped);
 }

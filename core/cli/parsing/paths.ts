@@ -25,13 +25,16 @@ export function startFolder(
   checkout: string | null,
 ): string {
   const folder = workingFolder();
-  const called = isOwnScript(environment.npm_package_json, { checkout, folder }) ? environment.INIT_CWD : '';
-  if (called && statSync(called, { throwIfNoEntry: false })?.isDirectory() === true) return called;
+  const invocationFolder = isOwnScript(environment.npm_package_json, { checkout, folder })
+    ? environment.INIT_CWD
+    : '';
+  if (invocationFolder && statSync(invocationFolder, { throwIfNoEntry: false })?.isDirectory() === true)
+    return invocationFolder;
   return folder;
 }
 
 /** Refers to the working directory when it has no path, or none that Node can represent. */
-export const UNNAMED_FOLDER = '/proc/self/cwd';
+export const PROC_SELF_CWD = '/proc/self/cwd';
 
 /**
  * Returns the working directory. A job may outlive the directory it started in (a replaced release), and most commands
@@ -43,7 +46,7 @@ function workingFolder(): string {
     const folder = process.cwd();
     if (existsSync(folder)) return folder;
   } catch {}
-  return UNNAMED_FOLDER;
+  return PROC_SELF_CWD;
 }
 
 /**

@@ -10,7 +10,7 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { parseJson } from '../../base/json.ts';
 import { badConfiguration, CommandError } from '../process/exit.ts';
-import { badValueExit, name, nearest } from './arguments.ts';
+import { badValueExit, closestMatch, name } from './arguments.ts';
 import type { Command, Flag } from './command.ts';
 import { DURATION_FORM, parseDuration } from './durations.ts';
 import { Settings, type Source, type Value } from './settings.ts';
@@ -38,8 +38,8 @@ function parseValue(flag: Flag, text: string): { readonly value: Value } | { rea
     }
     case 'integer': {
       const value = Number(text);
-      const whole = /^\d+$/.test(text) && Number.isSafeInteger(value);
-      return whole ? { value } : { problem: 'must be a non-negative integer' };
+      const isInteger = /^\d+$/.test(text) && Number.isSafeInteger(value);
+      return isInteger ? { value } : { problem: 'must be a non-negative integer' };
     }
     case 'list': {
       const items = text.split(',').map((item) => item.trim());
@@ -90,12 +90,12 @@ export function readSettings(input: SettingsInput): Settings {
   const values = new Map<string, { value: Value; source: Source }>();
   for (const flag of command.flags) {
     const variable = variableName(flag);
-    const given = flags.get(flag.name);
+    const onCommandLine = flags.get(flag.name);
     const inEnvironment = environment[variable];
-    if (given !== undefined) {
-      const parsed = parseValue(flag, given);
+    if (onCommandLine !== undefined) {
+      const parsed = parseValue(flag, onCommandLine);
       if ('problem' in parsed) {
-        const message = `${name(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(given)}`;
+        const message = `${name(command)}: --${flag.name} ${parsed.problem}, not ${JSON.stringify(onCommandLine)}`;
         throw new CommandError(message, badValueExit(command));
       }
       values.set(flag.name, { value: parsed.value, source: 'flag' });
@@ -132,19 +132,21 @@ function readConfiguration(input: SettingsInput): Map<string, Value> {
   if (typeof json !== 'object' || json === null || Array.isArray(json)) {
     throw badConfiguration(`The configuration ${path} must contain one JSON object`);
   }
-  const known = new Map<string, Flag>();
+  const flagsByKey = new Map<string, Flag>();
   for (const command of input.commands) {
     if (command.family !== input.command.family) continue;
     for (const flag of command.flags) {
-      if (flag.name !== 'config' && flag.isFlagOnly !== true) known.set(camelCase(flag.name), flag);
+      if (flag.name !== 'config' && flag.isFlagOnly !== true) flagsByKey.set(camelCase(flag.name), flag);
     }
   }
   for (const [key, value] of Object.entries(json)) {
-    const flag = known.get(key);
+    const flag = flagsByKey.get(key);
     if (flag === undefined) {
-      const near = nearest(key, [...known.keys()]);
+      const suggestion = closestMatch(key, [...flagsByKey.keys()]);
       const hint =
-        near === null ? `valid keys are ${[...known.keys()].join(', ')}` : `did you mean "${near}"?`;
+        suggestion === null
+          ? `valid keys are ${[...flagsByKey.keys()].join(', ')}`
+          : `did you mean "${suggestion}"?`;
       throw badConfiguration(`The configuration ${path} has an unknown key "${key}"; ${hint}`);
     }
     const parsed = parseJsonValue(flag, value);

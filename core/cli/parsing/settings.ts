@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts';
 
 export type Source = 'flag' | 'environment' | 'file' | 'default';
 
-const RANKS: Readonly<Record<Source, number>> = { flag: 3, environment: 2, file: 1, default: 0 };
+const PRECEDENCE: Readonly<Record<Source, number>> = { flag: 3, environment: 2, file: 1, default: 0 };
 
 export type Value = string | number | boolean | readonly string[];
 
@@ -17,7 +17,7 @@ export class Settings {
 
   /** Whether the source of `name` takes precedence over the source of `other`. */
   outranks(name: string, other: string): boolean {
-    const rank = (flag: string): number => RANKS[this.source(flag) ?? 'default'];
+    const rank = (flag: string): number => PRECEDENCE[this.source(flag) ?? 'default'];
     return rank(name) > rank(other);
   }
 

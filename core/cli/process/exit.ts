@@ -84,10 +84,10 @@ export function cannotListen(address: string, error: unknown): CommandError {
 }
 
 /** Returns the exit code and stderr message for an error that a command threw, or null if the error is a bug. */
-export function ending(error: unknown): { readonly exit: number; readonly message: string } | null {
+export function exitForError(error: unknown): { readonly exit: number; readonly message: string } | null {
   if (error instanceof CommandError) return { exit: error.exit, message: error.message };
   if (error instanceof KeyFileError) return { exit: EXIT.configuration, message: error.message };
-  if (error instanceof RefusedError) return { exit: EXIT.refused, message: refusal(error) };
+  if (error instanceof RefusedError) return { exit: EXIT.refused, message: refusalMessage(error) };
   if (error instanceof UnknownOutcomeError) return { exit: EXIT.unknown, message: error.message };
   if (error instanceof UnreachableError) return { exit: EXIT.unreachable, message: error.message };
   if (error instanceof LockLostError) return { exit: EXIT.lockLost, message: error.message };
@@ -99,6 +99,6 @@ export function ending(error: unknown): { readonly exit: number; readonly messag
 }
 
 /** Appends the machine-readable reason for scripts. The message already contains the code. */
-function refusal(error: RefusedError): string {
+function refusalMessage(error: RefusedError): string {
   return error.reason === 'none' ? error.message : `${error.message} [${error.reason}]`;
 }

@@ -6,7 +6,7 @@
 import process from 'node:process';
 import { isUnderNohup } from '../job/nohup.ts';
 
-const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export interface Interruptible {
   /** Whether a signal has arrived, in which case the process is about to exit. */
@@ -19,22 +19,22 @@ export function onInterrupt(cleanup: () => Promise<void>): Interruptible {
   let isInterrupted = false;
   const listener = (signal: NodeJS.Signals): void => {
     if (signal === 'SIGHUP' && isUnderNohup(process.env)) return;
-    const end = (): void => {
+    const reraise = (): void => {
       // Any remaining listener would suppress the signal's default action.
       process.removeAllListeners(signal);
       process.kill(process.pid, signal);
     };
-    if (isInterrupted) return end();
+    if (isInterrupted) return reraise();
     isInterrupted = true;
-    cleanup().then(end, end);
+    cleanup().then(reraise, reraise);
   };
-  for (const signal of ENDING) process.on(signal, listener);
+  for (const signal of TERMINATION_SIGNALS) process.on(signal, listener);
   return {
     get isInterrupted() {
       return isInterrupted;
     },
     stop() {
-      for (const signal of ENDING) process.off(signal, listener);
+      for (const signal of TERMINATION_SIGNALS) process.off(signal, listener);
     },
   };
 }

@@ -9,16 +9,16 @@ import process from 'node:process';
 export const PARENT_PIPE_VARIABLE = 'BRAMBLE_PARENT_PIPE';
 
 /** Calls `onParentExit` once when the parent exits. Returns false, and does nothing, if stdin is not a parent pipe. */
-export function watchParentPipe(ended: () => void): boolean {
+export function watchParentPipe(onParentExit: () => void): boolean {
   if (process.env[PARENT_PIPE_VARIABLE] !== '1') return false;
   // The children of this process have another stdin, so they must not inherit the variable.
   delete process.env[PARENT_PIPE_VARIABLE];
-  let told = false;
-  const tell = (): void => {
-    if (told) return;
-    told = true;
-    ended();
+  let isNotified = false;
+  const notify = (): void => {
+    if (isNotified) return;
+    isNotified = true;
+    onParentExit();
   };
-  process.stdin.on('end', tell).on('close', tell).on('error', tell).resume();
+  process.stdin.on('end', notify).on('close', notify).on('error', notify).resume();
   return true;
 }

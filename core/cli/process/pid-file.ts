@@ -19,7 +19,7 @@ export async function writePidFile(directory: string, logger: Logger): Promise<(
   });
   return async () => {
     // Another process may have taken over the directory and written its own pid.
-    const present = await readFile(path, 'utf8').catch(() => text);
-    if (present === text || present === '') await rm(path, { force: true });
+    const contents = await readFile(path, 'utf8').catch(() => text);
+    if (contents === text || contents === '') await rm(path, { force: true });
   };
 }

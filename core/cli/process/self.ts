@@ -9,6 +9,6 @@ export function spawnSelf(
   args: readonly string[],
   options: SpawnOptions,
 ): ChildProcess {
-  const before = entry === null ? [] : [...process.execArgv, entry];
-  return spawn(process.execPath, [...before, ...args], options);
+  const nodeArgs = entry === null ? [] : [...process.execArgv, entry];
+  return spawn(process.execPath, [...nodeArgs, ...args], options);
 }

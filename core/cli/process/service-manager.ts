@@ -20,7 +20,7 @@ export interface ServiceManager {
 }
 
 /** One successful check in a period is enough, so the process has three chances. */
-const CHECKS_A_PERIOD = 3;
+const CHECKS_PER_PERIOD = 3;
 
 /** Does nothing if no service manager listens. */
 export function serviceManager(
@@ -32,7 +32,7 @@ export function serviceManager(
   let timer: NodeJS.Timeout | null = null;
   let checking = false;
 
-  function tell(message: string): void {
+  function notify(message: string): void {
     execFile('systemd-notify', [message], (error) => {
       if (error !== null)
         logger.log(
@@ -46,7 +46,7 @@ export function serviceManager(
     checking = true;
     try {
       const problem = await check();
-      if (problem === null) tell('WATCHDOG=1');
+      if (problem === null) notify('WATCHDOG=1');
       else logger.log('error', `Health check failed: ${problem}`);
     } finally {
       checking = false;
@@ -54,12 +54,12 @@ export function serviceManager(
   }
   return {
     ready(check) {
-      tell('READY=1');
-      if (periodMs > 0) timer = setInterval(() => void checkNow(check), periodMs / CHECKS_A_PERIOD);
+      notify('READY=1');
+      if (periodMs > 0) timer = setInterval(() => void checkNow(check), periodMs / CHECKS_PER_PERIOD);
     },
     stopping() {
       if (timer !== null) clearInterval(timer);
-      tell('STOPPING=1');
+      notify('STOPPING=1');
     },
   };
 }

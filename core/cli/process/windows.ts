@@ -5,15 +5,16 @@ import type { Command, Family } from '../parsing/command.ts';
 import { type CommandError, wrongUsage } from './exit.ts';
 
 /** These commands need directory fsync, signals and kernel file locks. */
-const FOR_UNIX: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
+const UNIX_ONLY_FAMILIES: readonly Family[] = ['server', 'agent', 'gateway', 'lab'];
 
 /** `commandLine` is the command as the user types it. */
-export function needsWsl(what: string): CommandError {
+export function needsWsl(commandLine: string): CommandError {
   return wrongUsage(
-    `${what} does not work on native Windows; use WSL2: run wsl --install, then run bramble in the WSL terminal`,
+    `${commandLine} does not work on native Windows; use WSL2: run wsl --install, then run bramble in the WSL terminal`,
   );
 }
 
 export function refuseOnWindows({ words, family }: Pick<Command, 'words' | 'family'>): void {
-  if (process.platform === 'win32' && FOR_UNIX.includes(family)) throw needsWsl(`bramble ${words.join(' ')}`);
+  if (process.platform === 'win32' && UNIX_ONLY_FAMILIES.includes(family))
+    throw needsWsl(`bramble ${words.join(' ')}`);
 }

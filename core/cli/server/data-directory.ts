@@ -36,15 +36,15 @@ export const VERSION_MAX = Number(process.env.BRAMBLE_CLUSTER_VERSION_MAX ?? CLU
  * A marker file that exists while `bramble restore` fills a directory, so that no server bootstraps a cluster on a
  * partial restore.
  */
-export const HALF_RESTORED = 'restoring';
+export const RESTORE_MARKER = 'restoring';
 
 /** Whether the configuration lists no other server. */
-export function isAlone(config: ServerConfig): boolean {
+export function isSingleServer(config: ServerConfig): boolean {
   return (config.peers?.length ?? 1) === 1 && (config.join?.length ?? 0) === 0;
 }
 
 /** The folders in which this server has quarantined corrupt data. */
-export async function damagedFolders(config: ServerConfig): Promise<string[]> {
+export async function quarantinedFolders(config: ServerConfig): Promise<string[]> {
   return (await readdir(config.dataDir)).filter(isSetAside).map((name) => join(config.dataDir, name));
 }
 
@@ -52,7 +52,7 @@ export async function damagedFolders(config: ServerConfig): Promise<string[]> {
  * Deletes quarantined data. Call this once the server is a voter again, when the cluster has everything that this
  * server ever acknowledged.
  */
-export async function forgetDamaged(folders: readonly string[], logger: Logger): Promise<void> {
+export async function removeQuarantined(folders: readonly string[], logger: Logger): Promise<void> {
   try {
     for (const folder of folders) {
       await rm(folder, { recursive: true, force: true });
@@ -63,7 +63,7 @@ export async function forgetDamaged(folders: readonly string[], logger: Logger):
   }
 }
 
-export async function openData(
+export async function openDataDirectory(
   config: ServerConfig,
   logger: Logger,
   disk: FaultyDisk | null,
@@ -75,7 +75,7 @@ export async function openData(
       entropy: nodeEntropy,
       logger,
       fileSystem: disk?.fileSystem ?? realFileSystem,
-      setsDamageAside: !isAlone(config),
+      setsDamageAside: !isSingleServer(config),
       streams: true,
     });
     await checkIdentity(config, storage, logger);
@@ -108,20 +108,20 @@ export async function openData(
 async function checkIdentity(config: ServerConfig, storage: Storage, logger: Logger): Promise<void> {
   const stored = storedConfiguration(storage.recovered);
   if (stored === null) {
-    if ((await readdir(config.dataDir)).includes(HALF_RESTORED)) {
+    if ((await readdir(config.dataDir)).includes(RESTORE_MARKER)) {
       await storage.close();
       throw badConfiguration(
         `${config.dataDir} contains a partial restore, because bramble restore was interrupted: remove the directory and restore again`,
       );
     }
-    const [folder] = isAlone(config) ? await damagedFolders(config) : [];
+    const [folder] = isSingleServer(config) ? await quarantinedFolders(config) : [];
     if (folder === undefined) return;
     await storage.close();
     throw badConfiguration(
       `${config.dataDir} was corrupt, and its data is quarantined in ${folder}: pass --join host:port of the other servers, or remove that folder to start empty`,
     );
   }
-  const member = stored.members.find((one) => one.storageId === storage.recovered.storageId);
+  const member = stored.members.find((entry) => entry.storageId === storage.recovered.storageId);
   const problem =
     stored.version > VERSION_MAX
       ? new ClusterVersionError(stored.version, VERSION_MAX).message
@@ -136,24 +136,24 @@ async function checkIdentity(config: ServerConfig, storage: Storage, logger: Log
   }
   if (config.peers === null) return;
   // A host name in --peers may now resolve differently, so substitute the stored address before comparing.
-  const addressOf = new Map(stored.members.map((one) => [one.node, one.address]));
-  const told = peerList(
+  const storedAddresses = new Map(stored.members.map((entry) => [entry.node, entry.address]));
+  const configuredPeers = peerList(
     config.peers.map(({ id, address }) => ({
       id,
-      address: isNumeric(address) ? address : (addressOf.get(id) ?? address),
+      address: isNumeric(address) ? address : (storedAddresses.get(id) ?? address),
     })),
   );
-  const known = peerList(stored.members.map((one) => ({ id: one.node, address: one.address })));
-  if (told.join() === known.join()) return;
+  const storedPeers = peerList(stored.members.map((entry) => ({ id: entry.node, address: entry.address })));
+  if (configuredPeers.join() === storedPeers.join()) return;
   logger.log('warn', 'ignoring --peers: the directory already belongs to a cluster with other members', {
-    peers: told.join(','),
-    members: known.join(','),
+    peers: configuredPeers.join(','),
+    members: storedPeers.join(','),
     do: 'change members with bramble members',
   });
 }
 
 function remedy(config: ServerConfig): string {
-  if (!isAlone(config))
+  if (!isSingleServer(config))
     return 'The data was corrupted repeatedly: replace the disk, and start with an empty directory';
   return `If there are other servers, pass --join host:port of one to recover from them. Otherwise this is the only replica: restore ${config.dataDir} from a backup`;
 }

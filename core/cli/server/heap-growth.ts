@@ -12,12 +12,12 @@ const GROWTH_BYTES = 32 * 1_048_576;
 const CHECK_MS = 100;
 
 export function limitHeapGrowth(): void {
-  let present = 0;
+  let currentPercent = 0;
   const check = (): void => {
     const { used_heap_size: usedBytes } = getHeapStatistics();
     const percent = usedBytes < LARGE_HEAP_BYTES ? 0 : 5 * Math.ceil((20 * GROWTH_BYTES) / usedBytes);
-    if (percent === present) return;
-    present = percent;
+    if (percent === currentPercent) return;
+    currentPercent = percent;
     // 0 and 2 are V8's defaults.
     setFlagsFromString(`--heap-growing-percent=${percent}`);
     setFlagsFromString(`--semi-space-growth-factor=${percent === 0 ? 2 : 1}`);

@@ -15,17 +15,20 @@ import type { ServerConfig } from './server-config.ts';
  * `resolved` is what this server's host name in --peers resolves to. It is preferred only if it is one of the machine's
  * external addresses, because it is often 127.0.1.1.
  */
-export function ownAddress(config: ServerConfig, listens: Address, named: Address | null): Address {
+export function ownAddress(config: ServerConfig, listenAddress: Address, resolved: Address | null): Address {
   if (config.advertise !== null) return config.advertise;
-  const own = config.peers?.find((peer) => peer.id === config.node);
-  if (own !== undefined && (isNumeric(own.address) || config.peers?.length === 1)) return own.address;
-  const parsed = parseAddress(listens);
-  if (parsed === null || (parsed.host !== '0.0.0.0' && parsed.host !== '::')) return listens;
+  const self = config.peers?.find((peer) => peer.id === config.node);
+  if (self !== undefined && (isNumeric(self.address) || config.peers?.length === 1)) return self.address;
+  const parsed = parseAddress(listenAddress);
+  if (parsed === null || (parsed.host !== '0.0.0.0' && parsed.host !== '::')) return listenAddress;
   const family = parsed.host === '::' ? 'IPv6' : 'IPv4';
-  const outside = Object.values(networkInterfaces())
+  const externalAddresses = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
-    .filter((one) => !one.internal && one.family === family)
+    .filter((info) => !info.internal && info.family === family)
     .map(({ address }) => formatAddress({ host: address, port: parsed.port }));
-  if (named !== null && outside.includes(named)) return named;
-  return outside[0] ?? formatAddress({ host: family === 'IPv6' ? '::1' : '127.0.0.1', port: parsed.port });
+  if (resolved !== null && externalAddresses.includes(resolved)) return resolved;
+  return (
+    externalAddresses[0] ??
+    formatAddress({ host: family === 'IPv6' ? '::1' : '127.0.0.1', port: parsed.port })
+  );
 }

@@ -16,15 +16,15 @@ interface Peer {
  * none, or more than one.
  */
 export function ownName(peers: readonly Peer[], addresses: readonly (string | null)[]): string | null {
-  const own = new Set(addresses.flatMap((address) => (address === null ? [] : reachedAt(address))));
-  const [one, ...more] = peers.filter(({ address }) => own.has(address));
-  return one === undefined || more.length > 0 ? null : one.id;
+  const own = new Set(addresses.flatMap((address) => (address === null ? [] : expandWildcard(address))));
+  const [match, ...more] = peers.filter(({ address }) => own.has(address));
+  return match === undefined || more.length > 0 ? null : match.id;
 }
 
 /** Expands a wildcard address to all addresses of this machine. */
-function reachedAt(address: string): readonly string[] {
+function expandWildcard(address: string): readonly string[] {
   const { host = '', port = 0 } = parseAddress(address) ?? {};
   if (!WILDCARDS.includes(host)) return [parsePeerAddress(address) ?? address];
-  const found = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return found.map((one) => formatAddress({ host: one.address, port }));
+  const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  return interfaces.map((match) => formatAddress({ host: match.address, port }));
 }

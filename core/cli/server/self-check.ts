@@ -6,7 +6,7 @@
 import { parseAddress } from '../../transport/address.ts';
 import type { ServerConfig } from './server-config.ts';
 
-const ANSWER_MS_MAX = 10_000;
+const TIMEOUT_MS = 10_000;
 
 /** Resolves to a description of the problem, or to null if healthy. `address` is the listen address. */
 export async function checkServer(
@@ -18,7 +18,7 @@ export async function checkServer(
   try {
     const client = await connect({
       servers: [checkableAddress(address)],
-      timeoutMs: ANSWER_MS_MAX,
+      timeoutMs: TIMEOUT_MS,
       ...security,
     });
     try {

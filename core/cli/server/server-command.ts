@@ -43,7 +43,13 @@ import { ownProcessNumbers } from '../process/own-process.ts';
 import { watchParentPipe } from '../process/parent-pipe.ts';
 import { writePidFile } from '../process/pid-file.ts';
 import { serviceManager } from '../process/service-manager.ts';
-import { damagedFolders, forgetDamaged, isAlone, openData, VERSION_MAX } from './data-directory.ts';
+import {
+  isSingleServer,
+  openDataDirectory,
+  quarantinedFolders,
+  removeQuarantined,
+  VERSION_MAX,
+} from './data-directory.ts';
 import { limitHeapGrowth } from './heap-growth.ts';
 import { ownAddress } from './own-address.ts';
 import { checkServer } from './self-check.ts';
@@ -52,34 +58,34 @@ import type { ServerConfig } from './server-config.ts';
 /** Runs the server until shutdown is requested or its disk fails. Resolves to the exit code. */
 export async function runServer(config: ServerConfig, context: Context): Promise<number> {
   const logger = createLogger({ node: config.node });
-  const stopAsked = whenStopAsked();
+  const shutdownRequested = waitForShutdown();
   const keys = await readKeys(config, logger);
   const disk = config.allowFaultInjection ? new FaultyDisk(realFileSystem, nodeClock) : null;
   limitHeapGrowth();
-  const storage = await openData(config, logger, disk);
+  const storage = await openDataDirectory(config, logger, disk);
   // Read this only at startup: listing a directory updates its access time, and an idle server must not write to disk.
-  const damaged = await damagedFolders(config);
+  const quarantined = await quarantinedFolders(config);
   const socket = await listen(config.listen, storage);
   const names = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
-  const own = config.peers?.find((peer) => peer.id === config.node);
-  if (own !== undefined) await names.lookUp(own.address);
-  const surroundings = { config, context, storage, keys, logger, disk, damaged, names };
+  const self = config.peers?.find((peer) => peer.id === config.node);
+  if (self !== undefined) await names.lookUp(self.address);
+  const dependencies = { config, context, storage, keys, logger, disk, damaged: quarantined, names };
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
-  let answers = false;
+  let isServing = false;
   const removePidFile = await writePidFile(config.dataDir, logger);
   const announce = async (): Promise<void> => {
     const { node } = config;
     context.outliveStdout();
     await context.output.json({ event: 'listening', node, address: socket.address, pid: process.pid });
-    manager.ready(async () => (answers ? checkServer(config, socket.address) : null));
+    manager.ready(async () => (isServing ? checkServer(config, socket.address) : null));
   };
   const stored = storedConfiguration(storage.recovered);
-  const alone = stored === null ? isAlone(config) : votersOf(stored).length === 1;
+  const isSingle = stored === null ? isSingleServer(config) : votersOf(stored).length === 1;
   // With peers, "listening" means only that this server can participate. A script that starts servers one at a time
   // must not wait for a quorum, which the first server cannot have.
-  if (!alone) await announce();
-  const cluster = await belong(surroundings, socket, stopAsked);
+  if (!isSingle) await announce();
+  const cluster = await joinOrBootstrap(dependencies, socket, shutdownRequested);
   if (cluster === null) {
     await storage.close();
     await removePidFile();
@@ -90,18 +96,19 @@ export async function runServer(config: ServerConfig, context: Context): Promise
     failed = resolve;
   });
   const replayed = await replayBacklog(storage, nodeClock);
-  const server = assemble({ ...surroundings, ...cluster, replayed, onFatal: (error) => failed(error) });
+  const server = assemble({ ...dependencies, ...cluster, replayed, onFatal: (error) => failed(error) });
   storage.takenOver();
   const serving = server.start().then(() => null);
-  answers = true;
-  if (alone && (await Promise.race([serving, failure, stopAsked])) === null) {
+  isServing = true;
+  if (isSingle && (await Promise.race([serving, failure, shutdownRequested])) === null) {
     // Write the log files first, so that a program can open them as soon as it reads "listening". Skip this if the
     // backlog is large.
-    if (!storage.isBehind) await Promise.race([storage.filesWritten(), failure, stopAsked]);
+    if (!storage.isBehind) await Promise.race([storage.filesWritten(), failure, shutdownRequested]);
     await announce();
   }
-  const watch = damaged.length > 0 ? whenVoting(server, () => forgetDamaged(damaged, logger)) : undefined;
-  const end = await Promise.race([failure, stopAsked]);
+  const watch =
+    quarantined.length > 0 ? whenVoting(server, () => removeQuarantined(quarantined, logger)) : undefined;
+  const end = await Promise.race([failure, shutdownRequested]);
   clearInterval(watch);
   if (end instanceof ClusterVersionError) throw badConfiguration(end.message);
   if (end instanceof Error) {
@@ -118,16 +125,16 @@ export async function runServer(config: ServerConfig, context: Context): Promise
 }
 
 /** Calls `callback` once this server is a voter that knows its leader. */
-function whenVoting(server: Server, then: () => Promise<void>): NodeJS.Timeout {
+function whenVoting(server: Server, callback: () => Promise<void>): NodeJS.Timeout {
   const timer = setInterval(() => {
     if (server.role !== 'leader' && server.role !== 'follower') return;
     clearInterval(timer);
-    void then();
+    void callback();
   }, 1_000);
   return timer;
 }
 
-interface Surroundings {
+interface Dependencies {
   readonly config: ServerConfig;
   readonly context: Context;
   readonly storage: Storage;
@@ -136,12 +143,12 @@ interface Surroundings {
   /** Null unless fault injection is enabled. */
   readonly disk: FaultyDisk | null;
   /** The folders with corrupt data, quarantined at this start or an earlier one. */
-  readonly damaged: readonly string[];
+  readonly quarantined: readonly string[];
   /** Resolves the host names in --peers and --join. */
   readonly names: AddressBook;
 }
 
-interface Belonging {
+interface ClusterMembership {
   readonly socket: UdpSocket;
   readonly clusterId: string;
   /** The first Raft log entry, if this server has just bootstrapped the cluster. */
@@ -152,34 +159,34 @@ interface Belonging {
  * Determines which cluster this server belongs to, bootstrapping one if necessary. Null if shutdown was requested
  * meanwhile.
  */
-async function belong(
-  surroundings: Surroundings,
+async function joinOrBootstrap(
+  dependencies: Dependencies,
   socket: UdpSocket,
-  stopAsked: Promise<string>,
-): Promise<Belonging | null> {
-  const { config, storage, logger, damaged } = surroundings;
+  shutdownRequested: Promise<string>,
+): Promise<ClusterMembership | null> {
+  const { config, storage, logger, quarantined } = dependencies;
   const stored = storedConfiguration(storage.recovered);
   if (stored !== null) return { socket, clusterId: stored.clusterId, founding: null };
   const { storageId } = storage.recovered;
   const self = { node: config.node, storageId };
-  if (isAlone(config)) {
-    const address = advertised(surroundings, socket);
-    return { socket, ...(await found(surroundings, [{ ...self, address, voter: true }])) };
+  if (isSingleServer(config)) {
+    const address = advertisedAddress(dependencies, socket);
+    return { socket, ...(await bootstrap(dependencies, [{ ...self, address, voter: true }])) };
   }
   // A server with quarantined data is not really empty, so it may join a cluster but not bootstrap one.
-  const hadPast = damaged.length > 0;
-  const peers = hadPast ? [] : (config.peers ?? []);
-  const endpoint = openEndpoint(surroundings, socket, null);
+  const hadData = quarantined.length > 0;
+  const peers = hadData ? [] : (config.peers ?? []);
+  const endpoint = openEndpoint(dependencies, socket, null);
   const discovery = new Discovery({
     self,
     peers,
-    join: hadPast ? othersOf(config) : (config.join ?? []),
+    join: hadData ? peerAddresses(config) : (config.join ?? []),
     clusterName: config.cluster,
     endpoint,
     clock: nodeClock,
     logger,
   });
-  const result = await Promise.race([discovery.result, stopAsked]);
+  const result = await Promise.race([discovery.result, shutdownRequested]);
   discovery.stop();
   const { address } = socket;
   await endpoint.close();
@@ -191,26 +198,26 @@ async function belong(
     );
   }
   // From here on, encryption keys depend on the cluster id, so recreate the endpoint on the same port.
-  const again = await listen(address, storage);
+  const newSocket = await listen(address, storage);
   if (result.type === 'join') {
     logger.log('info', 'joining an existing cluster', { clusterId: result.clusterId });
-    return { socket: again, clusterId: result.clusterId, founding: null };
+    return { socket: newSocket, clusterId: result.clusterId, founding: null };
   }
   const members = peers.map((peer) => ({
     node: peer.id,
     storageId: result.storageIds.get(peer.id) as string,
-    address: homeOf(surroundings, again, peer.id) ?? peer.address,
+    address: resolvedPeerAddress(dependencies, newSocket, peer.id) ?? peer.address,
     voter: true,
   }));
-  return { socket: again, ...(await found(surroundings, members)) };
+  return { socket: newSocket, ...(await bootstrap(dependencies, members)) };
 }
 
 /**
  * Writes the first entry of a new cluster's Raft log. Resolves only when it is durable, since no other server could
  * recreate that entry.
  */
-async function found(
-  { config, storage, logger }: Surroundings,
+async function bootstrap(
+  { config, storage, logger }: Dependencies,
   members: readonly Member[],
 ): Promise<{ readonly clusterId: string; readonly founding: LogEntry }> {
   const clusterId = hex(nodeEntropy.bytes(16));
@@ -221,12 +228,15 @@ async function found(
   });
   storage.write({ hardState: FOUNDING_STATE, entries: [founding] });
   await durable;
-  logger.log('info', 'founded a cluster', { clusterId, members: members.map((one) => one.node).join(',') });
+  logger.log('info', 'founded a cluster', {
+    clusterId,
+    members: members.map((member) => member.node).join(','),
+  });
   return { clusterId, founding };
 }
 
 /** Resolves to the reason for shutdown: a signal's name, or the parent's exit. */
-function whenStopAsked(): Promise<string> {
+function waitForShutdown(): Promise<string> {
   return new Promise((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(name, () => resolve(name));
     watchParentPipe(() => resolve('parent gone'));
@@ -263,13 +273,13 @@ async function listen(address: string, storage: Storage): Promise<UdpSocket> {
 
 /** `clusterId` is null while the server belongs to no cluster. */
 function openEndpoint(
-  { config, keys, logger, names }: Pick<Surroundings, 'config' | 'keys' | 'logger' | 'names'>,
+  { config, keys, logger, names }: Pick<Dependencies, 'config' | 'keys' | 'logger' | 'names'>,
   socket: DatagramSocket,
   clusterId: string | null,
 ): Endpoint {
   return createEndpoint({
     // Host names cost an address book lookup per datagram, so bypass it if all addresses are numeric.
-    socket: othersOf(config).every(isNumeric) ? socket : withNames(socket, names),
+    socket: peerAddresses(config).every(isNumeric) ? socket : withNames(socket, names),
     clock: nodeClock,
     entropy: nodeEntropy,
     crypto: nodeCrypto,
@@ -281,23 +291,23 @@ function openEndpoint(
   });
 }
 
-interface Parts extends Surroundings, Belonging {
+interface ServerParts extends Dependencies, ClusterMembership {
   readonly replayed: Replayed | null;
   readonly onFatal: (error: Error) => void;
 }
 
-function assemble(parts: Parts): Server {
+function assemble(parts: ServerParts): Server {
   const { config, context, storage, socket, clusterId, founding, logger, disk, onFatal } = parts;
   const shaper = disk === null ? null : new Shaper(socket, nodeClock, nodeEntropy);
   return new Server({
     node: config.node,
-    address: advertised(parts, socket),
+    address: advertisedAddress(parts, socket),
     version: context.version,
     clusterName: config.cluster,
     clusterId,
     founding,
-    contacts: othersOf(config),
-    home: (node) => homeOf(parts, socket, node),
+    contacts: peerAddresses(config),
+    home: (node) => resolvedPeerAddress(parts, socket, node),
     files: config.files,
     versionMax: VERSION_MAX,
     insecure: config.insecure,
@@ -325,27 +335,27 @@ function processNumbers({ buffers, errors }: UdpSocket): readonly (readonly [str
 }
 
 /** Returns the addresses of the other servers in --peers and --join. */
-function othersOf(config: ServerConfig): readonly string[] {
+function peerAddresses(config: ServerConfig): readonly string[] {
   const peers = (config.peers ?? []).filter((peer) => peer.id !== config.node).map((peer) => peer.address);
   return [...peers, ...(config.join ?? [])];
 }
 
-function advertised(
-  { config, names }: Pick<Surroundings, 'config' | 'names'>,
+function advertisedAddress(
+  { config, names }: Pick<Dependencies, 'config' | 'names'>,
   { address }: UdpSocket,
 ): string {
-  const own = config.peers?.find((peer) => peer.id === config.node);
-  return ownAddress(config, address, own === undefined ? null : names.at(own.address));
+  const self = config.peers?.find((peer) => peer.id === config.node);
+  return ownAddress(config, address, self === undefined ? null : names.at(self.address));
 }
 
 /** Returns the current address of a member's host name in --peers; null if --peers has no host name for it. */
-function homeOf(
-  parts: Pick<Surroundings, 'config' | 'names'>,
+function resolvedPeerAddress(
+  parts: Pick<Dependencies, 'config' | 'names'>,
   socket: UdpSocket,
   node: string,
 ): string | null {
   const { config, names } = parts;
   const peer = config.peers?.find(({ id }) => id === node);
   if (peer === undefined || isNumeric(peer.address) || config.peers?.length === 1) return null;
-  return node === config.node ? advertised(parts, socket) : names.at(peer.address);
+  return node === config.node ? advertisedAddress(parts, socket) : names.at(peer.address);
 }

@@ -133,8 +133,8 @@ export function readIdentity(settings: Settings): { node: string; cluster: strin
 
 function readNames(settings: Settings): { node: string; cluster: string } {
   return {
-    node: matching(settings, 'node', NODE_ID_PATTERN, '1 to 32 characters of a-z, 0-9 and -'),
-    cluster: matching(
+    node: readMatching(settings, 'node', NODE_ID_PATTERN, '1 to 32 characters of a-z, 0-9 and -'),
+    cluster: readMatching(
       settings,
       'cluster',
       CLUSTER_NAME_PATTERN,
@@ -150,8 +150,9 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   const listen = address(settings, 'listen', true) as string;
   const advertise = address(settings, 'advertise', false);
   const peers = readPeers(settings);
-  const found = settings.source('node') === 'default' ? ownName(peers ?? [], [advertise, listen]) : null;
-  const node = found ?? names.node;
+  const inferredNode =
+    settings.source('node') === 'default' ? ownName(peers ?? [], [advertise, listen]) : null;
+  const node = inferredNode ?? names.node;
   if (peers !== null && !peers.some((peer) => peer.id === node)) {
     throw badConfiguration(
       `--peers names ${peers.map((peer) => peer.id).join(', ')}, but not this server, ${node}; set --node`,
@@ -173,7 +174,7 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   }
   const keyFile = settings.text('key-file');
   const previousKeyFile = settings.text('previous-key-file');
-  const insecure = readInsecure(settings, KEY_OF_SERVERS);
+  const insecure = readInsecure(settings, SERVER_KEY_HINT);
   if (previousKeyFile !== null && insecure) {
     throw badConfiguration(`--previous-key-file is ${previousKeyFile}, but an insecure server has no keys`);
   }
@@ -193,15 +194,15 @@ export function readServerConfig(settings: Settings, folder: string): ServerConf
   };
 }
 
-const KEY_OF_SERVERS = 'create one with bramble key new';
+const SERVER_KEY_HINT = 'create one with bramble key new';
 /** A client needs a derived key: the servers would not respond to a newly generated one. */
-const KEY_OF_OTHERS = 'create one with bramble key derive';
+const CLIENT_KEY_HINT = 'create one with bramble key derive';
 
 /**
  * Whether to run without encryption. If both `insecure` and a key file are set, the source with higher precedence wins,
  * so `--insecure` overrides BRAMBLE_KEY_FILE. Setting both in the same source is a configuration error.
  */
-export function readInsecure(settings: Settings, keySource = KEY_OF_OTHERS): boolean {
+export function readInsecure(settings: Settings, keySource = CLIENT_KEY_HINT): boolean {
   const insecure = settings.switch('insecure');
   const keyFile = settings.text('key-file');
   if (insecure && keyFile !== null) {
@@ -222,7 +223,7 @@ export function readInsecure(settings: Settings, keySource = KEY_OF_OTHERS): boo
   return insecure;
 }
 
-function matching(settings: Settings, flag: string, pattern: RegExp, form: string): string {
+function readMatching(settings: Settings, flag: string, pattern: RegExp, form: string): string {
   const value = settings.text(flag) as string;
   if (!pattern.test(value))
     throw badConfiguration(`--${flag} is ${JSON.stringify(value)}; it must be ${form}`);
@@ -265,12 +266,17 @@ function readPeers(settings: Settings): ServerConfig['peers'] {
     }
     return { id, address: parsed };
   });
-  const twice = peers.find((peer, index) => peers.findIndex((other) => other.id === peer.id) !== index);
-  if (twice !== undefined) throw badConfiguration(`--peers names ${twice.id} twice; names must be unique`);
-  const same = peers.find(
+  const duplicateName = peers.find(
+    (peer, index) => peers.findIndex((other) => other.id === peer.id) !== index,
+  );
+  if (duplicateName !== undefined)
+    throw badConfiguration(`--peers names ${duplicateName.id} twice; names must be unique`);
+  const duplicateAddress = peers.find(
     (peer, index) => peers.findIndex((other) => other.address === peer.address) !== index,
   );
-  if (same !== undefined)
-    throw badConfiguration(`--peers has the address ${same.address} twice; addresses must be unique`);
+  if (duplicateAddress !== undefined)
+    throw badConfiguration(
+      `--peers has the address ${duplicateAddress.address} twice; addresses must be unique`,
+    );
   return peers;
 }

@@ -7,7 +7,7 @@ import test from 'ava';
 import { utf8 } from '#core/base/bytes.ts';
 import { crc32c } from '#core/base/crc32c.ts';
 import { RefusedError } from '#core/base/errors.ts';
-import { untilWhole } from '#core/cli/backup/backup.ts';
+import { retryUntilComplete } from '#core/cli/backup/backup.ts';
 import { writeBackup } from '#core/cli/backup/backup-file.ts';
 import { BACKUP, RESTORE } from '#core/cli/commands/backup.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -20,21 +20,21 @@ const trimmed = () => new RefusedError('Cannot read "queue"', 8, 'trimmed-away')
 test('retryUntilComplete: restarts when a trim overtakes the backup, and fails with advice after ten attempts', async (t) => {
   let copies = 0;
   const problems: string[] = [];
-  const outrun = async (problem: string) => void problems.push(problem);
+  const overtaken = async (problem: string) => void problems.push(problem);
   const failing = (times: number) => async () => {
     if (++copies <= times) throw trimmed();
   };
-  await untilWhole(failing(3), outrun);
+  await retryUntilComplete(failing(3), overtaken);
   t.deepEqual([copies, problems.length], [4, 3]);
   copies = 0;
-  await t.throwsAsync(untilWhole(failing(100), outrun), {
+  await t.throwsAsync(retryUntilComplete(failing(100), overtaken), {
     name: 'CommandError',
     message: /The backup failed 10 times; retry/,
   });
   copies = 0;
   const other = new RefusedError('Cannot read "queue"', 4, 'damaged');
   await t.throwsAsync(
-    untilWhole(() => Promise.reject(other), outrun),
+    retryUntilComplete(() => Promise.reject(other), overtaken),
     { is: other },
   );
 });

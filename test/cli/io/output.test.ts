@@ -2,7 +2,7 @@ import test from 'ava';
 import { streamOutput } from '#core/cli/io/output.ts';
 import { main } from '#core/cli/main.ts';
 import type { Command } from '#core/cli/parsing/command.ts';
-import { memoryOutput, probe, SURROUNDINGS } from '../support.ts';
+import { DEFAULT_ENVIRONMENT, memoryOutput, probe } from '../support.ts';
 
 test('Output: colours appear on a terminal, never in a pipe or with NO_COLOR', (t) => {
   t.is(memoryOutput({}, true).output.colour('red', 'x'), '\x1b[31mx\x1b[0m');
@@ -61,7 +61,7 @@ test('main: a closed stdout ends a command quietly, unless the command opted to 
   };
   const run = (command: Command): Promise<number> => {
     const output = streamOutput(broken, broken, {});
-    return main(['probe'], { ...SURROUNDINGS, output, commands: [command] });
+    return main(['probe'], { ...DEFAULT_ENVIRONMENT, output, commands: [command] });
   };
   const endless = new Promise<number>(() => {});
   const quiet = probe({ run: ({ output }) => output.line('x').then(() => endless) });

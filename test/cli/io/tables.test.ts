@@ -1,5 +1,5 @@
 import test from 'ava';
-import { tableRows, tableUses } from '#core/cli/io/tables.ts';
+import { tableRows, tableUsage } from '#core/cli/io/tables.ts';
 import type { ServerStatus } from '#core/index.ts';
 
 function server(numbers: Record<string, number> | null) {
@@ -20,17 +20,17 @@ const reporting = (appliedIndex: number, sessions: number) =>
     'table_limit.values': 2_000,
   });
 
-test('tableUses: takes the most current server that reports tables, and none from an earlier release', (t) => {
+test('tableUsage: takes the most current server that reports tables, and none from an earlier release', (t) => {
   const older = server({ applied_index: 9, sessions: 5 });
-  t.deepEqual(tableUses({ servers: [server(null), reporting(3, 1), older, reporting(8, 2)] }), [
+  t.deepEqual(tableUsage({ servers: [server(null), reporting(3, 1), older, reporting(8, 2)] }), [
     { table: 'sessions', used: 2, limit: 10, unit: 'entries' },
     { table: 'values', used: 1_999, limit: 2_000, unit: 'bytes' },
   ]);
-  t.deepEqual(tableRows(tableUses({ servers: [older, server(null)] })), []);
+  t.deepEqual(tableRows(tableUsage({ servers: [older, server(null)] })), []);
 });
 
 test('tableRows: marks a table that is full or nearly full', (t) => {
-  const rows = (sessions: number) => tableRows(tableUses({ servers: [reporting(1, sessions)] })).slice(1);
+  const rows = (sessions: number) => tableRows(tableUsage({ servers: [reporting(1, sessions)] })).slice(1);
   t.deepEqual(rows(8), [
     ['sessions', '8', '10', '80%'],
     ['values (bytes)', '1999', '2000', '99%, nearly full'],

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { judgeCluster } from '#core/cli/doctor/cluster.ts';
-import { dueRaise } from '#core/cli/io/versions.ts';
+import { assessCluster } from '#core/cli/doctor/cluster.ts';
+import { describeAvailableRaise } from '#core/cli/io/versions.ts';
 import type { ClusterStatus } from '#core/index.ts';
 
 /** A cluster at version 2, led by n1. `supported` has each server's highest version, or null for an unresponsive server. */
@@ -21,17 +21,20 @@ function cluster(supported: readonly (number | null)[]): ClusterStatus {
   return { leader: 'n1', members, servers } as unknown as ClusterStatus;
 }
 
-test('dueRaise: offers a raise only when every server responds and supports a higher version', (t) => {
-  t.is(dueRaise(cluster([2, 2, 2])), null);
-  t.is(dueRaise(cluster([3, 2, 3])), null);
-  t.is(dueRaise(cluster([3, null, 3])), null);
-  t.is(dueRaise({ ...cluster([3, 3, 3]), leader: null }), null);
-  t.regex(dueRaise(cluster([3, 4, 3])) ?? '', /supports cluster version 3, and 2 is in force.*10,000 locks/);
+test('describeAvailableRaise: offers a raise only when every server responds and supports a higher version', (t) => {
+  t.is(describeAvailableRaise(cluster([2, 2, 2])), null);
+  t.is(describeAvailableRaise(cluster([3, 2, 3])), null);
+  t.is(describeAvailableRaise(cluster([3, null, 3])), null);
+  t.is(describeAvailableRaise({ ...cluster([3, 3, 3]), leader: null }), null);
+  t.regex(
+    describeAvailableRaise(cluster([3, 4, 3])) ?? '',
+    /supports cluster version 3, and 2 is in force.*10,000 locks/,
+  );
 });
 
-test('judgeCluster: warns that the cluster version can be raised, and names the command', (t) => {
+test('assessCluster: warns that the cluster version can be raised, and names the command', (t) => {
   const about = (status: ClusterStatus) =>
-    judgeCluster(status, null, '1').filter((finding) => finding.about === 'formats');
+    assessCluster(status, null, '1').filter((finding) => finding.about === 'formats');
   const [due] = about(cluster([3, 3, 3]));
   t.is(due?.state, 'warning');
   t.regex(due?.remedy ?? '', /bramble cluster-version raise/);

@@ -4,18 +4,18 @@ import test from 'ava';
 import { eachLine, stopTimes } from '#core/cli/job/watch-protocol.ts';
 
 test('stopTimes: TERM comes an eighth of the ttl before the deadline, and KILL just before the deadline', (t) => {
-  t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, orderedAtMs: null }), {
+  t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, stopRequestedAtMs: null }), {
     terminateAtMs: 9_750,
     killAtMs: 9_950,
   });
 });
 
 test('stopTimes: a stop request terminates the job immediately, with a short grace period', (t) => {
-  t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, orderedAtMs: 5_000 }), {
+  t.deepEqual(stopTimes({ ttlMs: 2_000, deadlineMs: 10_000, stopRequestedAtMs: 5_000 }), {
     terminateAtMs: 5_000,
     killAtMs: 5_250,
   });
-  t.deepEqual(stopTimes({ ttlMs: 3_600_000, deadlineMs: 4_000_000, orderedAtMs: 0 }), {
+  t.deepEqual(stopTimes({ ttlMs: 3_600_000, deadlineMs: 4_000_000, stopRequestedAtMs: 0 }), {
     terminateAtMs: 0,
     killAtMs: 1_000,
   });
@@ -24,7 +24,11 @@ test('stopTimes: a stop request terminates the job immediately, with a short gra
 test('stopTimes: a stop request never moves KILL past the deadline, and KILL never comes before TERM', (t) => {
   for (const ttlMs of [1_000, 2_000, 60_000, 3_600_000]) {
     for (const orderedAtMs of [null, 0, 9_000, 9_990, 10_000, 20_000]) {
-      const { terminateAtMs, killAtMs } = stopTimes({ ttlMs, deadlineMs: 10_000, orderedAtMs });
+      const { terminateAtMs, killAtMs } = stopTimes({
+        ttlMs,
+        deadlineMs: 10_000,
+        stopRequestedAtMs: orderedAtMs,
+      });
       t.true(killAtMs < 10_000);
       t.true(terminateAtMs <= killAtMs);
     }

@@ -245,8 +245,8 @@ test.serial('forced release of a hold without CMD: exit 75, and the server logs 
   const token = Number(await holder.line(/^\d+$/));
   t.is((await server().run(['lock', 'release', 'forced-hold', '--force'])).code, 0);
   t.is((await holder.ended).code, 75);
-  const said = JSON.parse(await server().running.errorLine(/forced-hold/));
-  t.like(said, { level: 'warn', message: 'lock "forced-hold" was taken by force', token });
+  const logLine = JSON.parse(await server().running.errorLine(/forced-hold/));
+  t.like(logLine, { level: 'warn', message: 'lock "forced-hold" was taken by force', token });
 });
 
 test.serial('the server killed: CMD is stopped, and the wrapper exits 75', async (t) => {

@@ -1,7 +1,7 @@
 // Parsing a command line into a command, flags and arguments.
 
 import test from 'ava';
-import { findCommand, nearest } from '#core/cli/parsing/arguments.ts';
+import { closestMatch, findCommand } from '#core/cli/parsing/arguments.ts';
 import type { Flag } from '#core/cli/parsing/command.ts';
 import { probe, say } from '../support.ts';
 
@@ -14,8 +14,8 @@ const FLAGS: readonly Flag[] = [
 
 test('main: accepts flags before and after arguments, with a space or an equals sign', async (t) => {
   const command = probe({ flags: FLAGS });
-  const said = await say(['probe', '--limit', '3', 'x', '--json', '--wait=250ms'], { commands: [command] });
-  t.is(said.exit, 0);
+  const result = await say(['probe', '--limit', '3', 'x', '--json', '--wait=250ms'], { commands: [command] });
+  t.is(result.exit, 0);
   t.deepEqual(command.seen.context?.positionals, ['x']);
   t.is(command.seen.context?.settings.number('limit'), 3);
   t.is(command.seen.context?.settings.number('wait'), 250);
@@ -72,10 +72,10 @@ const wrong: readonly (readonly [string, readonly string[], RegExp])[] = [
 ];
 for (const [what, words, message] of wrong) {
   test(`main: ${what} is a usage error that names the problem`, async (t) => {
-    const said = await say(words, { commands: [probe({ flags: FLAGS })] });
-    t.is(said.exit, 2);
-    t.is(said.stdout, '');
-    t.regex(said.stderr, message);
+    const result = await say(words, { commands: [probe({ flags: FLAGS })] });
+    t.is(result.exit, 2);
+    t.is(result.stdout, '');
+    t.regex(result.stderr, message);
   });
 }
 
@@ -105,9 +105,9 @@ test('main: if an argument and CMD may both be left out, the first -- belongs to
 });
 
 test('main: a missing argument is named', async (t) => {
-  const said = await say(['probe'], { commands: [probe({ positionals: [{ name: 'LOG' }] })] });
-  t.is(said.exit, 2);
-  t.regex(said.stderr, /LOG is missing; usage: bramble probe LOG/);
+  const result = await say(['probe'], { commands: [probe({ positionals: [{ name: 'LOG' }] })] });
+  t.is(result.exit, 2);
+  t.regex(result.stderr, /LOG is missing; usage: bramble probe LOG/);
 });
 
 test('main: if a command takes no CMD, everything after -- is an argument', async (t) => {
@@ -169,7 +169,7 @@ test('main: a command that needs a subcommand lists its subcommands', async (t) 
 });
 
 test('nearest: a swap of neighbouring letters counts as one edit, and very different words are not suggested', (t) => {
-  t.is(nearest('staus', ['status', 'server']), 'status');
-  t.is(nearest('sevrer', ['status', 'server']), 'server');
-  t.is(nearest('x', ['status', 'server']), null);
+  t.is(closestMatch('staus', ['status', 'server']), 'status');
+  t.is(closestMatch('sevrer', ['status', 'server']), 'server');
+  t.is(closestMatch('x', ['status', 'server']), null);
 });

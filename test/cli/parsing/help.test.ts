@@ -74,7 +74,7 @@ test('help: lists the commands that begin with a given word, and treats an unkno
 
 test('version: --version and -v are short for it', async (t) => {
   const setting = { commands: COMMANDS };
-  const said = await say(['version'], setting);
-  t.regex(said.stdout, /^bramble 0\.0\.0, commit /);
-  for (const short of ['--version', '-v']) t.deepEqual(await say([short], setting), said);
+  const result = await say(['version'], setting);
+  t.regex(result.stdout, /^bramble 0\.0\.0, commit /);
+  for (const short of ['--version', '-v']) t.deepEqual(await say([short], setting), result);
 });

@@ -23,8 +23,8 @@ test('readSettings: a flag overrides the environment, which overrides the file, 
   writeFileSync(join(folder, 'c.json'), JSON.stringify({ waitTime: '2s' }));
   const command = probe({ flags: FLAGS });
   const waitTime = async (words: string[], environment: Record<string, string>) => {
-    const said = await say(['probe', ...words], { commands: [command], environment, folder });
-    t.is(said.exit, 0, said.stderr);
+    const result = await say(['probe', ...words], { commands: [command], environment, folder });
+    t.is(result.exit, 0, result.stderr);
     return command.seen.context?.settings.number('wait-time');
   };
   t.is(await waitTime([], {}), 1_000);
@@ -111,19 +111,22 @@ for (const [what, text, message] of badFiles) {
   test(`readSettings: a configuration with ${what} exits with 78 and names the problem`, async (t) => {
     const folder = temporaryFolder(t);
     writeFileSync(join(folder, 'c.json'), text);
-    const said = await say(['probe', '--config', 'c.json'], { commands: [probe({ flags: FLAGS })], folder });
-    t.is(said.exit, 78);
-    t.regex(said.stderr, message);
+    const result = await say(['probe', '--config', 'c.json'], {
+      commands: [probe({ flags: FLAGS })],
+      folder,
+    });
+    t.is(result.exit, 78);
+    t.regex(result.stderr, message);
   });
 }
 
 test('readSettings: a missing configuration file exits with 78', async (t) => {
-  const said = await say(['probe', '--config', 'none.json'], {
+  const result = await say(['probe', '--config', 'none.json'], {
     commands: [probe({ flags: FLAGS })],
     folder: temporaryFolder(t),
   });
-  t.is(said.exit, 78);
-  t.regex(said.stderr, /ENOENT/);
+  t.is(result.exit, 78);
+  t.regex(result.stderr, /ENOENT/);
 });
 
 for (const [name, value] of [
@@ -133,11 +136,11 @@ for (const [name, value] of [
   ['BRAMBLE_SERVERS', 'a,,b'],
 ] as const) {
   test(`readSettings: ${name}=${value} exits with 78 and names the variable`, async (t) => {
-    const said = await say(['probe'], {
+    const result = await say(['probe'], {
       commands: [probe({ flags: FLAGS })],
       environment: { [name]: value },
     });
-    t.is(said.exit, 78);
-    t.true(said.stderr.includes(`${name} `), said.stderr);
+    t.is(result.exit, 78);
+    t.true(result.stderr.includes(`${name} `), result.stderr);
   });
 }

@@ -7,7 +7,7 @@ import {
   UnreachableError,
   UsageError,
 } from '#core/base/errors.ts';
-import { cannotListen, ending } from '#core/cli/process/exit.ts';
+import { cannotListen, exitForError } from '#core/cli/process/exit.ts';
 
 test('exitForError: exits with 3 only if the outcome is indefinite', (t) => {
   const exits = [
@@ -18,9 +18,9 @@ test('exitForError: exits with 3 only if the outcome is indefinite', (t) => {
     new UnreachableError('a'),
     new LockLostError('a'),
     new UsageError('a'),
-  ].map((error) => ending(error)?.exit);
+  ].map((error) => exitForError(error)?.exit);
   t.deepEqual(exits, [3, 3, 4, 4, 5, 75, 2]);
-  t.is(ending(new Error('a bug')), null);
+  t.is(exitForError(new Error('a bug')), null);
 });
 
 test('cannotListen: gives advice for the errors that have a known remedy', (t) => {

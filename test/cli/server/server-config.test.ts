@@ -20,8 +20,8 @@ async function read(
       return 0;
     },
   });
-  const said = await say(['server', ...flags], { commands: [command], environment });
-  return { ...said, config };
+  const result = await say(['server', ...flags], { commands: [command], environment });
+  return { ...result, config };
 }
 
 test('readServerConfig: uses the defaults for flags that are left out', async (t) => {
@@ -95,16 +95,16 @@ const wrong: readonly (readonly [readonly string[], RegExp])[] = [
 ];
 for (const [flags, message] of wrong) {
   test(`readServerConfig: ${flags.join(' ')} exits with 78`, async (t) => {
-    const said = await read(['--insecure', ...flags]);
-    t.is(said.exit, 78);
-    t.regex(said.stderr, message);
+    const result = await read(['--insecure', ...flags]);
+    t.is(result.exit, 78);
+    t.regex(result.stderr, message);
   });
 }
 
 test('readServerConfig: exits with 78 if it gets neither a key nor --insecure', async (t) => {
-  const said = await read([]);
-  t.is(said.exit, 78);
-  t.regex(said.stderr, /No encryption key: pass --key-file FILE .*bramble key new/);
+  const result = await read([]);
+  t.is(result.exit, 78);
+  t.regex(result.stderr, /No encryption key: pass --key-file FILE .*bramble key new/);
 });
 
 test('readServerConfig: --insecure as a flag overrides BRAMBLE_KEY_FILE, and the other way round', async (t) => {
