@@ -11,7 +11,7 @@ const UNREACHABLE = new UnreachableError('no answer; nothing was begun');
 const FULL = new RefusedError('the disk is full', 5, 'disk-full');
 
 /** Each attempt takes `attemptMs` and throws the next error. The one after the last error succeeds. */
-function retry(errors: Error[], { isKeyed = true, attemptMs = 10_000 } = {}) {
+function retry(errors: Error[], { hasIdempotencyKey = true, attemptMs = 10_000 } = {}) {
   let now = 0;
   const write = async (): Promise<string> => {
     now += attemptMs;
@@ -20,7 +20,7 @@ function retry(errors: Error[], { isKeyed = true, attemptMs = 10_000 } = {}) {
   };
   return retryThroughOutages(write, {
     clock: { now: () => now },
-    hasIdempotencyKey: isKeyed,
+    hasIdempotencyKey,
     onOutage: () => {},
   }).catch((error: unknown) => exitForError(error)?.exit);
 }
@@ -32,7 +32,7 @@ test('outages: a refusal after an unknown outcome exits with 3, and otherwise wi
 
 test('outages: an unknown outcome is retried only with an idempotency key', async (t) => {
   t.deepEqual(await retry([UNKNOWN]), { result: 'done', mayBeDuplicate: false });
-  t.is(await retry([UNKNOWN], { isKeyed: false }), 3);
+  t.is(await retry([UNKNOWN], { hasIdempotencyKey: false }), 3);
 });
 
 test('outages: a success reports a possible duplicate if an indefinite attempt has outlived its idempotency key', async (t) => {

@@ -99,13 +99,13 @@ test('parseKeyFile: reports the problem without quoting the key', (t) => {
     ['# only a comment\n', /not a bramble key file/],
     ['-----BEGIN PRIVATE KEY-----\nabc\n', /not a bramble key file/],
     [digits, /not a bramble key file/],
-    [`bramble-key 2 cluster ${digits}`, /another version/],
+    [`bramble-key 2 cluster ${digits}`, /unsupported key file version/],
     [`bramble-key 1 peer ${digits}`, /unknown role/],
     ['bramble-key 1 cluster', /malformed key line/],
     [`bramble-key 1 cluster ${digits.slice(1)}`, /64 hexadecimal digits/],
     [`bramble-key 1 cluster ${digits}00`, /64 hexadecimal digits/],
     [`bramble-key 1 cluster ${digits.slice(1)}g`, /64 hexadecimal digits/],
-    [`${formatKeyFile(CLUSTER)}${formatKeyFile(CLIENT)}`, /2 lines/],
+    [`${formatKeyFile(CLUSTER)}${formatKeyFile(CLIENT)}`, /expected 1 line .* found 2/],
   ];
   for (const [text, expected] of wrong) {
     const problem = parseKeyFile(text);

@@ -37,7 +37,7 @@ export function chooseFloor(input: FloorInput): number {
   const problem = clockProblem(input);
   if (problem === null) return nowMs * 1_000;
   throw badConfiguration(
-    `Cannot restore: new fencing tokens and revisions are derived from the clock, but it shows ${isoTime(nowMs)}, ${problem}. Set the clock, or give --floor a number above every token and revision that a client may hold (the backup's highest is ${highest})`,
+    `Cannot restore: new fencing tokens and revisions are derived from the clock, but it shows ${isoTime(nowMs)}, ${problem}. Set the clock, or pass --floor a number above every token and revision that a client may hold (the backup's highest is ${highest})`,
   );
 }
 

@@ -171,7 +171,7 @@ function scanWithPs({ mark, wrapper }: JobIdentity): ProcessInfo[] {
     pid,
     parent,
     name: basename(command.split(' ')[0] as string),
-    place: group === wrapperGroup ? 'group' : 'detached',
+    scope: group === wrapperGroup ? 'group' : 'detached',
     isMarked: marked.test(command),
   }));
 }

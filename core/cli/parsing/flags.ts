@@ -21,7 +21,7 @@ export const CLIENT_FLAGS: readonly Flag[] = [
     name: 'servers',
     type: 'list',
     placeholder: 'HOST:PORT,…',
-    help: 'some or all of the cluster’s servers (the default port is 7700)',
+    help: 'some or all of the cluster’s servers (port 7700 if omitted)',
     default: '127.0.0.1:7700',
   },
   {

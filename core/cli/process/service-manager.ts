@@ -34,11 +34,7 @@ export function serviceManager(
 
   function notify(message: string): void {
     execFile('systemd-notify', [message], (error) => {
-      if (error !== null)
-        logger.log(
-          `Cannot send ${message} to systemd: ${error.message}`,
-          `Cannot tell systemd ${message}: ${error.message}`,
-        );
+      if (error !== null) logger.log('warn', `Cannot send ${message} to systemd: ${error.message}`);
     });
   }
   async function checkNow(check: () => Promise<string | null>): Promise<void> {

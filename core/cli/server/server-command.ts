@@ -69,7 +69,7 @@ export async function runServer(config: ServerConfig, context: Context): Promise
   const names = new AddressBook({ clock: nodeClock, logger, isIPv6: socket.address.startsWith('[') });
   const self = config.peers?.find((peer) => peer.id === config.node);
   if (self !== undefined) await names.lookUp(self.address);
-  const dependencies = { config, context, storage, keys, logger, disk, damaged: quarantined, names };
+  const dependencies = { config, context, storage, keys, logger, disk, quarantined, names };
   const manager = serviceManager(logger);
   // The server does not respond to clients while it waits for peers to bootstrap a cluster.
   let isServing = false;

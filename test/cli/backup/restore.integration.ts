@@ -105,7 +105,7 @@ test('bramble restore --floor: a joining server and the command line have the ex
   const again = ['restore', file, '--data', join(temporaryFolder(t), 'data')];
   const byClock = await bramble(t, again);
   t.is(byClock.code, 78);
-  t.regex(byClock.stderr, /Set the clock, or give --floor/);
+  t.regex(byClock.stderr, /Set the clock, or pass --floor/);
   const sticky = await bramble(t, again, { environment: { BRAMBLE_FLOOR: '7000000000000000' } });
   t.is(sticky.code, 78);
   t.regex(sticky.stderr, /command line only/);

@@ -23,11 +23,11 @@ test('stopTimes: a stop request terminates the job immediately, with a short gra
 
 test('stopTimes: a stop request never moves KILL past the deadline, and KILL never comes before TERM', (t) => {
   for (const ttlMs of [1_000, 2_000, 60_000, 3_600_000]) {
-    for (const orderedAtMs of [null, 0, 9_000, 9_990, 10_000, 20_000]) {
+    for (const stopRequestedAtMs of [null, 0, 9_000, 9_990, 10_000, 20_000]) {
       const { terminateAtMs, killAtMs } = stopTimes({
         ttlMs,
         deadlineMs: 10_000,
-        stopRequestedAtMs: orderedAtMs,
+        stopRequestedAtMs,
       });
       t.true(killAtMs < 10_000);
       t.true(terminateAtMs <= killAtMs);

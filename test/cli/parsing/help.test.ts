@@ -31,7 +31,7 @@ test('help: lock fits one screen, and the page that it points to explains the ot
   t.true(lines.every((line) => line.length <= 80));
   t.regex(
     (await say(['status', '--help'], { commands: COMMANDS })).stdout,
-    /--key-file FILE +the client’s key/,
+    /--key-file FILE +the client’s encryption key/,
   );
 });
 

@@ -89,7 +89,7 @@ const wrong: readonly (readonly [readonly string[], RegExp])[] = [
   [['--peers', 'n1=10.0.0.1:0'], /--peers has "n1=10\.0\.0\.1:0"/],
   [['--join', '10.0.0.1', '--advertise', 'pi2.lan'], /--advertise is "pi2\.lan:7700"; it must be IP-ADDRESS/],
   [['--join', ':1'], /--join has ":1"; each must be HOST:PORT/],
-  [['--join', '10.0.0.1', '--peers', 'n1=a'], /Both --peers .* and --join/],
+  [['--join', '10.0.0.1', '--peers', 'n1=a'], /--peers .* and --join .* mutually exclusive/],
   [['--previous-key-file', 'k'], /an insecure server has no keys/],
   [['--key-file', 'k'], /Both --key-file \(k\) and --insecure/],
 ];
