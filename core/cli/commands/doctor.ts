@@ -61,19 +61,15 @@ export async function runDoctor(context: Context, installed = INSTALLED): Promis
 /** Yields each finding as soon as it is available, so that output appears while slow checks run. */
 async function* runChecks(context: Context, installed: InstalledPaths): AsyncGenerator<Finding> {
   yield ok('program', `bramble ${context.version}, Node ${process.version}`);
-  const [
-    { checkDisk: examineDisk },
-    { checkMachine: examineMachine },
-    { checkCluster: examineCluster, checkServers: examineServers },
-  ] = await Promise.all([
+  const [{ checkDisk }, { checkMachine }, { checkCluster, checkServers }] = await Promise.all([
     import('../doctor/disk.ts'),
     import('../doctor/machine.ts'),
     import('../doctor/cluster.ts'),
   ]);
   const servers = serversFromEnvironment(context, installed);
   if (servers !== null) {
-    yield* await examineMachine();
-    yield* await examineServers(servers, context.version);
+    yield* await checkMachine();
+    yield* await checkServers(servers, context.version);
     return;
   }
   const config = readConfig(context, installed);
@@ -81,10 +77,10 @@ async function* runChecks(context: Context, installed: InstalledPaths): AsyncGen
   else {
     yield ok('configuration', `server ${config.node} of cluster ${config.cluster}`);
     yield await checkKey(config, context);
-    yield* await examineDisk(config.dataDir);
+    yield* await checkDisk(config.dataDir);
   }
-  yield* await examineMachine();
-  if (!('about' in config)) yield* await examineCluster(config, context.version);
+  yield* await checkMachine();
+  if (!('about' in config)) yield* await checkCluster(config, context.version);
 }
 
 /** Variables that are set only for a server. */

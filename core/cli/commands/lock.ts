@@ -143,11 +143,11 @@ function readTtl({ command, settings }: Context): number {
 async function hold(context: Context, options: HoldOptions): Promise<number> {
   const { child, command } = context;
   // Imported lazily: the wrapper also loads this file, and does not need that module.
-  const { holdForCommand: holdFor, holdUntilSignal: holdOpen } = await import('../lock/hold.ts');
-  if (child === null) return holdOpen(context, options);
+  const { holdForCommand, holdUntilSignal } = await import('../lock/hold.ts');
+  if (child === null) return holdUntilSignal(context, options);
   if (process.platform === 'win32') throw needsWsl(`bramble ${command.words[0]} NAME -- CMD`);
   const invalidArgument = child.find((argument) => !isUtf8Argument(argument, process.ppid));
-  if (invalidArgument === undefined) return holdFor(context, options, child);
+  if (invalidArgument === undefined) return holdForCommand(context, options, child);
   throw wrongUsage(
     `bramble ${command.words[0]}: ${JSON.stringify(invalidArgument)} is not UTF-8 and cannot be passed to CMD intact; put the call in a script and run that`,
   );
