@@ -29,7 +29,7 @@ import {
 import { type Log, neededFrom, positionAt, segmentAt, tailStart } from './log.ts';
 import type { LogFiles, RecordParts } from './log-files.ts';
 
-/** No records are written while a piece is copied. This takes an SD card about a second. */
+/** No records are written while a piece is copied. On an SD card, a piece of this size takes about a second. */
 export const PIECE_BYTES_MAX = 8 * 1_048_576;
 /** The largest remainder that is copied below cluster version 5. */
 const REMAINDER_BYTES_MAX = 8 * PIECE_BYTES_MAX;
