@@ -6,9 +6,10 @@
  */
 
 import type { Clock } from 'bramble';
+import * as z from 'zod/mini';
 import type { Recording, ServerRecording } from '../api.ts';
 import { clockShift } from '../collectors/clock-shift.ts';
-import { fault, list, number, object, orNull, readJson, text } from '../collectors/read-json.ts';
+import { fault, list, number, readJson, text } from '../collectors/read-json.ts';
 import { FRESH_MS, type Heard } from './view.ts';
 
 const PAUSE_MS = 500;
@@ -17,18 +18,20 @@ const ANSWER_MS_MAX = 8_000;
 /** Exceeds the recording of a busy leader in a cluster of nine. */
 const RECORD_BYTES_MAX = 16 * 1_048_576;
 
-const span = { fromMs: number, untilMs: orNull(number) };
-const recording = object({
+/** Checked without a schema call per item, because a recording has hundreds of thousands of them. */
+const numbers = z.custom<number[]>((value) => Array.isArray(value) && value.every(Number.isFinite));
+const span = { fromMs: number, untilMs: z.nullable(number) };
+const recording = z.object({
   servers: list(
-    object({
+    z.object({
       node: text,
       clockMs: number,
       fromMs: number,
       untilMs: number,
-      states: list(object({ atMs: number, role: text, term: number, leader: text, votedFor: text })),
-      series: list(object({ way: text, peer: text, message: text, notes: list(number) })),
-      silences: list(object(span)),
-      faults: list(object({ ...span, fault })),
+      states: list(z.object({ atMs: number, role: text, term: number, leader: text, votedFor: text })),
+      series: list(z.object({ way: text, peer: text, message: text, notes: numbers })),
+      silences: list(z.object(span)),
+      faults: list(z.object({ ...span, fault })),
     }),
   ),
 });
@@ -92,7 +95,7 @@ export class Recordings {
         signal: AbortSignal.timeout(ANSWER_MS_MAX),
       });
       const answeredAtMs = clock.now();
-      const [server] = (recording(await readJson(answer, RECORD_BYTES_MAX)) as Recording).servers;
+      const [server] = (recording.parse(await readJson(answer, RECORD_BYTES_MAX)) as Recording).servers;
       if (server?.node !== node) return null;
       // The other agent may wait before it reads its recording, but it responds immediately afterwards.
       const otherMs = server.clockMs;

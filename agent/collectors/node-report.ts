@@ -1,87 +1,90 @@
 /**
- * Reads another agent's report. Agents have no keys, so while a node is off, another machine may take its address
- * and answer in its place. Such an answer must at least not end the agent that asked.
+ * Validates another agent's report. Reports are not authenticated, so while a node is off, another machine may take its
+ * address and respond in its place. Such a response must not crash this agent.
  */
 
+import * as z from 'zod/mini';
 import type { NodeReport } from '../api.ts';
-import { fault, flag, list, number, object, optional, orNull, readJson, text } from './read-json.ts';
+import { fault, list, number, readJson, text } from './read-json.ts';
 
-const member = { id: text, address: text, role: text, voter: flag, commitIndex: number };
-const report = object({
-  node: object({
+const member = { id: text, address: text, role: text, voter: z.boolean(), commitIndex: number };
+const report = z.object({
+  node: z.object({
     ...member,
-    agent: orNull(text),
+    agent: z.nullable(text),
     term: number,
     lastIndex: number,
     appliedIndex: number,
     snapshotIndex: number,
     health: text,
-    heardMsAgo: orNull(number),
+    heardMsAgo: z.nullable(number),
   }),
   cluster: text,
-  leader: orNull(text),
+  leader: z.nullable(text),
   term: number,
-  members: list(object({ ...member, reachable: flag })),
+  members: list(z.object({ ...member, reachable: z.boolean() })),
   links: list(
-    object({
+    z.object({
       peer: text,
-      roundTripMs: orNull(number),
+      roundTripMs: z.nullable(number),
       sentPerSecond: number,
-      lossInward: orNull(number),
-      hears: flag,
+      lossInward: z.nullable(number),
+      hears: z.boolean(),
     }),
   ),
-  locks: orNull(
+  locks: z.nullable(
     list(
-      object({
+      z.object({
         name: text,
         mode: text,
         waiters: number,
         holders: list(
-          object({
+          z.object({
             session: number,
             token: number,
             remainingMs: number,
-            address: optional(text),
-            client: optional(text),
+            address: z.optional(text),
+            client: z.optional(text),
           }),
         ),
-        queue: optional(
-          list(object({ session: number, mode: text, address: optional(text), client: optional(text) })),
+        queue: z.optional(
+          list(
+            z.object({ session: number, mode: text, address: z.optional(text), client: z.optional(text) }),
+          ),
         ),
       }),
     ),
   ),
   faults: list(fault),
-  scenario: orNull(
-    object({
+  scenario: z.nullable(
+    z.object({
       name: text,
       state: text,
       text,
       violations: number,
-      recoveredAfterMs: orNull(number),
-      operations: object({ ok: number, refused: number, unknown: number }),
-      standstill: optional(object({ ms: number, faults: list(text), what: text })),
-      pausable: optional(list(text)),
-      paused: optional(object({ lock: text, token: number, client: text })),
+      recoveredAfterMs: z.nullable(number),
+      operations: z.object({ ok: number, refused: number, unknown: number }),
+      standstill: z.optional(z.object({ ms: number, faults: list(text), what: text })),
+      pausable: z.optional(list(text)),
+      paused: z.optional(z.object({ lock: text, token: number, client: text })),
     }),
   ),
   leaseExpiries: number,
   lateAppendsRefused: number,
-  incidents: optional(
+  incidents: z.optional(
     list(
-      object({
+      z.object({
         number,
         type: text,
         lock: text,
         token: number,
-        client: optional(text),
-        currentToken: orNull(number),
-        currentClient: optional(text),
+        client: z.optional(text),
+        currentToken: z.nullable(number),
+        currentClient: z.optional(text),
       }),
     ),
   ),
-  committedPerSecond: optional(orNull(number)),
+  committedPerSecond: z.nullish(number),
 });
 
 /** The report of a large cluster has some tens of kilobytes. */
@@ -89,5 +92,5 @@ const REPORT_BYTES_MAX = 1_048_576;
 
 /** Throws if the response is not a report. */
 export async function readReport(response: Response): Promise<NodeReport> {
-  return report(await readJson(response, REPORT_BYTES_MAX)) as NodeReport;
+  return report.parse(await readJson(response, REPORT_BYTES_MAX)) as NodeReport;
 }

@@ -68,6 +68,15 @@ test('readReport: drops unknown fields, however deeply they are nested', async (
   t.deepEqual(await readReport(new Response(body)), REPORT);
 });
 
+test('readReport: validates a split, and stops at the first invalid item of a list', async (t) => {
+  const read = (faults: readonly unknown[]) => readReport(Response.json({ ...REPORT, faults }));
+  const split = { id: 'split-8k2vq', sides: [['n1'], ['n2']] } as const;
+  t.deepEqual((await read([{ ...faultView(), split }])).faults, [{ ...faultView(), split }]);
+  await t.throwsAsync(read([{ ...faultView(), split: { ...split, sides: [] } }]));
+  const error = await read(Array(100_000).fill({})).catch((cause) => cause);
+  t.true(error.issues.length < 20);
+});
+
 test('readReport: refuses an endless response', async (t) => {
   let sent = 0;
   const body = new ReadableStream({
