@@ -1,6 +1,7 @@
 /** Wires the agent's components to its HTTP routes. */
 
 import { nodeClock } from '../core/cli/index.ts';
+import { ownNames } from '../http/own-names.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { HolderPauses } from './cluster/holder-pauses.ts';
 import { Recordings } from './cluster/recordings.ts';
@@ -14,7 +15,7 @@ import { socketDrops } from './collectors/socket-drops.ts';
 import type { NodeFaults } from './faults/node-faults.ts';
 import { Events } from './http/events.ts';
 import { Gate } from './http/gate.ts';
-import { ownNames } from './http/own-names.ts';
+import type { Secret } from './http/proof.ts';
 import { routes } from './http/routes.ts';
 import { takeLabCommand } from './lab-variable.ts';
 import { MetricsExport } from './metrics/export.ts';
@@ -27,7 +28,7 @@ export interface AgentParts {
   readonly server: OwnServer;
   readonly others: OtherAgents;
   /** Credentials for requests to other agents, or null if the agent has no token. */
-  readonly secret: { readonly token: string; readonly mayBeSent: boolean } | null;
+  readonly secret: Secret | null;
   readonly nodeFaults: NodeFaults;
   readonly faultValues: FaultValues;
   readonly recorder: Recorder;

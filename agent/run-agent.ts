@@ -29,7 +29,8 @@ import { GuardedHand } from './faults/guarded-injector.ts';
 import { kernelWay } from './faults/kernel-route.ts';
 import { hostOf } from './faults/local-address.ts';
 import { NodeFaults } from './faults/node-faults.ts';
-import { HttpServer } from './http/server.ts';
+import type { Secret } from './http/proof.ts';
+import { AgentServer } from './http/server.ts';
 import { FaultValues } from './metrics/fault-values.ts';
 
 const ANSWER_MS_MAX = 10_000;
@@ -51,7 +52,8 @@ export async function runAgent(context: Context): Promise<number> {
     logger,
   });
   await guarded.clearLeftovers();
-  const secret = config.token === null ? null : { token: config.token, mayBeSent: config.sendToken };
+  const secret: Secret | null =
+    config.token === null ? null : { token: config.token, mayBeSent: config.sendToken };
   const nodeFaults = new NodeFaults({
     node: config.node,
     server,
@@ -78,7 +80,7 @@ export async function runAgent(context: Context): Promise<number> {
     },
   });
   const parts = { config, server, others, secret, nodeFaults, faultValues, recorder, watch };
-  const http = new HttpServer(agentRoutes(parts), logger);
+  const http = new AgentServer(agentRoutes(parts), logger);
   address = await listen(http, config);
   await watch.start();
   await endFaults(nodeFaults, logger);
@@ -116,7 +118,7 @@ async function checkHealth(url: string): Promise<string | null> {
   }
 }
 
-async function listen(http: HttpServer, { listen: wanted }: AgentConfig): Promise<string> {
+async function listen(http: AgentServer, { listen: wanted }: AgentConfig): Promise<string> {
   const host = hostOf(wanted);
   try {
     const { port } = await http.listen(host, Number(wanted.slice(wanted.lastIndexOf(':') + 1)));

@@ -9,7 +9,7 @@ import {
   parseAddress,
   readInsecure,
 } from '../core/cli/index.ts';
-import type { Certificate } from './server.ts';
+import type { Certificate } from '../http/server.ts';
 
 export interface GatewayConfig {
   readonly host: string;

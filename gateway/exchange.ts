@@ -8,7 +8,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from 'bramble';
-import { readBody } from '../agent/http/listener.ts';
+import { readBody, sendReply } from '../http/messages.ts';
 import type { Download, Headers, Reply, Request, Stream } from './messages.ts';
 import { Outlet, ReaderGone, type SlowReaders } from './outlet.ts';
 import { badRequest, Problem, problem } from './problem.ts';
@@ -125,23 +125,14 @@ export class Exchange {
     }
   }
 
-  #writeHead(status: number, headers: Headers): void {
+  #withCommonHeaders(headers: Headers = {}): Headers {
     const vary = [this.#headers.vary ?? [], headers.vary ?? []].flat().join(', ');
-    const all = { ...COMMON_HEADERS, ...this.#headers, ...headers, ...(vary && { vary }) };
-    this.#response.writeHead(status, all);
+    return { ...COMMON_HEADERS, ...this.#headers, ...headers, ...(vary && { vary }) };
   }
 
-  reply({ status, headers = {}, body = '' }: Reply): void {
-    const response = this.#response;
-    if (response.destroyed) return;
-    const isEmpty = status === 204 || status === 304;
-    const length: Headers = isEmpty ? {} : { 'content-length': String(Buffer.byteLength(body)) };
-    // If a body was refused before its end, the remainder would be parsed as the next request.
-    const close: Headers = this.#request.complete ? {} : { connection: 'close' };
-    this.#writeHead(status, { ...headers, ...length, ...close });
-    const late = this.#shared.clock.after(REPLY_MS_MAX, () => response.destroy());
-    response.on('close', () => late.cancel());
-    response.end(this.#request.method === 'HEAD' || isEmpty ? undefined : body);
+  reply(reply: Reply): void {
+    const headers = this.#withCommonHeaders(reply.headers);
+    sendReply(this.#response, { ...reply, headers }, this.#shared.clock, REPLY_MS_MAX);
   }
 
   /**
@@ -172,7 +163,7 @@ export class Exchange {
   async stream(stream: Stream, onHolding: () => void): Promise<void> {
     const response = this.#response;
     // Disable nginx's response buffering.
-    this.#writeHead(200, { 'x-accel-buffering': 'no', ...stream.headers });
+    response.writeHead(200, this.#withCommonHeaders({ 'x-accel-buffering': 'no', ...stream.headers }));
     if (this.#request.method === 'HEAD') return void response.end();
     response.flushHeaders();
     const outlet = new Outlet(response, this.#shared.clock, this.#shared.slow, onHolding);

@@ -2,9 +2,10 @@
 
 import type { IncomingMessage } from 'node:http';
 import { escapeControls } from '../core/cli/index.ts';
+import type { Headers, Reply } from '../http/messages.ts';
 import type { Outlet } from './outlet.ts';
 
-export type Headers = Readonly<Record<string, string | string[]>>;
+export type { Headers, Reply };
 
 export interface Request {
   readonly method: string;
@@ -27,12 +28,6 @@ export interface Request {
   cancel(reason: Error): void;
   /** Resolves to null if the body exceeds `bytesMax`. Throws if the request's framing is invalid. */
   body(bytesMax: number): Promise<Buffer | null>;
-}
-
-export interface Reply {
-  readonly status: number;
-  readonly headers?: Headers;
-  readonly body?: string | Uint8Array;
 }
 
 /** A response of finite length that may be too large to keep in memory. */

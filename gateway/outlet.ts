@@ -12,7 +12,7 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from 'bramble';
-import { breakOff } from '../agent/http/listener.ts';
+import { breakOff } from '../http/messages.ts';
 
 const LOOK_EVERY_MS = 1_000;
 const LOOKS_MAX = 20;

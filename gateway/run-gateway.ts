@@ -7,7 +7,6 @@
 
 import process from 'node:process';
 import { type Client, connect, type Logger } from 'bramble';
-import { ownNames } from '../agent/http/own-names.ts';
 import {
   type Context,
   cannotListen,
@@ -17,6 +16,7 @@ import {
   serviceManager,
   watchParentPipe,
 } from '../core/cli/index.ts';
+import { ownNames } from '../http/own-names.ts';
 import { aboutRoutes } from './about.ts';
 import { Access } from './access.ts';
 import { BATCH_ROUTES } from './batch.ts';

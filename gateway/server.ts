@@ -6,11 +6,12 @@
  * - A client that sends or reads slowly delays only itself.
  */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
-import type { AddressInfo, Socket } from 'node:net';
+import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
+import type { Server as SecureServer } from 'node:https';
+import type { Socket } from 'node:net';
 import type { Clock, Logger } from 'bramble';
-import { endWithProblem, Listener, type ListenerOptions } from '../agent/http/listener.ts';
+import type { State } from '../http/connections.ts';
+import { type Certificate, HEADER_BYTES_MAX, HttpServer } from '../http/server.ts';
 import type { Dispatcher } from './dispatch.ts';
 import { Exchange, type Shared } from './exchange.ts';
 import { jsonText, type Reply, type Stream } from './messages.ts';
@@ -20,7 +21,6 @@ import { badRequest, type Problem, problem, problemOf } from './problem.ts';
 
 export const CONNECTIONS_MAX = 2_048;
 const PIPELINED_MAX = 32;
-const HEADER_BYTES_MAX = 16_384;
 const HEADERS_MS_MAX = 10_000;
 /** Enough to upload a 1 MiB record over the slow Wi-Fi of a small board. */
 const REQUEST_MS_MAX = 60_000;
@@ -32,11 +32,6 @@ const LINGER_MS = 2_000;
 
 const COUNTED = ['requests.ok', 'requests.refused', 'requests.unknown', 'streams', 'connections_refused'];
 
-export interface Certificate {
-  readonly cert: string;
-  readonly key: string;
-}
-
 export interface ServerOptions {
   readonly dispatcher: Pick<Dispatcher, 'run' | 'headersFor'>;
   readonly clock: Clock;
@@ -46,55 +41,55 @@ export interface ServerOptions {
   readonly certificate: Certificate | null;
 }
 
-export class GatewayServer {
+export class GatewayServer extends HttpServer {
   readonly #options: ServerOptions;
-  readonly #server: Server | SecureServer;
-  readonly #listener: Listener;
   readonly #shared: Shared;
   /** The current exchange of each connection. */
   readonly #exchanges = new WeakMap<Socket, Exchange>();
 
   constructor(options: ServerOptions) {
     const { certificate, numbers, clock } = options;
-    this.#options = options;
-    this.#shared = { clock, slow: new SlowReaders(), bodiesBytes: 0 };
-    const server = createHttpServer(certificate);
-    this.#server = server;
-    this.#listener = new Listener(server, {
+    super({
+      node: {
+        headersTimeout: HEADERS_MS_MAX,
+        requestTimeout: REQUEST_MS_MAX,
+        keepAliveTimeout: KEEP_ALIVE_MS,
+        keepAlive: true,
+        keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
+        noDelay: true,
+        requireHostHeader: false,
+      },
+      certificate,
       connectionsMax: CONNECTIONS_MAX,
       pipelinedMax: PIPELINED_MAX,
-      serve: (...exchange) => this.#serve(...exchange),
-      onRefused: () => numbers.count('connections_refused'),
+      onEvicted: () => numbers.count('connections_refused'),
     });
-    server.on('clientError', (error, socket) => this.#refuseUnreadable(error, socket as Socket));
+    this.#options = options;
+    this.#shared = { clock, slow: new SlowReaders(), bodiesBytes: 0 };
+    const { server } = this;
+    // A client that half-closes after its request still gets the response (RFC 9112, section 9.6). With TLS, this starts
+    // only after the handshake, because until then nothing would close the other half.
+    Object.assign(server, { httpAllowHalfOpen: true });
+    server.on('secureConnection', (socket: Socket) => Object.assign(socket, { allowHalfOpen: true }));
     // exchange.ts handles Expect. Node would send 100 Continue for every body, and refuse other values without details.
     for (const event of ['checkContinue', 'checkExpectation']) {
       server.on(event, (request, response) => server.emit('request', request, response));
     }
     // Initialize the counters, so that Prometheus sees their first increment.
     for (const name of COUNTED) numbers.add(name, 0);
-    numbers.watch('connections', () => this.#listener.size);
+    numbers.watch('connections', () => this.connectionCount);
     numbers.watch('readers_cut', () => this.#shared.slow.cut);
-  }
-
-  /** Resolves to the address on which the server listens. */
-  listen(host: string, port: number): Promise<AddressInfo> {
-    return this.#listener.listen(host, port);
-  }
-
-  close(): Promise<void> {
-    return this.#listener.close();
   }
 
   /** New connections get this certificate; open ones continue. */
   renew(certificate: Certificate): void {
-    (this.#server as SecureServer).setSecureContext(certificate);
+    (this.server as SecureServer).setSecureContext(certificate);
   }
 
-  async #serve(
+  protected async serve(
     request: IncomingMessage,
     response: ServerResponse,
-    turn: Parameters<ListenerOptions['serve']>[2],
+    turn: (state: State) => void,
   ): Promise<void> {
     const { dispatcher, numbers, logger } = this.#options;
     const { socket } = request;
@@ -134,7 +129,7 @@ export class GatewayServer {
     }
   }
 
-  #refuseUnreadable(error: NodeJS.ErrnoException, socket: Socket): void {
+  protected onClientError(error: NodeJS.ErrnoException, socket: Socket): void {
     // The parser reports an error for each further chunk of a request that it has rejected.
     if (socket.writableEnded) return;
     const isLate = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
@@ -150,26 +145,16 @@ export class GatewayServer {
   }
 }
 
-function createHttpServer(certificate: Certificate | null): Server | SecureServer {
-  const options = {
-    maxHeaderSize: HEADER_BYTES_MAX,
-    headersTimeout: HEADERS_MS_MAX,
-    requestTimeout: REQUEST_MS_MAX,
-    keepAliveTimeout: KEEP_ALIVE_MS,
-    connectionsCheckingInterval: 1_000,
-    keepAlive: true,
-    keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
-    noDelay: true,
-    requireHostHeader: false,
-  };
-  const server =
-    certificate === null
-      ? createServer(options)
-      : createSecureServer({ ...options, ...certificate, handshakeTimeout: HEADERS_MS_MAX });
-  // A client that closes its sending half after the request still gets its response (RFC 9112, section 9.6). Not before
-  // the TLS handshake is done: until then nothing would close the other half.
-  server.on('secureConnection', (socket: Socket) => Object.assign(socket, { allowHalfOpen: true }));
-  return Object.assign(server, { httpAllowHalfOpen: true });
+/** Responds on a connection whose request could not be parsed, and closes its sending half. */
+function endWithProblem(socket: Socket, status: number, body: string): void {
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    `date: ${new Date().toUTCString()}`,
+    'content-type: application/problem+json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    'connection: close',
+  ];
+  socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
 }
 
 function problemOfUnreadable({ code, message }: NodeJS.ErrnoException): Problem {

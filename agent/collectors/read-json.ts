@@ -17,6 +17,9 @@ export const list = <Item>(item: z.ZodMiniType<Item>) =>
     z.transform((items) => items.map((value) => item.parse(value))),
   );
 
+/** readSplit returns a string if the value is invalid. */
+const split = z.transform(readSplit).check(z.refine((result) => typeof result !== 'string'));
+
 export const fault = z.object({
   id: text,
   kind: text,
@@ -27,7 +30,7 @@ export const fault = z.object({
   expiresInMs: number,
   packets: z.nullable(number),
   idle: z.optional(text),
-  split: z.optional(z.pipe(z.transform(readSplit), z.object({ id: text, sides: z.unknown() }))),
+  split: z.optional(split),
   ttlSeconds: z.optional(number),
   delayMs: z.optional(number),
   jitterMs: z.optional(number),

@@ -1,19 +1,21 @@
 /**
- * The agent's HTTP server: finds the route, limits what a request may cost, and turns errors into answers.
+ * The agent's HTTP server: parses requests for the routes, and converts errors to JSON responses.
  *
- * Invariants: no request is larger or slower than the limits here, and no answer waits longer for its reader. A
- * connection has one request at a time. A new client (Prometheus, a person) is served however many connections
- * there are (connections.ts). If a request fails, its client is told, and the agent goes on.
+ * Invariants: requests and responses are bounded in size and time by the limits here. A connection has one request in
+ * flight. A new client is served even at the connection limit (http/connections.ts). A failed request gets an error
+ * response and never stops the agent.
  */
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Logger } from 'bramble';
-import { Listener, readBody } from './listener.ts';
+import { nodeClock } from '../../core/cli/index.ts';
+import type { State } from '../../http/connections.ts';
+import { readBody, sendReply } from '../../http/messages.ts';
+import { HttpServer } from '../../http/server.ts';
 import { ApiProblem, badRequest } from './problem.ts';
 
 const BODY_BYTES_MAX = 65_536;
-const HEADER_BYTES_MAX = 16_384;
 const REQUEST_MS_MAX = 10_000;
 /** The console's page has 100 kB, which takes some seconds on a slow connection. */
 const ANSWER_MS_MAX = 20_000;
@@ -23,7 +25,7 @@ export interface Request {
   readonly method: string;
   /** Path and query as the client sent them. */
   readonly target: string;
-  /** The name or address by which the client reached this agent; null: the client did not say. */
+  /** The host by which the client reached this agent, or null if the request names none. */
   readonly host: string | null;
   /** The decoded path, without the query. */
   readonly path: string;
@@ -43,7 +45,7 @@ export interface Answer {
   readonly body: string | Uint8Array;
 }
 
-/** Writes its own answer, piece by piece, for as long as the reader stays. */
+/** A response that the route writes itself, until the client disconnects. */
 export interface Stream {
   readonly stream: (response: ServerResponse) => void;
 }
@@ -55,66 +57,44 @@ export function json(status: number, value: unknown): Answer {
   return { status, headers, body: `${JSON.stringify(value)}\n` };
 }
 
-export class HttpServer {
-  readonly #listener: Listener;
+export class AgentServer extends HttpServer {
   readonly #route: Route;
   readonly #logger: Logger;
-  readonly #answerMsMax: number;
+  readonly #responseMsMax: number;
 
-  /**
-   * `requestMsMax`: the time within which a client must have sent its whole request. `answerMsMax`: the time within
-   * which it must have taken the answer.
-   */
+  /** A client has `requestMsMax` to send its whole request, and `responseMsMax` to read the response. */
   constructor(
     route: Route,
     logger: Logger,
-    { requestMsMax = REQUEST_MS_MAX, answerMsMax = ANSWER_MS_MAX } = {},
+    { requestMsMax = REQUEST_MS_MAX, responseMsMax = ANSWER_MS_MAX } = {},
   ) {
+    super({
+      node: { headersTimeout: requestMsMax, requestTimeout: requestMsMax, keepAliveTimeout: KEEP_ALIVE_MS },
+    });
     this.#route = route;
     this.#logger = logger;
-    this.#answerMsMax = answerMsMax;
-    const server = createServer({
-      maxHeaderSize: HEADER_BYTES_MAX,
-      headersTimeout: requestMsMax,
-      requestTimeout: requestMsMax,
-      keepAliveTimeout: KEEP_ALIVE_MS,
-      connectionsCheckingInterval: 1_000,
-    });
-    this.#listener = new Listener(server, { serve: (...exchange) => this.#serve(...exchange) });
-    server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
-      // Browsers open connections before they need them. If the server sent an error there, the browser would take
-      // it for the answer to a later request.
-      if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') return void socket.destroy();
-      const status = error.code === 'HPE_HEADER_OVERFLOW' ? '431 Headers Too Large' : '400 Bad Request';
-      if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
-      else socket.destroy();
-    });
+    this.#responseMsMax = responseMsMax;
   }
 
-  /** Resolves to the address on which the server listens. */
-  listen(host: string, port: number): Promise<AddressInfo> {
-    return this.#listener.listen(host, port);
+  protected async serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    setState: (state: State) => void,
+  ): Promise<void> {
+    const result = await this.#dispatch(request);
+    if ('stream' in result) return result.stream(response);
+    setState('answering');
+    sendReply(response, result, nodeClock, this.#responseMsMax);
   }
 
-  close(): Promise<void> {
-    return this.#listener.close();
+  protected onClientError({ code }: NodeJS.ErrnoException, socket: Socket): void {
+    // Browsers open connections in advance, and would mistake a timeout error for the response to a later request.
+    if (code === 'ERR_HTTP_REQUEST_TIMEOUT' || !socket.writable) return void socket.destroy();
+    const status = code === 'HPE_HEADER_OVERFLOW' ? '431 Headers Too Large' : '400 Bad Request';
+    socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse, answering: () => void): Promise<void> {
-    const answer = await this.#answer(request);
-    if ('stream' in answer) return answer.stream(response);
-    const { status, headers = {}, body } = answer;
-    const length = { 'content-length': String(Buffer.byteLength(body)) };
-    // If a body was refused before its end, the rest of it would be taken for the next request.
-    const close = request.complete ? {} : { connection: 'close' };
-    response.writeHead(status, { 'x-content-type-options': 'nosniff', ...headers, ...length, ...close });
-    answering();
-    const late = setTimeout(() => request.socket.destroy(), this.#answerMsMax);
-    response.on('close', () => clearTimeout(late));
-    response.end(request.method === 'HEAD' ? undefined : body);
-  }
-
-  async #answer(request: IncomingMessage): Promise<Answer | Stream> {
+  async #dispatch(request: IncomingMessage): Promise<Answer | Stream> {
     try {
       const target = request.url ?? '/';
       // Resolved against a base, "//metrics" would be the host "metrics" and its page "/".
@@ -163,6 +143,6 @@ function parseJson(bytes: Buffer): unknown {
   try {
     return JSON.parse(bytes.toString('utf8'));
   } catch (error) {
-    throw badRequest(`The body is no JSON: ${(error as Error).message}`);
+    throw badRequest(`The body is not valid JSON: ${(error as Error).message}`);
   }
 }

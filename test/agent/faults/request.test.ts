@@ -62,5 +62,5 @@ test('conflict: refuses a second fault of one kind on a link, and any fault on a
   t.is(conflict(fault(out), standing({ ...out, node: 'n9' })), null);
   t.is(conflict(fault({ kind: 'loss', percent: 3 }), standing(out)), null);
   t.regex(conflict(fault(out), standing({ kind: 'pause' })) ?? '', /stopped by pause \(n1-aaaaa\)/);
-  t.regex(conflict(fault(out), standing({ kind: 'kill' })) ?? '', /under kill \(n1-aaaaa\)/);
+  t.regex(conflict(fault(out), standing({ kind: 'kill' })) ?? '', /stopped by kill \(n1-aaaaa\)/);
 });

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
 import test from 'ava';
-import { HttpServer, json } from '../../../agent/http/server.ts';
+import { AgentServer, json } from '../../../agent/http/server.ts';
 
-test('HttpServer: closes an unused connection without an error, which a browser would mistake for a response', async (t) => {
-  const server = new HttpServer(async () => json(200, {}), { log: () => {} }, { requestMsMax: 1 });
+test('AgentServer: closes an unused connection without an error, which a browser would mistake for a response', async (t) => {
+  const server = new AgentServer(async () => json(200, {}), { log: () => {} }, { requestMsMax: 1 });
   t.teardown(() => server.close());
   const { address, port } = await server.listen('127.0.0.1', 0);
   const socket = connect(port, address);
@@ -15,10 +15,14 @@ test('HttpServer: closes an unused connection without an error, which a browser 
   t.is(said, '');
 });
 
-test('HttpServer: closes a connection that does not read its response', async (t) => {
+test('AgentServer: closes a connection that does not read its response', async (t) => {
   // The body is larger than the system's socket buffers.
   const body = Buffer.alloc(50_000_000);
-  const server = new HttpServer(async () => ({ status: 200, body }), { log: () => {} }, { answerMsMax: 100 });
+  const server = new AgentServer(
+    async () => ({ status: 200, body }),
+    { log: () => {} },
+    { responseMsMax: 100 },
+  );
   t.teardown(() => server.close());
   const { address, port } = await server.listen('127.0.0.1', 0);
   const socket = connect(port, address).pause();

@@ -1,7 +1,7 @@
 // Which connection the server closes when there are too many.
 
 import test from 'ava';
-import { CONNECTIONS_MAX, Connections, type State } from '../../../agent/http/connections.ts';
+import { CONNECTIONS_MAX, Connections, type State } from '../../http/connections.ts';
 
 /** The maximum number of connections, numbered from 0, all from one address. */
 function crowd(state: State): Connections<number> {

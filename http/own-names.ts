@@ -1,5 +1,5 @@
 /**
- * The host names that this agent accepts, as a defence against DNS rebinding. A malicious page could point its own name
+ * The host names that an agent or gateway accepts, as a defence against DNS rebinding. A malicious page could point its own name
  * at the agent and read lock names, but its origin can be neither an IP address nor one of these names.
  */
 
@@ -9,7 +9,7 @@ import { hostname } from 'node:os';
 
 export interface OwnNamesOptions {
   readonly node: string;
-  /** `host:port` as in this agent's flags: its own address and those of the cluster's agents. */
+  /** `host:port` as in the flags: the server's own address and those of its peers. */
   readonly addresses: readonly string[];
   /** The names from --host-names. */
   readonly more: readonly string[];
@@ -34,7 +34,7 @@ function plain(host: string): string {
     .replace(/\.$/, '');
 }
 
-/** Returns a predicate for whether a `Host` header refers to this agent. */
+/** Returns a predicate for whether a `Host` header refers to this server. */
 export function ownNames({ node, addresses, more }: OwnNamesOptions): (host: string) => boolean {
   const machine = hostname().toLowerCase();
   const short = [node, machine.replace(/\..*/, '')];

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import test from 'ava';
-import { ownNames } from '../../../agent/http/own-names.ts';
+import { ownNames } from '../../http/own-names.ts';
 
 test('ownNames: accepts only IP addresses, the node’s own names and added names, on any port', (t) => {
   const isOwn = ownNames({

@@ -1,0 +1,149 @@
+/**
+ * The HTTP server that the agent and the gateway extend. It listens, bounds the size and duration of requests and the
+ * number of connections, and serves one request at a time on each connection. Subclasses add routing and an error format.
+ */
+
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import { Connections, type State } from './connections.ts';
+import { breakOff } from './messages.ts';
+
+export const HEADER_BYTES_MAX = 16_384;
+
+export interface Certificate {
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface HttpServerOptions {
+  /** Node's options, including the timeouts. `headersTimeout` also bounds the TLS handshake. */
+  readonly node: ServerOptions;
+  /** Without a certificate, the server uses plain HTTP. */
+  readonly certificate?: Certificate | null;
+  readonly connectionsMax?: number;
+  /** How many requests may be queued on a connection behind the current one. Defaults to 0. */
+  readonly pipelinedMax?: number;
+  /** Called when a connection is evicted at the connection limit. */
+  readonly onEvicted?: () => void;
+}
+
+/** The requests in flight on one connection. */
+interface Pipeline {
+  count: number;
+  /** Resolves when the response to the newest request is complete. */
+  last: Promise<void>;
+  /** The response that is being produced. */
+  current: ServerResponse | null;
+}
+
+const endpointsOf = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
+
+export abstract class HttpServer {
+  protected readonly server: Server | SecureServer;
+  readonly #options: HttpServerOptions;
+  /** TCP sockets, so that a connection counts before its TLS handshake too. */
+  readonly #connections: Connections<Socket>;
+  /** Keyed by their endpoints, which a TLS socket shares with its TCP socket. */
+  readonly #sockets = new Map<string, Socket>();
+  readonly #pipelines = new WeakMap<Socket, Pipeline>();
+
+  constructor(options: HttpServerOptions) {
+    const { certificate, connectionsMax } = options;
+    const node = { maxHeaderSize: HEADER_BYTES_MAX, connectionsCheckingInterval: 1_000, ...options.node };
+    this.server = certificate
+      ? createSecureServer({ ...node, ...certificate, handshakeTimeout: node.headersTimeout })
+      : createServer(node);
+    this.#options = options;
+    this.#connections = new Connections(connectionsMax);
+    this.server.on('connection', (socket: Socket) => this.#connected(socket));
+    this.server.on('request', (request, response) => void this.#enqueue(request, response));
+    this.server.on('clientError', (error, socket) => this.onClientError(error, socket as Socket));
+  }
+
+  /** Responds to a request. `setState` updates the connection's eviction priority. */
+  protected abstract serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+    setState: (state: State) => void,
+  ): Promise<void>;
+
+  /** Handles a request that is malformed or did not arrive in time. */
+  protected abstract onClientError(error: NodeJS.ErrnoException, socket: Socket): void;
+
+  get connectionCount(): number {
+    return this.#connections.size;
+  }
+
+  /** Resolves to the address on which the server listens. */
+  async listen(host: string, port: number): Promise<AddressInfo> {
+    await new Promise<void>((resolve, reject) => {
+      this.server.once('error', reject);
+      this.server.listen({ host, port, backlog: 1_024 }, () => {
+        this.server.off('error', reject);
+        resolve();
+      });
+    });
+    return this.server.address() as AddressInfo;
+  }
+
+  async close(): Promise<void> {
+    const closed = new Promise<void>((resolve) => this.server.close(() => resolve()));
+    for (const socket of this.#sockets.values()) this.#drop(socket);
+    await closed;
+  }
+
+  #connected(socket: Socket): void {
+    socket.on('error', () => {});
+    const victim = this.#connections.add(socket, socket.remoteAddress ?? '');
+    const endpoints = endpointsOf(socket);
+    this.#sockets.set(endpoints, socket);
+    socket.on('close', () => {
+      this.#connections.remove(socket);
+      if (this.#sockets.get(endpoints) === socket) this.#sockets.delete(endpoints);
+    });
+    if (victim === null) return;
+    // Its `close` event comes later, and it must not be chosen for eviction again.
+    this.#connections.remove(victim);
+    this.#options.onEvicted?.();
+    this.#drop(victim);
+  }
+
+  #drop(socket: Socket): void {
+    const response = this.#pipelines.get(socket)?.current;
+    if (response) breakOff(response);
+    socket.destroy();
+  }
+
+  async #enqueue(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const socket = this.#sockets.get(endpointsOf(request.socket));
+    if (socket === undefined) return void request.socket.destroy();
+    const pipeline = this.#pipelines.get(socket) ?? { count: 0, last: Promise.resolve(), current: null };
+    this.#pipelines.set(socket, pipeline);
+    // Bound the memory of queued requests.
+    if (pipeline.count > (this.#options.pipelinedMax ?? 0)) return void socket.destroy();
+    const before = pipeline.count++ === 0 ? null : pipeline.last;
+    pipeline.last = new Promise((resolve) => {
+      response.on('close', () => {
+        pipeline.count -= 1;
+        pipeline.current = null;
+        this.#connections.turn(socket, 'idle');
+        resolve();
+      });
+    });
+    response.on('error', () => {});
+    // RFC 9112, section 9.3.2: pipelined writes run in order.
+    if (before !== null) await before;
+    if (!request.socket.writable) return;
+    pipeline.current = response;
+    this.#connections.turn(socket, 'working');
+    await this.serve(request, response, (state) => this.#connections.turn(socket, state));
+  }
+}
