@@ -1,5 +1,4 @@
-// The alerts: when each fires, how long it must last, and what it says. `build.ts` writes them as Prometheus rules.
-// RUNBOOK.md has a section for each, under its name.
+// The alert definitions. `build.ts` writes them as Prometheus rules, and RUNBOOK.md has a section for each.
 
 import { ALERT_SCOPE, expressions } from './expressions.ts';
 
@@ -7,7 +6,7 @@ export interface Alert {
   readonly name: string;
   readonly severity: 'critical' | 'warning';
   readonly expression: string;
-  /** The expression must hold for this many seconds, so that no alert fires for a problem that heals by itself. */
+  /** How long the expression must hold before the alert fires, so that transient problems are ignored. */
   readonly forSeconds: number;
   /** One line, with the template's `$labels` and `$value`. */
   readonly summary: string;
@@ -21,7 +20,7 @@ export const ALERTS: readonly Alert[] = [
     severity: 'critical',
     expression: `(${ask.knowsLeader}) == 0`,
     forSeconds: 30,
-    summary: 'Cluster {{ $labels.cluster }} has no leader: no lock is granted and nothing is written',
+    summary: 'Cluster {{ $labels.cluster }} has no leader: it cannot grant locks or accept writes',
   },
   {
     name: 'BrambleTwoLeaders',
@@ -29,28 +28,28 @@ export const ALERTS: readonly Alert[] = [
     expression: `${ask.leadersInTerm} > 1`,
     forSeconds: 0,
     summary:
-      'Cluster {{ $labels.cluster }} has {{ $value }} leaders in term {{ $labels.term }}, which must never be',
+      'Cluster {{ $labels.cluster }} has {{ $value }} leaders in term {{ $labels.term }}, which violates election safety',
   },
   {
     name: 'BrambleMajorityLost',
     severity: 'critical',
     expression: ask.majorityMissing,
     forSeconds: 30,
-    summary: 'Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers to go on',
+    summary: 'Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum',
   },
   {
     name: 'BrambleNoToleranceLeft',
     severity: 'warning',
     expression: `(${ask.tolerance}) == 0 and on (cluster) (${ask.voters} > 2)`,
     forSeconds: 60,
-    summary: 'Cluster {{ $labels.cluster }} works, but stops when one more server fails',
+    summary: 'Cluster {{ $labels.cluster }} will lose quorum if one more server fails',
   },
   {
     name: 'BrambleNodeDown',
     severity: 'warning',
     expression: `${ask.nodeUp} == 0`,
     forSeconds: 60,
-    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} does not answer',
+    summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} is unresponsive',
   },
   {
     name: 'BrambleLeaderFlapping',
@@ -73,7 +72,7 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `(${ask.fsyncP99}) > 0.5 and on (cluster, node) (${ask.fsyncsSlow} > 2) or ${ask.diskStalled} > 5`,
     forSeconds: 120,
-    summary: 'The disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} to keep a write',
+    summary: 'The disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} per fsync',
   },
   {
     name: 'BrambleUdpDrops',
@@ -81,28 +80,28 @@ export const ALERTS: readonly Alert[] = [
     expression: `${ask.socketDrops} > 1`,
     forSeconds: 120,
     summary:
-      'Node {{ $labels.node }} loses {{ $value | humanize }} datagrams a second for want of socket buffer',
+      'Node {{ $labels.node }} drops {{ $value | humanize }} datagrams per second because its socket buffer is full',
   },
   {
     name: 'BrambleUnderVoltage',
     severity: 'warning',
     expression: `${ask.underVoltage} > 0 or ${ask.underVoltageTimes} > 0`,
     forSeconds: 0,
-    summary: 'The power supply of node {{ $labels.node }} is too weak',
+    summary: 'Node {{ $labels.node }} reports under-voltage',
   },
   {
     name: 'BrambleTooHot',
     severity: 'warning',
     expression: `${ask.boardTemperature} > 80`,
     forSeconds: 120,
-    summary: 'Node {{ $labels.node }} is at {{ $value | humanize }} °C and slows itself down',
+    summary: 'Node {{ $labels.node }} is at {{ $value | humanize }} °C and is throttling',
   },
   {
     name: 'BrambleClockUnsynchronised',
     severity: 'warning',
     expression: `${ask.clockSynchronised} == 0`,
     forSeconds: 900,
-    summary: 'The clock of node {{ $labels.node }} follows no time server',
+    summary: 'The clock of node {{ $labels.node }} is not synchronised',
   },
   {
     name: 'BrambleStorageNearlyFull',
@@ -131,7 +130,7 @@ export const ALERTS: readonly Alert[] = [
     severity: 'warning',
     expression: `${ask.gatewayUp} == 0`,
     forSeconds: 60,
-    summary: 'The gateway of node {{ $labels.node }} does not answer',
+    summary: 'The gateway of node {{ $labels.node }} is unresponsive',
   },
   {
     name: 'BrambleFaultOverdue',
@@ -139,7 +138,7 @@ export const ALERTS: readonly Alert[] = [
     expression: `${ask.faultExpires} < -10`,
     forSeconds: 0,
     summary:
-      'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is past its end and still there',
+      'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline',
   },
 ];
 

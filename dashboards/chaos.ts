@@ -1,11 +1,11 @@
-// The dashboard "Chaos": what was broken on purpose, and on the same time axis how the cluster took it.
+// The "Chaos" dashboard: injected faults and the cluster's response, on one time axis.
 
 import { CLUSTER_SCOPE, expressions, ofEveryNode } from './expressions.ts';
 import { FAULT, ROLES } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
 import { lines, stat, states } from './panels.ts';
 
-/** Leaves room for the names of faults. It is the same in all panels, so that a moment has the same place in each. */
+/** The axis leaves room for fault names, and has the same width in every panel so that the time axes align. */
 const WHOLE_LINE = { width: 24, axisWidth: 190 };
 
 const ask = expressions(CLUSTER_SCOPE);
@@ -14,16 +14,16 @@ const all = (expression: string): string => ofEveryNode(CLUSTER_SCOPE, expressio
 export const chaos = dashboard({
   uid: 'bramble-chaos',
   title: 'Chaos',
-  description: 'Injected faults, what was measured of them, and how the cluster and its clients took them.',
+  description: 'Injected faults, their measured effects, and the response of the cluster and its clients.',
   variables: CLUSTER_VARIABLES,
   sections: [
     {
       title: 'Verdict',
       panels: [
         stat({
-          title: 'Broken promises',
+          title: 'Violations',
           description:
-            'Violations that the last scenario found in its history. Anything but 0 is a bug of bramble.',
+            'Consistency violations that the checker found in the last scenario’s history. Any value above 0 is a bug in bramble.',
           unit: 'none',
           width: 6,
           queries: [{ expression: ask.violations, legend: 'violations' }],
@@ -31,9 +31,9 @@ export const chaos = dashboard({
           nothing: ['no scenario', 'transparent'],
         }),
         stat({
-          title: 'Requests that succeed',
+          title: 'Success rate',
           description:
-            "The share of the scenario's requests that succeed now. Below 90 % outside of an election is bad.",
+            'The share of the scenario’s requests that currently succeed. Below 90 % outside an election is bad.',
           unit: 'percentunit',
           width: 6,
           queries: [{ expression: ask.clientSuccess, legend: 'ok' }],
@@ -41,9 +41,9 @@ export const chaos = dashboard({
           nothing: ['no scenario', 'transparent'],
         }),
         stat({
-          title: 'Back at work after',
+          title: 'Recovery time',
           description:
-            'From the last fault to the next acknowledged write. Above 1 s is slow, above 5 s bad.',
+            'Time from the last fault to the next acknowledged write. Above 1 s is slow; above 5 s is bad.',
           unit: 's',
           width: 6,
           queries: [{ expression: ask.recovery, legend: 'recovery' }],
@@ -51,9 +51,9 @@ export const chaos = dashboard({
           nothing: ['no fault yet', 'transparent'],
         }),
         stat({
-          title: 'Time to a new leader',
+          title: 'Election duration',
           description:
-            'How long the servers knew no leader after they had lost one: the mean of the shown time, for half of them. Above 1 s is slow, above 5 s bad: elections fail.',
+            'Mean time without a leader after losing one, over the selected range (median across servers). Above 1 s is slow; above 5 s means that elections fail.',
           unit: 's',
           width: 6,
           queries: [{ expression: ask.leaderlessOfPeriod, legend: 'election' }],
@@ -63,12 +63,12 @@ export const chaos = dashboard({
       ],
     },
     {
-      title: 'On one axis of time',
+      title: 'Timeline',
       panels: [
         states({
           title: 'Faults',
           description:
-            'Each injected fault while it was in force. One that outlasts its time is bad: clear it with "bramble fault clear".',
+            'When each injected fault was active. A fault that outlasts its deadline is bad: remove it with "bramble fault clear".',
           unit: 'none',
           ...WHOLE_LINE,
           height: 7,
@@ -77,8 +77,7 @@ export const chaos = dashboard({
         }),
         states({
           title: 'Roles',
-          description:
-            'What each server was. Bad is a time without green that lasts longer than two seconds.',
+          description: 'Each server’s Raft role. More than two seconds without a leader (green) is bad.',
           unit: 'none',
           ...WHOLE_LINE,
           height: 5,
@@ -86,9 +85,9 @@ export const chaos = dashboard({
           words: ROLES,
         }),
         lines({
-          title: 'Term, and broken promises',
+          title: 'Term and violations',
           description:
-            'The term rises at each election; bad is one without a fault behind it, and any broken promise above 0: that is a bug of bramble.',
+            'The term increases with each election. An election without a fault is bad, and any violation is a bug in bramble.',
           unit: 'none',
           ...WHOLE_LINE,
           height: 5,
@@ -96,16 +95,16 @@ export const chaos = dashboard({
           softMax: 5,
           decimals: 0,
           look: 'steps',
-          colors: { 'broken promises': 'red' },
+          colors: { violations: 'red' },
           queries: [
             { expression: all(ask.term), legend: 'term of {{node}}' },
-            { expression: ask.violations, legend: 'broken promises' },
+            { expression: ask.violations, legend: 'violations' },
           ],
         }),
         lines({
           title: 'Delay: injected and measured',
           description:
-            'The round trip to the peer that is furthest away. Dashed: what faults add one way; both ways they add it twice to the round trip. Bad is a long round trip without a fault to explain it.',
+            'Round-trip time to the slowest peer. Dashed: the injected one-way delay, which counts twice if injected in both directions. A high round-trip time without a fault is bad.',
           unit: 's',
           ...WHOLE_LINE,
           min: 0,
@@ -117,9 +116,9 @@ export const chaos = dashboard({
           ],
         }),
         lines({
-          title: 'Loss: injected and measured',
+          title: 'Packet loss: injected and measured',
           description:
-            'The share of a node’s datagrams that got lost, as the mean over its peers. Dashed: the share that faults drop. Bad is measured loss without a fault to explain it.',
+            'The share of a node’s datagrams that were lost, averaged over its peers. Dashed: the injected loss. Measured loss without a fault is bad.',
           unit: 'percentunit',
           ...WHOLE_LINE,
           min: 0,
@@ -131,9 +130,9 @@ export const chaos = dashboard({
           ],
         }),
         lines({
-          title: 'Committed',
+          title: 'Commit rate',
           description:
-            'Log entries a second. A gap as long as an election is expected after a lost leader; a longer one is bad.',
+            'Raft entries committed per second. A gap of one election is expected after a leader failure; a longer gap is bad.',
           unit: 'ops',
           ...WHOLE_LINE,
           height: 6,
@@ -144,7 +143,7 @@ export const chaos = dashboard({
         lines({
           title: 'Clients: requests by outcome',
           description:
-            'What became of the scenario’s requests. Refused and unknown ones during a fault are honest answers; bad is when they go on after it.',
+            'The scenario’s requests by outcome. Refused and unknown outcomes are expected during a fault, but bad if they continue after it.',
           unit: 'ops',
           ...WHOLE_LINE,
           height: 6,
@@ -155,38 +154,38 @@ export const chaos = dashboard({
           queries: [{ expression: ask.scenarioOperations, legend: '{{outcome}}' }],
         }),
         lines({
-          title: 'Time to a new leader, and back at work',
+          title: 'Election duration and recovery time',
           description:
-            "From losing a leader to knowing the next, for half of the servers, and from a fault to the scenario's next acknowledged write. Above 1 s is slow, above 5 s bad.",
+            'Time from losing a leader to learning the next (median across servers), and from a fault to the scenario’s next acknowledged write. Above 1 s is slow; above 5 s is bad.',
           unit: 's',
           ...WHOLE_LINE,
           height: 6,
           min: 0,
           softMax: 1,
           queries: [
-            { expression: ask.leaderless, legend: 'new leader known' },
-            { expression: ask.recovery, legend: 'next acknowledged write' },
+            { expression: ask.leaderless, legend: 'election' },
+            { expression: ask.recovery, legend: 'recovery' },
           ],
           thresholds: ['green', [1, 'orange'], [5, 'red']],
         }),
         lines({
-          title: 'Leases run out and late writes refused',
+          title: 'Expired leases and fenced writes',
           description:
-            'The fence at work: a holder that was cut off lost its lock, and its late write was refused. Bad is a lease that runs out without a fault.',
+            'Fencing in action: a partitioned holder loses its lock, and its stale write is rejected. A lease that expires without a fault is bad.',
           unit: 'ops',
           ...WHOLE_LINE,
           height: 6,
           min: 0,
           softMax: 1,
           queries: [
-            { expression: ask.leaseExpiries, legend: 'leases run out' },
-            { expression: ask.lateAppendsRefused, legend: 'late writes refused' },
+            { expression: ask.leaseExpiries, legend: 'expired leases' },
+            { expression: ask.lateAppendsRefused, legend: 'fenced writes' },
           ],
         }),
         lines({
-          title: 'Datagrams that faults hit',
+          title: 'Datagrams affected by faults',
           description:
-            'Dropped, delayed or changed. 0 while a fault of the network is in force is bad: it does not bite.',
+            'Datagrams dropped, delayed or modified. 0 during a network fault is bad: the fault has no effect.',
           unit: 'pps',
           ...WHOLE_LINE,
           height: 6,

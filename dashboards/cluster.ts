@@ -1,4 +1,4 @@
-// The dashboard "Cluster": does the service work, how much may still fail, and what is slow.
+// The "Cluster" dashboard: availability, failure tolerance and latency.
 
 import { CLUSTER_SCOPE, expressions, ofEveryNode } from './expressions.ts';
 import { ALERT, ROLES } from './labels.ts';
@@ -11,7 +11,7 @@ const all = (expression: string): string => ofEveryNode(CLUSTER_SCOPE, expressio
 export const cluster = dashboard({
   uid: 'bramble-cluster',
   title: 'Cluster',
-  description: 'Does the lock and log service work, how much may still fail, and what is slow?',
+  description: 'Availability, failure tolerance and latency of a bramble cluster.',
   variables: CLUSTER_VARIABLES,
   sections: [
     {
@@ -20,7 +20,7 @@ export const cluster = dashboard({
         stat({
           title: 'Leader',
           description:
-            'The server that decides. "none" for more than two seconds is bad: no lock is granted, nothing is written.',
+            'The current Raft leader. "none" for more than two seconds is bad: the cluster cannot grant locks or accept writes.',
           unit: 'none',
           width: 3,
           show: 'name',
@@ -29,9 +29,9 @@ export const cluster = dashboard({
           thresholds: ['red', [1, 'green']],
         }),
         stat({
-          title: 'May still fail',
+          title: 'Fault tolerance',
           description:
-            'How many more servers can fail before the service stops. 0: the next one stops it. "stopped": it has no majority.',
+            'How many more servers can fail before the cluster loses quorum. 0: the next failure stops it. "stopped": it has no quorum.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.tolerance, legend: 'may fail' }],
@@ -40,9 +40,8 @@ export const cluster = dashboard({
           nothing: ['no data', 'red'],
         }),
         stat({
-          title: 'Not answering',
-          description:
-            'Servers or their agents that do not answer. Anything but 0 is bad; "Roles" below says which.',
+          title: 'Nodes down',
+          description: 'Unresponsive servers or agents. Any value above 0 is bad; "Roles" below shows which.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.nodesDown, legend: 'down' }],
@@ -52,18 +51,17 @@ export const cluster = dashboard({
         stat({
           title: 'Disks',
           description:
-            'The worst of the servers’ disks. "full" is bad: that server refuses appends. "slow" is bad: one write in a hundred takes more than 500 ms.',
+            'The worst disk state of any server. "full" is bad: that server rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.disks, legend: 'disks' }],
           thresholds: ['green', [1, 'orange'], [2, 'red']],
-          words: { 0: ['fine', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
+          words: { 0: ['ok', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
           nothing: ['no data', 'red'],
         }),
         stat({
-          title: 'Committed',
-          description:
-            'Log entries that a majority keeps, a second. A fall to 0 while clients work is bad; 0 with idle clients is not.',
+          title: 'Commit rate',
+          description: 'Raft entries committed per second. A drop to 0 is bad unless the clients are idle.',
           unit: 'ops',
           width: 3,
           decimals: 0,
@@ -72,9 +70,9 @@ export const cluster = dashboard({
           thresholds: ['blue'],
         }),
         stat({
-          title: 'Slowest requests',
+          title: 'Latency (p99)',
           description:
-            'One request in a hundred takes longer, waits for locks excepted. Above 100 ms look at disks and links, above 1 s something fails.',
+            'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
           unit: 's',
           width: 4,
           queries: [{ expression: ask.requestP99Now, legend: 'p99' }],
@@ -84,7 +82,8 @@ export const cluster = dashboard({
         }),
         stat({
           title: 'Alerts now',
-          description: 'Alerts that fire at this moment. Anything but 0 is bad; "Alerts" below names them.',
+          description:
+            'Alerts that are currently firing. Any value above 0 is bad; "Alerts" below lists them.',
           unit: 'none',
           width: 2,
           queries: [{ expression: ask.alertsNow, legend: 'alerts' }],
@@ -94,7 +93,7 @@ export const cluster = dashboard({
         stat({
           title: 'Injected faults',
           description:
-            'Injected faults that are in force. More than 0 is bad outside of a test: end them with "bramble fault clear".',
+            'Active injected faults. Any value above 0 is bad outside a test: remove them with "bramble fault clear".',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.faults, legend: 'faults' }],
@@ -104,7 +103,7 @@ export const cluster = dashboard({
         states({
           title: 'Alerts',
           description:
-            'What fired, when, and on which node; or that none did. Red at the right edge is bad: dashboards/RUNBOOK.md says what to do, by the name of the alert.',
+            'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in dashboards/RUNBOOK.md.',
           unit: 'none',
           width: 12,
           axisWidth: 200,
@@ -116,7 +115,7 @@ export const cluster = dashboard({
         states({
           title: 'Roles',
           description:
-            'What each server was, over time. One green row at any time is good. Bad: red, a server without an answer, and much orange, since then none gets elected.',
+            'Each server’s Raft role over time. Exactly one row should be green. Red (unresponsive) is bad, as is prolonged orange (elections that fail).',
           unit: 'none',
           width: 12,
           queries: [{ expression: ask.role, legend: '{{node}}' }],
@@ -125,12 +124,12 @@ export const cluster = dashboard({
       ],
     },
     {
-      title: 'Agreement',
+      title: 'Consensus',
       panels: [
         lines({
           title: 'Term',
           description:
-            'Rises by one at each election. Steps without a failure behind them are bad: the leader is lost again and again.',
+            'Increases by one with each election. Increases without a server failure are bad: leadership is unstable.',
           unit: 'none',
           width: 8,
           decimals: 0,
@@ -139,8 +138,7 @@ export const cluster = dashboard({
         }),
         lines({
           title: 'Proposals by outcome',
-          description:
-            'What became of the changes that clients asked for. Bad is anything but "committed" that lasts.',
+          description: 'Raft proposals by outcome. A sustained rate of anything but "committed" is bad.',
           unit: 'ops',
           width: 8,
           min: 0,
@@ -150,9 +148,9 @@ export const cluster = dashboard({
           queries: [{ expression: ask.proposals, legend: '{{outcome}}' }],
         }),
         lines({
-          title: 'Behind the leader',
+          title: 'Replication lag',
           description:
-            'Entries that a majority had ten seconds ago and this node has not applied. 0 is normal; a line that climbs is bad: the node cannot keep up.',
+            'Entries that were committed ten seconds ago and that this node has not applied. 0 is normal; a rising line is bad: the node cannot keep up.',
           unit: 'short',
           width: 8,
           min: 0,
@@ -162,12 +160,12 @@ export const cluster = dashboard({
       ],
     },
     {
-      title: 'Speed',
+      title: 'Latency',
       panels: [
         lines({
-          title: 'Time to answer',
+          title: 'Request latency',
           description:
-            'From a request at the leader to its answer, waits for locks excepted. Bad: above the dashed lines, or p99 far above the median.',
+            'Time from request to response at the leader, excluding lock waits. Values above the dashed lines, or a p99 far above the median, are bad.',
           unit: 's',
           width: 12,
           min: 0,
@@ -179,9 +177,9 @@ export const cluster = dashboard({
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
         }),
         lines({
-          title: 'Time to keep a write (fsync, p99)',
+          title: 'fsync latency (p99)',
           description:
-            'How long a disk takes to make a write durable. Above 100 ms a card is slow, above 500 ms it is failing or worn: replace it.',
+            'Time to make a write durable. Above 100 ms the disk is slow; above 500 ms it is failing or worn out and should be replaced.',
           unit: 's',
           width: 12,
           min: 0,
@@ -197,7 +195,7 @@ export const cluster = dashboard({
         lines({
           title: 'Locks and clients',
           description:
-            'Locks held, requests that wait for one, and open sessions. Waiting that only grows is bad: a client holds a lock and does not release it.',
+            'Held locks, waiters and open sessions. A steadily growing number of waiters is bad: a client is not releasing a lock.',
           unit: 'short',
           width: 12,
           min: 0,
@@ -209,16 +207,16 @@ export const cluster = dashboard({
           ],
         }),
         lines({
-          title: 'Locks lost and late writes refused',
+          title: 'Expired leases and fenced writes',
           description:
-            'Leases that ran out under a silent holder, and appends of former holders that were refused. Some after a failure are the service at its work; a steady rate is bad: clients hang or are cut off.',
+            'Leases of unresponsive holders that expired, and rejected appends from former holders. A few are expected after a failure; a steady rate is bad: clients are stalled or partitioned.',
           unit: 'ops',
           width: 12,
           min: 0,
           softMax: 1,
           queries: [
-            { expression: ask.leaseExpiries, legend: 'leases run out' },
-            { expression: ask.lateAppendsRefused, legend: 'late writes refused' },
+            { expression: ask.leaseExpiries, legend: 'expired leases' },
+            { expression: ask.lateAppendsRefused, legend: 'fenced writes' },
           ],
         }),
       ],
@@ -227,9 +225,9 @@ export const cluster = dashboard({
       title: 'Limits and errors',
       panels: [
         lines({
-          title: 'Table use',
+          title: 'Table usage',
           description:
-            'How much of its limit each table of the replicated state uses. Above 80 % is bad: at 100 % the table refuses new entries.',
+            'Each state machine table’s usage relative to its limit. Above 80 % is bad: at 100 % the table rejects new entries.',
           unit: 'percentunit',
           width: 12,
           min: 0,
@@ -253,22 +251,22 @@ export const cluster = dashboard({
       title: 'Links',
       panels: [
         matrix({
-          title: 'Round trip now',
+          title: 'Round-trip time',
           description:
-            'From the node of the row to the peer of the column and back. Above 50 ms is bad in one house; one slow row or column names the node.',
+            'Current round-trip time from the node (row) to the peer (column). Above 50 ms on a LAN is bad; one slow row or column identifies the node.',
           unit: 's',
           width: 12,
           height: 11,
           row: 'node',
           column: 'peer',
           queries: [{ expression: ask.roundTrip, legend: '' }],
-          words: { [-1]: ['no answer', 'red'] },
+          words: { [-1]: ['unreachable', 'red'] },
           thresholds: ['green', [0.05, 'orange'], [0.2, 'red']],
         }),
         lines({
-          title: 'Lost on the way',
+          title: 'Packet loss',
           description:
-            'Share of a node’s datagrams that never arrived, the mean of its ways. At 100 % it is cut off or down. Above 1 % a cable, a switch or the radio is bad.',
+            'The share of a node’s datagrams that never arrived, averaged over its links. At 100 % the node is partitioned or down. Above 1 % indicates a bad cable, switch or Wi-Fi link.',
           unit: 'percentunit',
           width: 12,
           height: 11,

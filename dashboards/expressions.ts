@@ -1,20 +1,19 @@
-// Every PromQL expression of the dashboards and the alerts. Each is written once, so that a graph and its alert
-// cannot differ. Dashboards ask about what the reader has chosen; alerts ask about every cluster.
+// Every PromQL expression of the dashboards and alerts. Each is defined once, so that a graph and its alert cannot
+// diverge. Dashboards query the selected cluster or node; alerts query every cluster.
 //
-// The result of each expression has the label `cluster`. If the expression is about single nodes, it also has the
-// label `node`.
+// Every result has the label `cluster`. Per-node results also have the label `node`.
 
 import type { SeriesName } from './metrics.ts';
 
-/** Which series an expression asks about, and over how long it takes rates. */
+/** The series that an expression selects, and its time ranges. */
 export interface Scope {
-  /** Label matchers, separated by commas; empty: all clusters and nodes. */
+  /** Comma-separated label matchers; empty for all clusters and nodes. */
   readonly matchers: string;
   /** The range for rates: `$__rate_interval` in a dashboard. */
   readonly window: string;
   /** A longer range, for values of the whole period: `$__range` in a dashboard. */
   readonly period: string;
-  /** The time from one point of a graph to the next: `$__interval` in a dashboard. */
+  /** The step between two points of a graph: `$__interval` in a dashboard. */
   readonly interval: string;
 }
 
@@ -30,13 +29,13 @@ export const NODE_SCOPE: Scope = { ...CLUSTER_SCOPE, matchers: 'cluster="$cluste
 export const ALERT_SCOPE: Scope = { matchers: '', window: '5m', period: '15m', interval: '5s' };
 
 const DISKS = 'device=~"mmcblk[0-9]+|sd[a-z]+|vd[a-z]+|nvme[0-9]+n[0-9]+"';
-/** The disks of the system and of bramble's data. If a media disk is always full, that is its owner's affair. */
+/** The file systems of the OS and of bramble's data. Others, such as a full media disk, are ignored. */
 const OWN_DISKS = 'fstype=~"ext4|btrfs|xfs|f2fs",mountpoint=~"/|/var|/var/lib|/var/lib/bramble"';
 const ROLE_CODES = { leader: 4, follower: 3, candidate: 2, learner: 1 } as const;
 
 /**
- * The same expression, with a gap for each node that is missing. Grafana gives colours by place, so the other nodes
- * keep theirs.
+ * Adds an empty series for each missing node. Grafana assigns colours by position, so this keeps the other nodes'
+ * colours stable.
  */
 export function ofEveryNode({ matchers }: Scope, expression: string): string {
   const nodes = `max by (cluster, node) (up{${[matchers, 'job="bramble"'].filter(Boolean).join(',')}})`;
@@ -51,15 +50,15 @@ function promqlFor({ matchers, window, period, interval }: Scope) {
   const byCluster = (aggregate: string, inner: string): string => `${aggregate} by (cluster) (${inner})`;
   const byNode = (aggregate: string, inner: string): string => `${aggregate} by (cluster, node) (${inner})`;
   const quantile = (share: number, labels: string, histogram: SeriesName): string =>
-    // The comparison leaves out NaN, the result if there was nothing to measure.
+    // The comparison filters out NaN, the result when there are no samples.
     `histogram_quantile(${share}, sum by (${labels}, le) (${rate(histogram)})) >= 0`;
   /**
-   * The highest value since the point before. Otherwise a graph of a whole day would miss what was over within a
-   * minute. If a late scrape leaves a short interval empty, the newest value counts.
+   * The maximum since the previous point, so that a one-day graph still shows a short spike. If a late scrape leaves
+   * the interval empty, the latest value is used.
    */
   const highest = (one: string): string => `(max_over_time(${one}[${interval}]) or ${one})`;
   const median = (inner: string): string => `quantile by (cluster) (0.5, ${inner})`;
-  /** 0 for each cluster that Prometheus is told to scrape, so that silence does not look like health. */
+  /** 0 for each configured cluster, so that missing data does not look healthy. */
   const zero = byCluster('max', `0 * ${series('up', 'job="bramble"')}`);
   return { series, rate, byCluster, byNode, quantile, highest, median, zero, window, period, interval };
 }
@@ -72,20 +71,20 @@ function ofAlerts(promql: Promql) {
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
   return {
     alerts,
-    /** In a graph of a whole day, an alert that began a minute ago is thinner than a line. */
+    /** In a one-day graph, an alert that started a minute ago is too narrow to see. */
     alertsNow: `${byCluster('count', series('ALERTS', 'alertstate="firing"'))} or ${zero}`,
     /** Includes a row that is 0 while no alert fires. */
     alertRows: `${alerts} or label_replace(${zero} unless on (cluster) (${alerts}), "alertname", "No alert", "", "")`,
   };
 }
 
-/** How many voters there are, and how many of them answer. */
+/** The number of voters, and how many of them are up. */
 function ofQuorum(promql: Promql) {
   const { series, byCluster, byNode, zero } = promql;
   /**
-   * The number of voters, as the servers that have a leader know it: a server that was removed and still runs does
-   * not hear of changes. If no server has a leader, any server's number counts. If no server answers, it is the
-   * number of nodes that Prometheus is told to scrape.
+   * The number of voters according to servers that have a leader, because a removed server that is still running has a
+   * stale configuration. Without a leader, any server's value is used. If no server responds, it is the number of
+   * scrape targets.
    */
   const voters = `(${[
     byCluster(
@@ -99,11 +98,11 @@ function ofQuorum(promql: Promql) {
   const nodeUp = `(${byNode('max', series('bramble_server_up'))} or ${byNode('max', series('up', 'job="bramble"'))})`;
   const tolerance = `clamp_min((${byCluster('max', series('bramble_voters_reachable'))} or ${zero}) - ${majority}, -1)`;
   return {
-    /** Voters that may still fail before the service stops; -1: it has stopped. */
+    /** How many more voters can fail before quorum is lost; -1 if it is already lost. */
     tolerance,
     /**
-     * How many more servers a majority needs. There is no result if a leader says that it has one: agents can be
-     * away while servers work.
+     * How many more servers a quorum needs. There is no result while a leader reports a quorum, because agents can be
+     * down while their servers work.
      */
     majorityMissing: `(${majority} - ${byCluster('sum', nodeUp)} > 0) unless on (cluster) (${tolerance} >= 0)`,
     voters,
@@ -116,7 +115,7 @@ function ofQuorum(promql: Promql) {
 function ofRoles(promql: Promql) {
   const { series, byNode, median, zero, period, interval } = promql;
   const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
-  /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 no answer. */
+  /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 unresponsive. */
   const role = byNode(
     'sum',
     [
@@ -130,15 +129,12 @@ function ofRoles(promql: Promql) {
   return {
     /** One series: the leader's, or 0 for a node called `none`. */
     leader: `${leader} or label_replace(${zero} unless on (cluster) (${leader}), "node", "none", "", "")`,
-    /** As `role` above, but also 0 if the server was away for a moment since the point before. */
+    /** Like `role` above, but also 0 if the server was down at any time since the previous point. */
     role: `${role} * on (cluster, node) ${upThroughout} or ${role}`,
-    /** How many servers lead in the same term. The label `term` says in which. */
+    /** The number of leaders per term, with the label `term`. */
     leadersInTerm: `count_values by (cluster) ("term", ${series('bramble_term')} and on (cluster, node) (${series('bramble_server_role', 'role="leader"')} == 1))`,
     term: byNode('max', series('bramble_term')),
-    /**
-     * The median of the nodes. A node that starts again and again finds the same leader each time, and counts it
-     * anew.
-     */
+    /** The median across nodes, because a node in a restart loop counts the same leader again after each start. */
     leaderChanges: median(`increase(${series('bramble_leader_changes_total')}[${period}])`),
   };
 }
@@ -150,20 +146,17 @@ function ofRequests(promql: Promql) {
   const requestP99 = quantile(0.99, 'cluster', 'bramble_request_duration_seconds_bucket');
   return {
     knowsLeader,
-    /** The median of the nodes. A node that starts anew and catches up would count all entries again. */
+    /** The median across nodes, because a restarted node counts all entries again while it catches up. */
     commitRate: `${median(rate('bramble_commit_index'))} or ${zero}`,
     /**
-     * What was committed ten seconds ago and is not applied yet. The nodes are scraped at different times. If
-     * present values were compared, a node under load would always seem some entries late.
+     * Entries committed ten seconds ago and not yet applied. Nodes are scraped at different times, so comparing current
+     * values would always show some lag under load.
      */
     lag: `clamp_min(${byCluster('max', `${series('bramble_commit_index')} offset 10s`)} - on (cluster) group_right () ${byNode('max', series('bramble_applied_index'))}, 0)`,
     proposals: `sum by (cluster, outcome) (${rate('bramble_proposals_total')})`,
     requestMedian: quantile(0.5, 'cluster', 'bramble_request_duration_seconds_bucket'),
     requestP99,
-    /**
-     * -1 while there is no leader: then nothing is served, and earlier measurements mean nothing. -2 if nothing was
-     * asked.
-     */
+    /** -1 while there is no leader, because earlier measurements are then misleading. -2 if there were no requests. */
     requestP99Now: `(${requestP99}) and on (cluster) ${knowsLeader} == 1 or (${knowsLeader} == 0) - 1 or ${zero} - 2`,
     locksHeld: byCluster('max', series('bramble_locks_held')),
     lockWaiters: byCluster('max', highest(series('bramble_lock_waiters'))),
@@ -173,7 +166,7 @@ function ofRequests(promql: Promql) {
   };
 }
 
-/** Refusals that no client can avoid: full tables and the server's own bugs. */
+/** Errors that a client cannot avoid: full tables and server bugs. */
 function ofLimits(promql: Promql) {
   const { series, byNode, window } = promql;
   const share = `${series('bramble_table_used')} / ${series('bramble_table_limit')}`;
@@ -191,21 +184,17 @@ function ofNetwork(promql: Promql) {
   const received = rate('bramble_peer_datagrams_received_total');
   const roundTrip = `max by (cluster, node, peer) (${series('bramble_peer_round_trip_seconds')})`;
   /**
-   * The share of the peer's datagrams to the node that were lost: one direction of the link. A server counts a gap
-   * when the next datagram comes, so a direction on which none comes would look free of loss. It therefore counts
-   * as lost.
+   * The loss ratio from the peer to the node. A server detects a sequence gap only when the next datagram arrives, so a
+   * dead direction would show no loss. An unreachable peer therefore counts as 100 % loss.
    */
   const lossOfLinks = `1 - max by (cluster, node, peer) (${series('bramble_peer_reachable')}) == 1 or sum by (cluster, node, peer) (${lost}) / (sum by (cluster, node, peer) (${lost}) + sum by (cluster, node, peer) (${received}) > 0)`;
   return {
     /** Includes a cell that is -1 if no server reports a round trip. */
-    roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "answers", "", "") - 1`,
-    /** The round trip to the peer that is furthest away. */
+    roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "responds", "", "") - 1`,
+    /** The round-trip time to the slowest peer. */
     roundTripMost: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
     loss: lossOfLinks,
-    /**
-     * The mean of a sender's directions. A node that is cut off stands out, although no other node reaches it
-     * either.
-     */
+    /** The mean over a sender's links. A partitioned node stands out, although its peers also lose datagrams to it. */
     lossOfSender: byNode('max', `label_join(avg by (cluster, peer) (${lossOfLinks}), "node", "", "peer")`),
     socketDrops: byNode('sum', rate('bramble_socket_drops_total')),
     /** Drops of all programs on the node. */
@@ -214,7 +203,7 @@ function ofNetwork(promql: Promql) {
   };
 }
 
-/** Syncs, room and wear. */
+/** fsync latency, free space and wear. */
 function ofDisks(promql: Promql) {
   const { series, rate, byCluster, byNode, quantile, window, period } = promql;
   const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
@@ -223,7 +212,7 @@ function ofDisks(promql: Promql) {
     /** The worst of the cluster's disks: 2 full, 1 slow, 0 fine. */
     disks: `0 * (${diskState} > 0) + 2 or 0 * (${byCluster('max', fsyncP99)} > 0.5) + 1 or 0 * ${diskState}`,
     fsyncP99,
-    /** How many took longer than 0.3 s. If little is written, a single one is more than a hundredth of all. */
+    /** The number of fsyncs slower than 0.3 s. With few writes, a single one would dominate the p99. */
     fsyncsSlow: `${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="+Inf"')}[${window}])`)} - ${byNode('sum', `increase(${series('bramble_fsync_duration_seconds_bucket', 'le="0.3"')}[${window}])`)}`,
     fsyncBuckets: `sum by (le) (increase(${series('bramble_fsync_duration_seconds_bucket')}[${window}]))`,
     diskStalled: byNode('max', series('bramble_disk_stalled_seconds')),
@@ -235,7 +224,7 @@ function ofDisks(promql: Promql) {
       `${series('node_filesystem_avail_bytes', OWN_DISKS)} / ${series('node_filesystem_size_bytes', OWN_DISKS)}`,
     ),
     writtenPerDay: `sum by (cluster, node, device) (${rate('node_disk_written_bytes_total', DISKS)}) * 86400`,
-    /** Years until the busiest disk has written what its maker promises, at the pace of the whole period. */
+    /** Years until the busiest disk reaches its rated endurance, at the period's average write rate. */
     cardLifeYears: `$endurance * 1e12 / ${byNode('max', `rate(${series('node_disk_written_bytes_total', DISKS)}[${period}]) * 86400 * 365 > 0`)}`,
   };
 }
@@ -245,12 +234,11 @@ function ofMachines(promql: Promql) {
   const { series, rate, byNode, highest, window, period } = promql;
   return {
     /**
-     * One series for each node, whose label `board` contains the whole text. Grafana shows nothing in place of a
-     * missing name.
+     * One series per node, with the full display text in the label `board`. Grafana has no fallback for a missing name.
      */
     board: `label_join(max by (cluster, node, model, data) (${series('bramble_pi_info')}), "board", ", data on ", "model", "data") or on (cluster, node) ${[
       ['== 1', 'no Raspberry Pi'],
-      ['== 0', 'no answer'],
+      ['== 0', 'unresponsive'],
     ]
       .map(
         ([is, words]) =>
@@ -311,10 +299,7 @@ function ofFaults(promql: Promql) {
   const fault = `label_join(${arrows}, "link", " ", "node", "arrow", "peer") or label_join(${faultsWith('peer="none"')}, "link", "", "node")`;
   const elections = (part: 'sum' | 'count', range: string): string =>
     `increase(${series(`bramble_election_duration_seconds_${part}`)}[${range}])`;
-  /**
-   * The median of the nodes. A node that is cut off waits for as long as that lasts, while the others have a
-   * leader.
-   */
+  /** The median across nodes, because a partitioned node stays leaderless while the others have a leader. */
   const meanElection = (range: string): string =>
     `${median(elections('sum', range))} / (${median(elections('count', range))} > 0)`;
   return {

@@ -1,5 +1,5 @@
-// The parts of a dashboard's JSON that the lint and the tests read. Any of them may be missing, because the lint
-// looks for that.
+// The parts of a dashboard's JSON that the linter and the tests read. Fields are optional because the linter checks for
+// their presence.
 
 interface TargetJson {
   readonly refId?: string;

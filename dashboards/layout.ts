@@ -1,4 +1,4 @@
-// Puts panels on Grafana's grid and builds a dashboard around them: ids, refIds, places, variables and annotations.
+// Lays out panels on Grafana's grid and builds the dashboard: ids, refIds, positions, variables and annotations.
 
 import {
   type AnnotationQuery,
@@ -16,14 +16,14 @@ import { DATASOURCE, type SizedPanel } from './panels.ts';
 
 const COLUMNS = 24;
 
-/** Panels that belong together, under a heading. They fill line after line from left to right. */
+/** A group of panels under a heading. They fill rows from left to right. */
 interface Section {
   readonly title: string;
   readonly panels: readonly SizedPanel[];
 }
 
 export interface DashboardSpec {
-  /** The end of the dashboard's address: `/d/UID`. */
+  /** The last part of the dashboard's URL: `/d/UID`. */
   readonly uid: string;
   readonly title: string;
   readonly description: string;
@@ -31,7 +31,7 @@ export interface DashboardSpec {
   readonly sections: readonly Section[];
 }
 
-/** Gives all panels their places. A line is as high as its highest panel. */
+/** Assigns grid positions. A row is as tall as its tallest panel. */
 function placed(sections: readonly Section[]): Panel[] {
   const panels: Panel[] = [];
   let y = 0;
@@ -113,7 +113,7 @@ const FAULT_ANNOTATION: AnnotationQuery = {
   expr: expressions(CLUSTER_SCOPE).fault,
   step: '5s',
   titleFormat: '{{kind}} {{link}}',
-  textFormat: 'injected on purpose',
+  textFormat: 'injected fault',
   tagKeys: 'kind,node',
 };
 

@@ -1,5 +1,5 @@
-// Checks what every dashboard must have, so that a reader who does not know the code can judge it. It reads the
-// JSON that Grafana gets, not the sources.
+// Checks that every dashboard can be interpreted without knowing the code. It reads the generated JSON, not the
+// sources.
 
 import * as grafanaUnits from '@grafana/grafana-foundation-sdk/units';
 import type { DashboardJson, PanelJson } from './json.ts';
@@ -9,13 +9,13 @@ const COLUMNS = 24;
 /** How many letters of a title fit in each column, on a page that is 1280 pixels wide. */
 const TITLE_PER_COLUMN = 5;
 const UNITS: ReadonlySet<unknown> = new Set(Object.values(grafanaUnits));
-/** Panels in which one number or one colour stands for a judgement, so they must have a good and a bad one. */
+/** Panel types whose colours signal health, so they need thresholds or value mappings. */
 const JUDGING = ['state-timeline', 'table'];
-/** Grafana's own ranges, which fit the time that is shown. */
+/** Grafana's built-in ranges, which adapt to the selected time range. */
 const RANGES: ReadonlySet<string | undefined> = new Set(['$__interval', '$__rate_interval', '$__range']);
 const KEYWORDS = /^(?:and|or|unless|by|without|on|ignoring|group_left|group_right|offset|bool)$/;
 const STRINGS = /"(?:[^"\\]|\\.)*"/g;
-/** The words by which a description says what bad looks like. */
+/** Matches a description that says which values indicate a problem. */
 const BAD = /\b(?:bad|bug|slow|slows|fail|fails|failing|stops|look at)\b/i;
 
 /** The names of series in an expression. */
@@ -39,9 +39,9 @@ function expressionFaults(expression: string, variables: ReadonlySet<string>): s
     if (!RANGES.has(range)) faults.push(`the fixed range [${range}]`);
   }
   for (const [, name = ''] of expression.matchAll(/\$(\w+)/g)) {
-    if (!name.startsWith('__') && !variables.has(name)) faults.push(`the variable $${name}, which is none`);
+    if (!name.startsWith('__') && !variables.has(name)) faults.push(`undefined variable $${name}`);
   }
-  if (!expression.includes('cluster="$cluster"')) faults.push('no choice of the cluster');
+  if (!expression.includes('cluster="$cluster"')) faults.push('no cluster selector');
   return faults;
 }
 
@@ -72,21 +72,22 @@ function panelFaults(panel: PanelJson, variables: ReadonlySet<string>): string[]
     ),
     'thresholds that do not rise',
   );
-  if (JUDGING.includes(type)) need(steps.length > 1 || mappings.length > 0, 'neither thresholds nor words');
-  // Grafana would merge all states between two thresholds, not only those that have the same word.
+  if (JUDGING.includes(type))
+    need(steps.length > 1 || mappings.length > 0, 'neither thresholds nor value mappings');
+  // Grafana would merge all states between two thresholds, even those with different labels.
   if (type === 'state-timeline')
-    need(fieldConfig?.defaults.color?.mode !== 'thresholds', 'thresholds that hide the words');
+    need(fieldConfig?.defaults.color?.mode !== 'thresholds', 'thresholds that hide the value mappings');
   if (type === 'table')
     need(
       mappings.some((one) => one.type === 'special'),
       'empty cells that look good',
     );
-  // Blue is mere information, without a judgement.
+  // Blue marks an informational value.
   if (type === 'stat') need(steps.length > 1 || steps[0]?.color === 'blue', 'one colour for good and bad');
   if (type === 'stat')
     need(
       mappings.some((one) => one.type === 'special'),
-      'no word for nothing, which would stand on the first colour',
+      'no mapping for missing data, which would get the first threshold’s colour',
     );
   if (type === 'timeseries') need(panel.options?.legend?.showLegend === true, 'no legend');
   const { min, max, custom } = fieldConfig?.defaults ?? {};
@@ -98,7 +99,7 @@ function panelFaults(panel: PanelJson, variables: ReadonlySet<string>): string[]
     );
   need(
     stacking?.mode !== 'normal' || lineWidth === 0,
-    'lines on a stack, of which the last covers the others',
+    'lines on a stacked graph, where the last hides the others',
   );
   for (const { refId, expr = '', legendFormat, datasource } of targets) {
     need(/^[A-Z]$/.test(refId ?? ''), 'a query without a refId');
@@ -114,7 +115,7 @@ function gridFaults(panels: readonly PanelJson[]): string[] {
   const faults: string[] = [];
   for (const { title = '', gridPos } of panels) {
     if (gridPos === undefined) {
-      faults.push(`"${title}" has no place`);
+      faults.push(`"${title}" has no grid position`);
       continue;
     }
     const { x, y, w, h } = gridPos;
@@ -133,7 +134,7 @@ function gridFaults(panels: readonly PanelJson[]): string[] {
   return faults;
 }
 
-/** The problems of a dashboard, a line for each. */
+/** Returns one line per problem. */
 export function dashboardFaults(dashboard: DashboardJson): string[] {
   const { panels, templating, annotations } = dashboard;
   const variables = new Set(templating.list.map(({ name }) => name));

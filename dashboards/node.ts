@@ -1,4 +1,4 @@
-// The dashboard "Node": one Raspberry Pi, from its power supply to the server's loop.
+// The "Node" dashboard: one Raspberry Pi, from its power supply to the server's event loop.
 
 import { VariableHide, type VariableModel } from '@grafana/grafana-foundation-sdk/dashboard';
 import { expressions, NODE_SCOPE } from './expressions.ts';
@@ -8,11 +8,11 @@ import { heat, lines, stat, states } from './panels.ts';
 
 const ask = expressions(NODE_SCOPE);
 
-/** What the maker of the card promises. Cards for cameras have more, the cheapest less. */
+/** The SD card's rated endurance. High-endurance cards have more, the cheapest less. */
 const ENDURANCE: VariableModel = {
   type: 'custom' as VariableModel['type'],
   name: 'endurance',
-  label: 'Card endures (TB written)',
+  label: 'SD card endurance (TBW)',
   query: '10,30,100,300',
   current: { text: '30', value: '30', selected: true },
   options: ['10', '30', '100', '300'].map((value) => ({ text: value, value, selected: value === '30' })),
@@ -22,7 +22,7 @@ const ENDURANCE: VariableModel = {
 export const node = dashboard({
   uid: 'bramble-node',
   title: 'Node',
-  description: 'One Raspberry Pi: power, heat, card, network, clock, and the server that runs on it.',
+  description: 'One Raspberry Pi: power, temperature, disk, network, clock and the bramble server.',
   variables: [...NODE_VARIABLES, ENDURANCE],
   sections: [
     {
@@ -31,7 +31,7 @@ export const node = dashboard({
         stat({
           title: 'Board',
           description:
-            'Model, and what it keeps its data on. Data on "sd-card" is bad in the long run: use an SSD.',
+            'The model and the data directory’s storage device. Data on "sd-card" is bad in the long run: use an SSD.',
           unit: 'none',
           width: 7,
           show: 'name',
@@ -40,28 +40,28 @@ export const node = dashboard({
           thresholds: ['blue'],
         }),
         stat({
-          title: 'Server is up for',
-          description: 'Less than the time since the last upgrade is bad: it was restarted.',
+          title: 'Server uptime',
+          description: 'An uptime shorter than the time since the last upgrade is bad: the server restarted.',
           unit: 's',
           width: 4,
           queries: [{ expression: ask.serverUptime, legend: 'uptime' }],
           thresholds: ['orange', [60, 'green']],
-          nothing: ['no answer', 'red'],
+          nothing: ['unresponsive', 'red'],
         }),
         stat({
           title: 'Restarts',
           description:
-            'How often the server started anew within the shown time. A restart that you did not ask for is bad: see its journal.',
+            'Server restarts in the selected range. An unplanned restart is bad: check the server’s journal.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.restarts, legend: 'restarts' }],
-          nothing: ['no answer', 'red'],
+          nothing: ['unresponsive', 'red'],
           thresholds: ['green', [1, 'orange']],
         }),
         stat({
-          title: 'Power too weak',
+          title: 'Under-voltage',
           description:
-            '"yes" is bad: the supply drops below 4.63 V, writes may be damaged. Use the official one.',
+            '"yes" is bad: the supply drops below 4.63 V, which can corrupt writes. Use the official power supply.',
           unit: 'none',
           width: 3,
           queries: [{ expression: ask.underVoltage, legend: 'under-voltage' }],
@@ -70,24 +70,24 @@ export const node = dashboard({
           nothing: ['unknown', 'transparent'],
         }),
         stat({
-          title: 'Free for data',
-          description: 'Below 1 GB is bad: soon appends are refused. Trim logs, or give it a larger disk.',
+          title: 'Free disk space',
+          description: 'Below 1 GB is bad: appends will soon be rejected. Trim logs or use a larger disk.',
           unit: 'bytes',
           width: 3,
           queries: [{ expression: ask.diskFree, legend: 'free' }],
           thresholds: ['red', [1e9, 'orange'], [4e9, 'green']],
-          nothing: ['no answer', 'red'],
+          nothing: ['unresponsive', 'red'],
         }),
         stat({
-          title: 'Card lasts (years)',
+          title: 'Disk life (years)',
           description:
-            'Until the disk has taken as much as its maker promises, if the shown time were always so. Less than two years is bad: choose the endurance of your card above.',
+            'Time until the disk reaches its rated endurance at the selected range’s write rate. Less than two years is bad. Select your SD card’s endurance above.',
           unit: 'none',
           width: 4,
           decimals: 1,
           queries: [{ expression: ask.cardLifeYears, legend: 'years' }],
           thresholds: ['red', [2, 'orange'], [5, 'green']],
-          nothing: ['never', 'green'],
+          nothing: ['unlimited', 'green'],
         }),
       ],
     },
@@ -95,19 +95,19 @@ export const node = dashboard({
       title: 'Server',
       panels: [
         lines({
-          title: 'Loop lag (p99)',
+          title: 'Event loop lag (p99)',
           description:
             'How late the server runs its timers. Above 50 ms is bad: heartbeats are late and elections may follow.',
           unit: 's',
           width: 12,
           min: 0,
           softMax: 0.02,
-          queries: [{ expression: ask.loopLag, legend: 'late by' }],
+          queries: [{ expression: ask.loopLag, legend: 'lag' }],
           thresholds: ['green', [0.05, 'orange'], [0.15, 'red']],
         }),
         lines({
-          title: 'Memory of the server',
-          description: 'Some hundred MB are normal. Growing for days is bad.',
+          title: 'Server memory',
+          description: 'A few hundred MB is normal. Growth over several days is bad.',
           unit: 'bytes',
           width: 12,
           min: 0,
@@ -120,16 +120,17 @@ export const node = dashboard({
       title: 'Disk',
       panels: [
         heat({
-          title: 'Time to keep a write (fsync)',
+          title: 'fsync latency',
           description:
-            'How many writes took how long. Good is one band near the bottom. Bad are cells high up: stalls of the card, and above 1 s elections may follow.',
+            'The distribution of fsync latency. One band near the bottom is normal. High cells are bad: the disk stalls, and stalls above 1 s can trigger elections.',
           unit: 's',
           width: 12,
           queries: [{ expression: ask.fsyncBuckets, legend: '{{le}}' }],
         }),
         lines({
-          title: 'Written a day',
-          description: 'At the present pace, all programs together. Above 50 GB a day is bad for a card.',
+          title: 'Bytes written per day',
+          description:
+            'All processes together, extrapolated from the current rate. Above 50 GB per day is bad for an SD card.',
           unit: 'decbytes',
           width: 12,
           min: 0,
@@ -143,57 +144,57 @@ export const node = dashboard({
       title: 'Machine',
       panels: [
         lines({
-          title: 'Programs wait for',
+          title: 'Pressure stall (PSI)',
           description:
-            'Share of the time in which at least one program had to wait (pressure stall). Above 20 % for long is bad. The kernel of a Pi counts it only with psi=1 on its command line.',
+            'The share of time in which at least one process was stalled. A sustained value above 20 % is bad. A Raspberry Pi reports it only with psi=1 on the kernel command line.',
           unit: 'percentunit',
           width: 12,
           min: 0,
           softMax: 0.25,
           queries: [
-            { expression: ask.pressureCpu, legend: 'processor' },
+            { expression: ask.pressureCpu, legend: 'CPU' },
             { expression: ask.pressureIo, legend: 'disk' },
             { expression: ask.pressureMemory, legend: 'memory' },
           ],
           thresholds: ['green', [0.2, 'orange']],
         }),
         lines({
-          title: 'Processor and memory used',
+          title: 'CPU and memory usage',
           description:
-            'Memory above 90 % is bad: the kernel will end programs. A processor at 100 % delays elections.',
+            'Memory above 90 % is bad: the kernel may kill processes. CPU at 100 % delays elections.',
           unit: 'percentunit',
           width: 12,
           min: 0,
           max: 1,
           queries: [
-            { expression: ask.cpuUsed, legend: 'processor' },
+            { expression: ask.cpuUsed, legend: 'CPU' },
             { expression: ask.memoryUsed, legend: 'memory' },
           ],
           thresholds: ['green', [0.9, 'red']],
         }),
         lines({
-          title: 'Datagrams lost in the kernel',
+          title: 'UDP receive buffer drops',
           description:
-            'The kernel drops datagrams when a socket’s buffer is full. Anything above 0 is bad: raise net.core.rmem_max, or see what keeps the server from reading.',
+            'The kernel drops datagrams when a socket’s buffer is full. Any value above 0 is bad: raise net.core.rmem_max, or find out what blocks the server.',
           unit: 'pps',
           width: 12,
           min: 0,
           softMax: 2,
           queries: [
-            { expression: ask.socketDrops, legend: 'of bramble' },
-            { expression: ask.udpDrops, legend: 'of all programs' },
+            { expression: ask.socketDrops, legend: 'bramble' },
+            { expression: ask.udpDrops, legend: 'all processes' },
           ],
           thresholds: ['green', [1, 'red']],
         }),
         lines({
-          title: 'Clock: possible error',
+          title: 'Maximum clock error',
           description:
-            'Locks do not depend on it, but logs and these graphs do. Climbing steadily is bad: no time server is reached.',
+            'Locks do not depend on the clock, but log timestamps and these graphs do. A steady increase is bad: no time server is reachable.',
           unit: 's',
           width: 12,
           min: 0,
           softMax: 0.1,
-          queries: [{ expression: ask.clockError, legend: 'at most' }],
+          queries: [{ expression: ask.clockError, legend: 'maximum error' }],
           thresholds: ['green', [1, 'orange']],
         }),
       ],
@@ -204,7 +205,7 @@ export const node = dashboard({
         lines({
           title: 'Requests by outcome',
           description:
-            'Refused ones are usual: a held lock, an absent key. Many "unknown" are bad: the servers do not answer in time.',
+            'Refusals are normal, for example for a held lock or a missing key. Many "unknown" outcomes are bad: requests to the servers time out.',
           unit: 'reqps',
           width: 12,
           min: 0,
@@ -214,7 +215,7 @@ export const node = dashboard({
         lines({
           title: 'Connections to the gateway',
           description:
-            'Streams are locks and readers that follow. Reaching 2,048 connections is bad: the gateway then closes some.',
+            'Streams are held locks and following readers. Reaching 2,048 connections is bad: the gateway then closes some.',
           unit: 'none',
           width: 12,
           min: 0,
@@ -233,17 +234,18 @@ export const node = dashboard({
         lines({
           title: 'Temperature',
           description:
-            'The temperature of the processor. From 80 °C on it slows down, at 85 °C strongly: give it air or a heat sink.',
+            'CPU temperature. The CPU slows down at 80 °C, and sharply at 85 °C: improve airflow or add a heat sink.',
           unit: 'celsius',
           width: 12,
           min: 20,
           max: 100,
-          queries: [{ expression: ask.temperature, legend: 'processor' }],
+          queries: [{ expression: ask.temperature, legend: 'CPU' }],
           thresholds: ['green', [70, 'orange'], [80, 'red']],
         }),
         lines({
-          title: 'Processor frequency',
-          description: 'Low while idle is normal. Low at work is bad: too hot, or too little power.',
+          title: 'CPU frequency',
+          description:
+            'A low frequency is normal while idle. Under load it is bad: the board is too hot or under-powered.',
           unit: 'hertz',
           width: 12,
           min: 0,
@@ -251,9 +253,8 @@ export const node = dashboard({
           queries: [{ expression: ask.frequency, legend: 'mean of the cores' }],
         }),
         states({
-          title: 'What the firmware complains of',
-          description:
-            'Red is bad: the supply is too weak, or the processor is slowed down by it or by heat.',
+          title: 'Firmware throttling flags',
+          description: 'Red is bad: the voltage is too low, or the CPU is throttled by low voltage or heat.',
           unit: 'none',
           width: 24,
           axisWidth: 130,

@@ -1,5 +1,5 @@
-// The kinds of panel that the dashboards use, with the settings that all panels of a kind share. The types and
-// defaults come from Grafana's own SDK. It leaves out ids, refIds and places on the grid, so layout.ts sets them.
+// The panel types that the dashboards use, with their shared settings. Types and defaults come from Grafana's SDK,
+// which omits ids, refIds and grid positions; layout.ts sets those.
 
 import {
   type DataTransformerConfig,
@@ -22,20 +22,20 @@ import { PanelBuilder as StateTimeline } from '@grafana/grafana-foundation-sdk/s
 import { PanelBuilder as Table } from '@grafana/grafana-foundation-sdk/table';
 import { PanelBuilder as TimeSeries } from '@grafana/grafana-foundation-sdk/timeseries';
 
-/** The datasource that the reader chose. */
+/** The datasource that the user selected. */
 export const DATASOURCE = { type: 'prometheus', uid: '$datasource' } as const;
 
 export type Color = 'green' | 'yellow' | 'orange' | 'red' | 'blue' | 'purple' | 'transparent';
 
 interface Query {
   readonly expression: string;
-  /** `{{label}}` stands for the value of a label. */
+  /** `{{label}}` expands to the label's value. */
   readonly legend: string;
 }
 
 export interface PanelSpec {
   readonly title: string;
-  /** What it shows and, in its last sentence, what bad looks like. */
+  /** What the panel shows, and which values indicate a problem. */
   readonly description: string;
   /**
    * The unit's name in Grafana:
@@ -46,20 +46,20 @@ export interface PanelSpec {
   /** How many of the grid's 24 columns the panel takes. */
   readonly width: number;
   readonly height?: number;
-  /** Each colour with the lowest value for which it holds. The first colour holds for all lower values. */
+  /** Each colour with its lower bound. The first colour applies to all lower values. */
   readonly thresholds?: readonly [Color, ...(readonly [number, Color])[]];
   readonly min?: number;
   readonly max?: number;
   /** The axis reaches at least this far. Otherwise a line of zeros would get an axis up to 100. */
   readonly softMax?: number;
   readonly decimals?: number;
-  /** Words and colours that replace single values. */
+  /** Labels and colours that replace specific values. */
   readonly words?: Readonly<Record<number, readonly [string, Color]>>;
   /** The text and colour if the query returns nothing. */
   readonly nothing?: readonly [string, Color];
-  /** The width of the names beside the axis, in pixels. In panels with the same width, a moment has the same place. */
+  /** The axis label width in pixels. Panels with the same width have aligned time axes. */
   readonly axisWidth?: number;
-  /** For states: how many rows are shown at a time. Further rows are on pages of their own. */
+  /** For a state timeline: the number of rows per page. */
   readonly rowsMax?: number;
 }
 
@@ -112,7 +112,7 @@ interface Look {
   readonly custom?: object;
   readonly colorMode: 'thresholds' | 'palette-classic' | 'fixed';
   readonly height: number;
-  /** Asks for the newest value only. */
+  /** Queries only the latest value. */
   readonly instant?: boolean;
   readonly format?: PromQueryFormat;
   readonly transformations?: DataTransformerConfig[];
@@ -155,8 +155,8 @@ function complete(panel: Panel, spec: PanelSpec, look: Look): SizedPanel {
 }
 
 /**
- * Grafana takes a rate over the time between two points. For the present value that time must be short, even if the
- * dashboard shows a whole day. Prometheus does not give more points than these.
+ * Grafana computes rates over the step between two points. For an instant value the step must be short even on a
+ * one-day dashboard, so use Prometheus's maximum number of points.
  */
 const POINTS_OF_NOW = 11_000;
 
@@ -182,7 +182,7 @@ export function lines(
     lineWidth: look === 'stacked' ? 0 : 1,
     fillOpacity: look === 'stacked' ? 60 : 8,
     showPoints: 'never',
-    // A node that does not answer leaves a gap, not a line.
+    // An unresponsive node leaves a gap in the line.
     spanNulls: false,
     stacking: { mode: look === 'stacked' ? 'normal' : 'none', group: 'A' },
     thresholdsStyle: { mode: spec.thresholds === undefined ? 'off' : 'dashed' },
@@ -203,7 +203,7 @@ export function lines(
   });
 }
 
-/** One number, or one name, that is good or bad at a glance. */
+/** A single value or name, coloured by health. */
 export function stat(
   spec: PanelSpec & Required<Pick<PanelSpec, 'nothing'>> & { readonly show?: 'value' | 'name' },
 ): SizedPanel {
@@ -217,7 +217,7 @@ export function stat(
     },
     colorMode: 'thresholds',
     height: 4,
-    // Only the present counts: a problem that is over must not stay on show.
+    // Show only the current value, so that a resolved problem disappears.
     instant: true,
   });
 }
@@ -233,13 +233,13 @@ export function states(spec: PanelSpec): SizedPanel {
       perPage: spec.rowsMax ?? 20,
     },
     custom: { lineWidth: 0, fillOpacity: 80, axisWidth: spec.axisWidth ?? AXIS_WIDTH },
-    // With thresholds, Grafana would merge all states between two of them and show neither words nor their colours.
+    // With thresholds, Grafana would merge all states between two of them and ignore the value mappings.
     colorMode: 'fixed',
     height: 6,
   });
 }
 
-/** How often each of a histogram's buckets was hit. */
+/** A heatmap of a histogram's buckets. */
 export function heat(spec: PanelSpec): SizedPanel {
   return complete(new Heatmap().build(), spec, {
     options: {
@@ -259,7 +259,7 @@ export function matrix(spec: PanelSpec & { readonly row: string; readonly column
   const names = `${row}\\${column}`;
   const title = `${row} → ${column}`;
   const sorted = (field: string): DataTransformerConfig => ({ id: 'sortBy', options: { sort: [{ field }] } });
-  // If there is no such pair, there is nothing to judge.
+  // A missing pair gets an empty, uncoloured cell.
   return complete(
     new Table().build(),
     { nothing: ['', 'transparent'], ...spec },

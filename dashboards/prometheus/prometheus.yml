@@ -1,12 +1,12 @@
-# Prometheus for one or more bramble clusters. Belongs into /etc/prometheus, with the folders rules/ and targets/ beside it.
+# Prometheus for one or more bramble clusters. Install it in /etc/prometheus, with rules/ and targets/ beside it.
 #
-# Targets are listed in targets/ and nowhere else; Prometheus sees a change by itself. Each entry needs the labels `cluster`
-# and `node`, the same as the server's --cluster and --node, so that the series of both jobs belong together:
+# Targets are listed in targets/ and nowhere else; Prometheus reloads them automatically. Each entry needs the labels `cluster`
+# and `node`, the same as the server's --cluster and --node, so that the series of both jobs can be joined:
 #   targets/agents-*.yml   the agents (bramble agent --listen), port 7710
 #   targets/nodes-*.yml    node_exporter, port 9100
 
 global:
-  # Faults last seconds, and Grafana's regions of them are as exact as this.
+  # Faults last seconds, and this interval is the resolution of their annotations in Grafana.
   scrape_interval: 5s
   scrape_timeout: 4s
   evaluation_interval: 5s

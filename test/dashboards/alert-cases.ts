@@ -3,7 +3,7 @@
 
 export interface AlertCase {
   readonly alert: string;
-  /** What happens, for the failure's message. */
+  /** The situation, for the failure message. */
   readonly when: string;
   readonly series: Readonly<Record<string, string>>;
   /** The time at which the alert is checked, counted from the first scrape. */
@@ -26,7 +26,7 @@ function each(name: string, values: readonly string[], more = ''): Record<string
   return Object.fromEntries(values.map((value, index) => [`${name}${node(NODES[index]!, more)}`, value]));
 }
 
-/** Three nodes that answer. */
+/** Three healthy nodes. */
 const up = {
   ...each('up', Array(3).fill(always(1))),
   ...each('bramble_server_up', Array(3).fill(always(1))),
@@ -54,21 +54,17 @@ function table(name: string, used: readonly string[]): Record<string, string> {
 export const ALERT_CASES: readonly AlertCase[] = [
   {
     alert: 'BrambleNoLeader',
-    when: 'all servers answer and none knows a leader',
+    when: 'all servers are up and none knows a leader',
     series: { ...up, ...each('bramble_has_leader', Array(3).fill(always(0))) },
     at: '40s',
-    tells: [
-      { labels: cluster, summary: 'Cluster c has no leader: no lock is granted and nothing is written' },
-    ],
+    tells: [{ labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' }],
   },
   {
     alert: 'BrambleNoLeader',
-    when: 'no agent answers any more',
+    when: 'all agents are down',
     series: each('up', Array(3).fill(always(0))),
     at: '40s',
-    tells: [
-      { labels: cluster, summary: 'Cluster c has no leader: no lock is granted and nothing is written' },
-    ],
+    tells: [{ labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' }],
   },
   {
     alert: 'BrambleNoLeader',
@@ -95,13 +91,13 @@ export const ALERT_CASES: readonly AlertCase[] = [
     tells: [
       {
         labels: { ...cluster, term: '5' },
-        summary: 'Cluster c has 2 leaders in term 5, which must never be',
+        summary: 'Cluster c has 2 leaders in term 5, which violates election safety',
       },
     ],
   },
   {
     alert: 'BrambleTwoLeaders',
-    when: 'the leader of an older term does not know yet of the newer one',
+    when: 'the leader of an older term has not yet learned of the newer one',
     series: {
       ...each('bramble_term', [always(5), always(6), always(6)]),
       ...each('bramble_server_role', [always(1), always(1), always(0)], ',role="leader"'),
@@ -118,18 +114,18 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters', [always(3)]),
     },
     at: '40s',
-    tells: [{ labels: cluster, summary: 'Cluster c needs 1 more of its servers to go on' }],
+    tells: [{ labels: cluster, summary: 'Cluster c needs 1 more of its servers for a quorum' }],
   },
   {
     alert: 'BrambleMajorityLost',
-    when: 'no server answers any more',
+    when: 'all servers are down',
     series: {
       ...up,
       ...each('bramble_server_up', Array(3).fill('1+0x3 0+0x400')),
       ...each('bramble_voters', Array(3).fill('3+0x3 stale')),
     },
     at: '1m',
-    tells: [{ labels: cluster, summary: 'Cluster c needs 2 more of its servers to go on' }],
+    tells: [{ labels: cluster, summary: 'Cluster c needs 2 more of its servers for a quorum' }],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -145,7 +141,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleMajorityLost',
-    when: 'two agents are away, but the leader hears all three servers',
+    when: 'two agents are down, but the leader reaches all three servers',
     series: {
       ...each('up', [always(1), always(0), always(0)]),
       ...each('bramble_server_up', [always(1)]),
@@ -157,14 +153,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleNoToleranceLeft',
-    when: 'the leader hears two of three voters',
+    when: 'the leader reaches two of three voters',
     series: { ...up, ...voters, ...each('bramble_voters_reachable', [always(2)]) },
     at: '70s',
-    tells: [{ labels: cluster, summary: 'Cluster c works, but stops when one more server fails' }],
+    tells: [{ labels: cluster, summary: 'Cluster c will lose quorum if one more server fails' }],
   },
   {
     alert: 'BrambleNoToleranceLeft',
-    when: 'the leader hears all voters',
+    when: 'the leader reaches all voters',
     series: { ...up, ...voters, ...each('bramble_voters_reachable', [always(3)]) },
     at: '10m',
     tells: [],
@@ -194,10 +190,10 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleNodeDown',
-    when: 'the agent answers and its server does not',
+    when: 'the agent is up and its server is down',
     series: { ...up, ...each('bramble_server_up', [always(0), always(1), always(1)]) },
     at: '70s',
-    tells: [{ labels: n1, summary: 'Node n1 of c does not answer' }],
+    tells: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
   },
   {
     alert: 'BrambleNodeDown',
@@ -207,11 +203,11 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_server_up', ['1+0x3 stale', always(1), always(1)]),
     },
     at: '90s',
-    tells: [{ labels: n1, summary: 'Node n1 of c does not answer' }],
+    tells: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
   },
   {
     alert: 'BrambleNodeDown',
-    when: 'a node starts anew within 40 seconds',
+    when: 'a node restarts within 40 seconds',
     series: { ...up, ...each('bramble_server_up', ['1+0x3 0+0x7 1+0x100', always(1), always(1)]) },
     at: '55s',
     tells: [],
@@ -228,7 +224,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleLeaderFlapping',
-    when: 'one server starts again every minute and finds the same leader',
+    when: 'one server restarts every minute and finds the same leader',
     series: each('bramble_leader_changes_total', [always(2), '0 1+0x10 '.repeat(15), always(2)]),
     at: '10m',
     tells: [],
@@ -242,7 +238,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleFollowerLagging',
-    when: 'a follower stands still while the others commit',
+    when: 'a follower stalls while the others commit',
     series: {
       ...each('bramble_commit_index', ['100+0x400', '100+50x400', '100+50x400']),
       ...each('bramble_applied_index', ['100+0x400', '100+50x400', '100+50x400']),
@@ -265,14 +261,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'a tenth of all writes takes up to a second',
     series: fsyncs(9, 1),
     at: '5m',
-    tells: [{ labels: n1, summary: 'The disk of node n1 takes 930ms to keep a write' }],
+    tells: [{ labels: n1, summary: 'The disk of node n1 takes 930ms per fsync' }],
   },
   {
     alert: 'BrambleFsyncSlow',
     when: 'one write hangs',
     series: { [`bramble_disk_stalled_seconds${node('n1')}`]: '0+5x400' },
     at: '4m',
-    tells: [{ labels: n1, summary: 'The disk of node n1 takes 4m 0s to keep a write' }],
+    tells: [{ labels: n1, summary: 'The disk of node n1 takes 4m 0s per fsync' }],
   },
   {
     alert: 'BrambleFsyncSlow',
@@ -283,7 +279,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleFsyncSlow',
-    when: 'a card has one of its hiccups while next to nothing is written',
+    when: 'an SD card stalls once while there are almost no writes',
     series: {
       [`bramble_fsync_duration_seconds_bucket${node('n1', ',le="0.3"')}`]: '5+0x400',
       [`bramble_fsync_duration_seconds_bucket${node('n1', ',le="1"')}`]: '5+0x20 6+0x380',
@@ -297,7 +293,9 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'the kernel drops ten datagrams a second',
     series: { [`bramble_socket_drops_total${node('n1')}`]: '0+50x400' },
     at: '5m',
-    tells: [{ labels: n1, summary: 'Node n1 loses 10 datagrams a second for want of socket buffer' }],
+    tells: [
+      { labels: n1, summary: 'Node n1 drops 10 datagrams per second because its socket buffer is full' },
+    ],
   },
   {
     alert: 'BrambleUdpDrops',
@@ -311,7 +309,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'the firmware reports it',
     series: { [`bramble_pi_throttled${node('n1', ',condition="under-voltage"')}`]: always(1) },
     at: '10s',
-    tells: [{ labels: n1, summary: 'The power supply of node n1 is too weak' }],
+    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -320,7 +318,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_hwmon_in_lcrit_alarm_volts${exporter('n1', ',chip="rpi",sensor="in0"')}`]: always(0.001),
     },
     at: '10s',
-    tells: [{ labels: n1, summary: 'The power supply of node n1 is too weak' }],
+    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -330,7 +328,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`bramble_pi_throttled_total${node('n1', ',condition="under-voltage"')}`]: '0+0x4 1+0x400',
     },
     at: '2m',
-    tells: [{ labels: n1, summary: 'The power supply of node n1 is too weak' }],
+    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -349,7 +347,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'the processor is at 83 °C',
     series: { [`node_thermal_zone_temp${exporter('n1', ',type="cpu-thermal",zone="0"')}`]: always(83) },
     at: '130s',
-    tells: [{ labels: n1, summary: 'Node n1 is at 83 °C and slows itself down' }],
+    tells: [{ labels: n1, summary: 'Node n1 is at 83 °C and is throttling' }],
   },
   {
     alert: 'BrambleTooHot',
@@ -372,7 +370,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'no time server is found for 16 minutes',
     series: { [`node_timex_sync_status${exporter('n1')}`]: always(0) },
     at: '16m',
-    tells: [{ labels: n1, summary: 'The clock of node n1 follows no time server' }],
+    tells: [{ labels: n1, summary: 'The clock of node n1 is not synchronised' }],
   },
   {
     alert: 'BrambleClockUnsynchronised',
@@ -461,10 +459,10 @@ export const ALERT_CASES: readonly AlertCase[] = [
   },
   {
     alert: 'BrambleGatewayDown',
-    when: 'one of two gateways is silent',
+    when: 'one of two gateways is unresponsive',
     series: each('bramble_gateway_up', [always(0), always(1)]),
     at: '70s',
-    tells: [{ labels: n1, summary: 'The gateway of node n1 does not answer' }],
+    tells: [{ labels: n1, summary: 'The gateway of node n1 is unresponsive' }],
   },
   {
     alert: 'BrambleGatewayDown',
@@ -484,7 +482,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
     tells: [
       {
         labels: { ...n1, kind: 'delay', peer: 'n2' },
-        summary: 'An injected fault (delay) on node n1 is past its end and still there',
+        summary: 'An injected fault (delay) on node n1 is still active after its deadline',
       },
     ],
   },

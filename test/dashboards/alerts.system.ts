@@ -32,7 +32,7 @@ function promtoolTest({ alert, when, series, at, tells }: AlertCase): object {
   };
 }
 
-/** promtool's complaints about the cases, or an empty string. */
+/** promtool's error output for the cases, or an empty string. */
 async function complaints(cases: readonly AlertCase[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-alerts-'));
   try {

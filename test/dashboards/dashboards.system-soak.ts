@@ -1,8 +1,8 @@
-// The dashboards and alerts as an operator meets them: a real cluster, real faults of every kind, Debian's Prometheus
-// with the provisioned files. Every panel must get data that it can draw, every fault must show as a region, and the
+// End-to-end test of the dashboards and alerts: a real cluster, real faults of every kind, and Debian's Prometheus with
+// the provisioned files. Every panel must get data that it can draw, every fault must appear as an annotation, and the
 // right alerts must fire.
 //
-// With BRAMBLE_PICTURES=DIR the test also draws the dashboards at the end. That is how dashboards/pictures was made.
+// With BRAMBLE_PICTURES=DIR the test also renders the dashboards, which is how dashboards/pictures is generated.
 
 import test, { type ExecutionContext } from 'ava';
 import type { FaultKind, FaultRequest } from '../../agent/api.ts';

@@ -1,4 +1,4 @@
-// The dashboards and alerts as files: generated from the sources, complete, and asking only for metrics that exist.
+// The generated dashboards and alerts are up to date, pass the linter, and query only metrics that exist.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ test('build: the committed files match what the sources generate', (t) => {
 });
 
 for (const name of Object.keys(DASHBOARDS)) {
-  test(`dashboard ${name}: the lint finds no mistake`, (t) => {
+  test(`dashboard ${name}: passes the linter`, (t) => {
     const dashboard = committed(name);
     t.true(dashboard.panels.length > 10);
     t.deepEqual(dashboardFaults(dashboard), []);
@@ -32,7 +32,7 @@ test('dashboards: no uid occurs twice', (t) => {
   t.is(new Set(uids).size, uids.length);
 });
 
-/** The faults that the lint finds after one change to a good panel. */
+/** The linter's findings after one change to a valid panel. */
 function faultsAfter(change: Partial<PanelJson>, kind = 'timeseries'): string {
   const { panels, ...rest } = committed('cluster');
   const at = panels.findIndex(({ type }) => type === kind);
@@ -42,7 +42,7 @@ function faultsAfter(change: Partial<PanelJson>, kind = 'timeseries'): string {
   }).join('\n');
 }
 
-test('dashboardFaults: names each planted mistake', (t) => {
+test('dashboardFaults: reports each injected defect', (t) => {
   const { targets = [], fieldConfig } = committed('cluster').panels.find(
     ({ type }) => type === 'timeseries',
   )!;
@@ -66,15 +66,15 @@ test('dashboardFaults: names each planted mistake', (t) => {
     [{ targets: [{ ...target!, legendFormat: '' }] }, /query A: no legend/],
     [asking(`rate(bramble_term_total${where}[$__rate_interval])`), /unknown metric bramble_term_total/],
     [asking(`rate(bramble_lease_expiries_total${where}[5m])`), /the fixed range \[5m\]/],
-    [asking('bramble_term'), /no choice of the cluster/],
-    [asking(`bramble_term${where} > $limit`), /the variable \$limit/],
+    [asking('bramble_term'), /no cluster selector/],
+    [asking(`bramble_term${where} > $limit`), /undefined variable \$limit/],
   ];
   for (const [change, expected] of mistakes) t.regex(faultsAfter(change), expected);
   t.is(faultsAfter({}), '');
   const byThreshold = {
     fieldConfig: { defaults: { ...fieldConfig!.defaults, color: { mode: 'thresholds' } } },
   };
-  t.regex(faultsAfter(byThreshold, 'state-timeline'), /thresholds that hide the words/);
+  t.regex(faultsAfter(byThreshold, 'state-timeline'), /thresholds that hide the value mappings/);
   t.regex(faultsAfter({ fieldConfig: fieldConfig! }, 'table'), /empty cells that look good/);
 });
 
@@ -84,7 +84,7 @@ test('seriesIn: finds the names of series, and skips functions, labels and keywo
   t.deepEqual(seriesIn(expression), ['a_bucket', 'e', 'f:g']);
 });
 
-test('alerts: ask only for known metrics, and each has its section in the runbook', (t) => {
+test('alerts: query only known metrics, and each has its section in the runbook', (t) => {
   const runbook = read('RUNBOOK.md');
   const sections = [...runbook.matchAll(/^## (\w+)\n([\s\S]*?)(?=^## |(?![\s\S]))/gm)];
   t.deepEqual(

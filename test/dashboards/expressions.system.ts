@@ -64,7 +64,7 @@ test('lossOfSender: gives the mean loss of a sender’s links, labelled with the
   });
 });
 
-test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “no answer” for other nodes', async (t) => {
+test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “unresponsive” for other nodes', async (t) => {
   const pi = 'cluster="c",node="n1"';
   const other = 'cluster="c",node="n2"';
   const silent = 'cluster="c",node="n3"';
@@ -80,7 +80,7 @@ test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “
       '10s': {
         [`{${pi},model="Pi 5",data="usb",board="Pi 5, data on usb"}`]: 1,
         [`{${other},board="no Raspberry Pi"}`]: 1,
-        [`{${silent},board="no answer"}`]: 0,
+        [`{${silent},board="unresponsive"}`]: 0,
       },
     },
   });
@@ -156,7 +156,7 @@ for (const step of [5, 20, 900]) {
   });
 }
 
-test('disks, alertsNow: the first screen tells of a full disk, a slow one and alerts at once', async (t) => {
+test('disks, alertsNow: the first screen shows a full disk, a slow disk and alerts immediately', async (t) => {
   const node = 'cluster="c",node="n1"';
   const series = {
     [`up{${node},job="bramble"}`]: '1+0x200',

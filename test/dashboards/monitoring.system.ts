@@ -1,4 +1,4 @@
-// `bramble lab --monitoring`: what it starts, what it says where something is missing, and that nothing outlives it.
+// `bramble lab --monitoring`: the programs it starts, its messages for missing ones, and cleanup on exit.
 
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and en
   }
 });
 
-/** A stand-in for Grafana, which the tests cannot install. It answers that it is ready and records its settings. */
+/** A fake Grafana, because the tests cannot install the real one. It reports readiness and records its settings. */
 const STAND_IN = `#!${process.execPath}
 const { createServer } = require('node:http');
 const { writeFileSync } = require('node:fs');

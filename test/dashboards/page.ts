@@ -1,5 +1,5 @@
-// A dashboard as a page, drawn from the JSON that Grafana gets and the answers of a real Prometheus: the same grid, the
-// same words, near enough to judge the layout and whether each panel has data. It is not Grafana.
+// Renders a dashboard from its JSON and real Prometheus data. It approximates Grafana closely enough to review the
+// layout and to see whether each panel has data.
 
 import type { DashboardJson } from '../../dashboards/json.ts';
 import { judged } from './format.ts';

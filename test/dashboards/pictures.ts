@@ -1,5 +1,5 @@
-// Pictures of the three dashboards: `node test/dashboards/pictures.ts PROMETHEUS_URL FOLDER [MINUTES]` asks a
-// Prometheus for the last minutes and writes FOLDER/{cluster,node,chaos}.webp by way of Chromium.
+// Screenshots of the three dashboards: `node test/dashboards/pictures.ts PROMETHEUS_URL FOLDER [MINUTES]` queries the
+// last minutes and writes FOLDER/{cluster,node,chaos}.webp with Chromium.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ import {
 
 export const DASHBOARD_NAMES = ['cluster', 'node', 'chaos'] as const;
 
-/** Small enough to be kept, large enough to be read. */
+/** Small enough to commit, large enough to read. */
 const SCALE = 0.8;
 
 const folder = join(import.meta.dirname, '..', '..', 'dashboards', 'grafana', 'dashboards', 'bramble');

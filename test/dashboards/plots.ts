@@ -1,4 +1,4 @@
-// The insides of panels, drawn as SVG: lines, states and heatmaps over time.
+// Draws panel contents as SVG: time series, state timelines and heatmaps.
 
 import { COLORS, format, judged } from './format.ts';
 import type { PanelData, Region, Series, TimeWindow } from './prometheus.ts';

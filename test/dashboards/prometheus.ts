@@ -1,10 +1,10 @@
-// Asks Prometheus what Grafana would ask for a panel: variables substituted, the same step, the same range.
+// Queries Prometheus as Grafana would for a panel, with the same variables, step and range.
 
 import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
 
 /** Prometheus' scrape_interval, which the provisioned datasource tells Grafana. */
 const SCRAPE_SECONDS = 5;
-/** Grafana asks for as many points as a panel has pixels. For annotations it asks for a hundred. */
+/** Grafana requests one point per pixel of a panel, and 100 points for annotations. */
 export const PANEL_COLUMN_PIXELS = 56;
 const ANNOTATION_POINTS = 100;
 /** How Grafana rounds a step, in seconds: 1.5 s and more become 2 s, 3.5 s and more become 5 s, and so on. */
@@ -43,7 +43,7 @@ export interface Series {
 export interface PanelData {
   readonly panel: PanelJson;
   readonly series: readonly Series[];
-  /** The errors with which Prometheus answered the queries. */
+  /** The errors that Prometheus returned. */
   readonly errors: readonly string[];
 }
 

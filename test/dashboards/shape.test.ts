@@ -65,14 +65,14 @@ test('shapeFaults: reports data that a panel of its kind could not draw', (t) =>
   t.deepEqual(faults('timeseries', [one([[1, 1]])]), ['no line, only points']);
   t.deepEqual(faults('timeseries', [line, line]), ['two lines with one name']);
   t.deepEqual(faults('state-timeline', [line], words), []);
-  t.deepEqual(faults('state-timeline', [one([[1, 3]])], words), ['no word for the state 3']);
+  t.deepEqual(faults('state-timeline', [one([[1, 3]])], words), ['no label for the state 3']);
   t.deepEqual(faults('heatmap', le), []);
   t.deepEqual(faults('heatmap', [line]), ['no buckets']);
   t.deepEqual(faults('table', cells), []);
   t.deepEqual(faults('table', [line]), ['1 cells for 2 nodes']);
 });
 
-test('isOfPi: is true only for panels that ask for metrics of a Raspberry Pi', (t) => {
+test('isOfPi: is true only for panels that query metrics of a Raspberry Pi', (t) => {
   const asking = (expr: string): PanelJson => ({ type: 'stat', targets: [{ expr }] });
   t.true(isOfPi(asking('max by (node) (node_thermal_zone_temp{node="n1"})')));
   t.false(isOfPi(asking('max by (node) (node_boot_time_seconds{node="n1"})')));

@@ -1,4 +1,4 @@
-// Whether what Prometheus returned is of the shape that a panel draws.
+// Checks that a query result has the shape that its panel can draw.
 
 import type { PanelJson } from '../../dashboards/json.ts';
 import { seriesIn } from '../../dashboards/lint.ts';
@@ -6,7 +6,7 @@ import type { PanelData, Series } from './prometheus.ts';
 
 const finite = ({ points }: Series): number => points.filter(([, value]) => Number.isFinite(value)).length;
 
-/** What keeps a panel from showing what it should; empty if nothing. */
+/** The problems that prevent a panel from drawing its data. */
 export function shapeFaults({ panel, series, errors }: PanelData, nodes: number): string[] {
   if (errors.length > 0) return [...errors];
   if (series.length === 0) return ['no data'];
@@ -25,7 +25,7 @@ export function shapeFaults({ panel, series, errors }: PanelData, nodes: number)
       const strange = series
         .flatMap(({ points }) => points.map(([, value]) => String(value)))
         .filter((value) => !(value in words));
-      return strange.length === 0 ? [] : [`no word for the state ${strange[0]}`];
+      return strange.length === 0 ? [] : [`no label for the state ${strange[0]}`];
     }
     case 'heatmap': {
       const bounds = series.map(({ labels }) => labels.le);
@@ -36,11 +36,11 @@ export function shapeFaults({ panel, series, errors }: PanelData, nodes: number)
     case 'table':
       return series.length === nodes * (nodes - 1) ? [] : [`${series.length} cells for ${nodes} nodes`];
     default:
-      return [`nobody knows the shape of a ${type}`];
+      return [`unknown panel type ${type}`];
   }
 }
 
-/** Whether a panel asks for something that only a Raspberry Pi has. */
+/** Whether a panel queries a metric that only a Raspberry Pi has. */
 export function isOfPi({ targets = [] }: PanelJson): boolean {
   return targets
     .flatMap(({ expr = '' }) => seriesIn(expr))

@@ -48,7 +48,7 @@ const server = spawn(
     `--config.file=${join(folder, 'prometheus.yml')}`,
     `--storage.tsdb.path=${join(folder, 'data')}`,
     `--web.listen-address=127.0.0.1:${port}`,
-    // Made-up scrapes do not mark the end of a series, so Prometheus must look back only briefly.
+    // Synthetic scrapes have no staleness markers, so the lookback must be short.
     '--query.lookback-delta=70s',
     '--log.level=error',
   ],

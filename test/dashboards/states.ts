@@ -1,9 +1,9 @@
-// Made-up clusters in the states that an operator may meet, each with a day of history. The pictures of the first
-// screen are drawn from them, since a test cannot wait for a day. Each cluster is named after its state.
+// Synthetic clusters in the states that an operator may encounter, each with a day of history, for the screenshots of
+// the first screen. Each cluster is named after its state.
 
 /** One cluster at one moment, node by node. */
 interface Moment {
-  /** Ids of the servers that are down; their agents answer. */
+  /** Ids of the servers that are down. Their agents are up. */
   readonly down: readonly string[];
   readonly leader: string | null;
   /** The node whose datagrams reach no other node. */
@@ -23,7 +23,7 @@ export interface State {
   readonly trouble: Partial<Moment>;
   /** Alerts that fire since then, by node. */
   readonly alerts: Readonly<Record<string, string>>;
-  /** A fault that has been in force since then. */
+  /** A fault that has been active since then. */
   readonly fault: string | null;
 }
 
@@ -173,7 +173,7 @@ function* scrapes(knownForSeconds: number): Generator<readonly [number, number]>
   }
 }
 
-/** The clusters until `end`, in seconds since 1970, in the text format that promtool makes a database of. */
+/** The clusters' metrics until `end` (Unix seconds), in the text format that promtool imports. */
 export function* openMetrics(states: readonly State[], end: number): Generator<string> {
   for (const one of states) {
     const counters = new Counters();

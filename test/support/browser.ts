@@ -1,4 +1,4 @@
-// A real browser for tests: the Chromium that the machine has, without a window.
+// Launches the system's Chromium in headless mode for tests.
 
 import { accessSync, constants, mkdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -8,7 +8,7 @@ import { PATIENCE_MS, type Teardown } from './processes.ts';
 
 const CHROMIUM = ['chromium', 'chromium-browser', 'google-chrome'];
 
-/** The path of the first of these programs that the machine has. */
+/** The path of the first of these programs that is on the PATH. */
 export function findBrowser(names: readonly string[]): string {
   for (const folder of (process.env.PATH ?? '').split(delimiter)) {
     for (const name of names) {
@@ -41,13 +41,13 @@ interface Evaluating {
 }
 
 /**
- * Waits until an expression holds in the page. Playwright's own waitForFunction evaluates text inside the page when it
- * has to ask twice, which the console's policy forbids.
+ * Polls until an expression is true in the page. Playwright's waitForFunction uses eval when it polls, which the
+ * console's Content Security Policy forbids.
  */
 export async function holds(page: Evaluating, expression: string): Promise<void> {
   const deadline = performance.now() + PATIENCE_MS;
   while (!(await page.evaluate(expression))) {
-    if (performance.now() > deadline) throw new Error(`it never came true in the page: ${expression}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting in the page for: ${expression}`);
     await sleep(50);
   }
 }
@@ -79,7 +79,7 @@ export async function webpOf(
   return Buffer.from(data, 'base64');
 }
 
-/** Where a picture for people to look at goes; the folder is ignored by git. */
+/** The path for a screenshot, in a folder that git ignores. */
 export function artifactPath(name: string): string {
   const folder = join(import.meta.dirname, '..', '..', '.artifacts', 'console');
   mkdirSync(folder, { recursive: true });

@@ -1,5 +1,5 @@
-// Debian's Firefox for tests, without a window. Playwright drives only a Firefox of its own, so Puppeteer drives this
-// one. Its pages offer much the same functions as Playwright's.
+// Launches Debian's Firefox in headless mode. Playwright drives only its own Firefox build, so this uses Puppeteer,
+// whose page API is similar.
 
 import { type Browser, launch, type Page } from 'puppeteer-core';
 import { findBrowser } from './browser.ts';
@@ -22,7 +22,7 @@ export interface FirefoxPage {
   readonly errors: readonly string[];
 }
 
-/** Opens an address in a page of its own. `holds` of browser.ts waits for something there. */
+/** Opens a URL in a new page. */
 export async function openInFirefox(
   browser: Browser,
   address: string,

@@ -1,19 +1,19 @@
-// What a person presses in each scene of the playground, in a form that both a Node process and a browser can follow.
+// The button presses that solve each playground scene, for both Node and browser tests.
 
 import { leaderOf } from '../../web/playground/scenes/scene.ts';
 import type { Glance } from '../../web/playground/world/record.ts';
 
 /**
- * A button's words, and the thing to choose first: a server, a client, a link as `n1 A`, or '' for the whole cluster.
- * `leader` is the present leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any whose disk
- * has room.
+ * A button label, and the target to select first: a server, a client, a link as `n1 A`, or '' for the whole cluster.
+ * `leader` is the current leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any with free
+ * disk space.
  */
 export type Press = readonly [words: string, on: string];
 
-/** For each task of a scene, what its words ask for. The person then waits until the page ticks the task off. */
+/** The presses for each task of a scene. The test then waits until the page marks the task as done. */
 export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } = {
   election: [[['Kill', 'leader']], [], [['Start', 'down']]],
-  partition: [[['Isolate', 'leader']], [], [['Write x', 'A']], [['Mend all links', '']]],
+  partition: [[['Isolate', 'leader']], [], [['Write x', 'A']], [['Heal all links', '']]],
   'late-holder': [
     [['Lock', 'A']],
     [['Append', 'A']],
@@ -24,7 +24,7 @@ export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } 
       ['Append', 'A'],
     ],
   ],
-  'lost-reply': [[['Cut leader → A', 'leader A']], [['Write x', 'A']], [['Mend leader → A', 'leader A']]],
+  'lost-reply': [[['Cut leader → A', 'leader A']], [['Write x', 'A']], [['Heal leader → A', 'leader A']]],
   majority: [
     [
       ['Kill', 'up'],
@@ -51,7 +51,7 @@ export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } 
     ],
   ],
   'two-votes': [[['Start all', '']], []],
-  'stale-read': [[['Write x', 'A']], [['Read x', 'B']], [['Go on', 'paused']]],
+  'stale-read': [[['Write x', 'A']], [['Read x', 'B']], [['Resume', 'paused']]],
   'old-token': [
     [['Sleep', 'A']],
     [['Lock', 'B']],
@@ -63,7 +63,7 @@ export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } 
   ],
 };
 
-/** Puts the names of servers into a press. `pick` chooses where several servers fit. */
+/** Resolves a press's placeholders to server names. `pick` chooses among several matches. */
 export function named(
   [words, on]: Press,
   glance: Pick<Glance, 'servers'>,

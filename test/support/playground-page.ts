@@ -12,7 +12,7 @@ const MAIN = fileURLToPath(new URL('../../web/playground/main.ts', import.meta.u
 /** More events than any task needs. */
 const LEAPS_MAX = 30;
 
-/** Makes the page, and returns its address. */
+/** Builds the page and returns its URL. */
 export function makePlayground(): string {
   return execFileSync(process.execPath, [MAIN, '--no-open'], { encoding: 'utf8' }).trim();
 }
@@ -52,18 +52,16 @@ export class Visitor {
     return this.page.context().close();
   }
 
-  /**
-   * Waits until an expression holds in the page. The page's policy allows no text to be evaluated by the page itself.
-   */
+  /** Polls until an expression is true in the page, whose Content Security Policy forbids eval. */
   async until(expression: string): Promise<void> {
     const deadline = performance.now() + PATIENCE_MS;
     while (!(await this.page.evaluate(expression))) {
-      if (performance.now() > deadline) throw new Error(`it never came true in the page: ${expression}`);
+      if (performance.now() > deadline) throw new Error(`timed out waiting in the page for: ${expression}`);
       await this.page.waitForTimeout(20);
     }
   }
 
-  /** Waits until the worker has carried out all orders, and the page has drawn the results. */
+  /** Waits until the worker has executed all commands and the page has drawn the results. */
   async rest(): Promise<void> {
     await this.until('globalThis.playground?.player?.isIdle === true');
     await this.page.evaluate('new Promise((drawn) => requestAnimationFrame(() => drawn()))');
@@ -78,19 +76,19 @@ export class Visitor {
   }
 
   async press(press: Press): Promise<void> {
-    const servers = await this.page.evaluate<[string, ServerView][]>('[...playground.glance().servers]');
+    const servers = await this.page.evaluate<[string, ServerView][]>('[...playground.state().servers]');
     const [words, on] = named(press, { servers: new Map(servers) }, (nodes) => nodes[0]);
     const [name, other] = on.split(' ');
     await this.#choose(name as string, other);
-    // Until the next frame the panel has the buttons of what was chosen before.
+    // The panel shows the previous selection's buttons until the next frame.
     await this.rest();
     await this.page.locator('#chosen').getByRole('button', { name: words, exact: true }).click();
     await this.rest();
   }
 
   /**
-   * Does the first tasks of a scene, or all. The run stands still, and goes on by “Next event” alone. So each press
-   * comes at the same simulated moment on every machine.
+   * Completes the first `tasks` tasks of a scene. The run stays paused and advances only by “Next event”, so each press
+   * happens at the same simulated time on every machine.
    */
   async playScene(scene: string, tasks = Number.POSITIVE_INFINITY): Promise<void> {
     const { page } = this;
@@ -104,7 +102,7 @@ export class Visitor {
     }
   }
 
-  /** Pulls a link by its middle, so many pixels to the side, and lets it go. */
+  /** Drags a link's midpoint sideways by `by` pixels and releases it. */
   async pullLink(from: string, to: string, { by, finger }: { by: number; finger: boolean }): Promise<void> {
     const link = this.page.getByRole('button', { name: new RegExp(`^Link between ${from} and ${to}`) });
     const box = await link.locator('.wire').boundingBox();

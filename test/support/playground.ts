@@ -1,5 +1,5 @@
-// The playground's page without a browser: its player, its guide and its worker in this process, on a machine whose
-// delays come from a seed. A student chooses a thing in the picture, presses a button by its words, and waits.
+// Runs the playground's player, guide and worker in this process, with seeded scheduling delays. A simulated student
+// selects a target, presses a button by its label, and waits.
 
 import type { Prng } from '#core/base/prng.ts';
 import { settle } from '#sim/cli/run-seed.ts';
@@ -15,7 +15,7 @@ import { MOVES, named, type Press } from './playground-moves.ts';
 /** Simulated time within which a task must be done. */
 const TASK_MS_MAX = 20_000;
 
-/** A worker whose messages are delayed, and which gets the processor at irregular times. */
+/** A worker with random message delays and irregular scheduling. */
 class LateWorker implements WorkerPort {
   onmessage: WorkerPort['onmessage'] = null;
   readonly #orders: ToWorker[] = [];
@@ -78,7 +78,7 @@ export class Student {
     this.guide.frame(this.#prng.between(1, 150));
   }
 
-  /** Waits until the page shows all that was asked for. */
+  /** Waits until the worker has executed all commands. */
   rest(): void {
     while (!this.player.isIdle) this.frame();
   }
@@ -103,7 +103,7 @@ export class Student {
     while (!player.isIdle && player.interventions.at(-1)?.nowMs === last) this.frame();
   }
 
-  /** Plays the scene with the run stopped, by “Next event” alone. No delay of the machine changes such a run. */
+  /** Completes the scene while paused, using only “Next event”, so scheduling delays cannot affect the run. */
   leapToEnd(): void {
     for (const [task, presses] of (MOVES[this.#scene.name] ?? []).entries()) {
       for (const press of presses) this.press(press);
@@ -111,9 +111,7 @@ export class Student {
     }
   }
 
-  /**
-   * Plays the scene at any speed, with any of the servers that its words allow, and takes `delayMs` before each press.
-   */
+  /** Completes the scene at random speeds with any valid choice of servers, waiting `delayMs` before each press. */
   playToEnd(delayMs: () => number): void {
     const { player } = this;
     const prng = this.#prng;

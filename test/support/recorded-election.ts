@@ -1,5 +1,5 @@
-// The records of five servers around an election, made by the servers' own notebooks and the agents' own tapes from a
-// script: n2 leads term 2 and is killed, and n1 wins term 3 with the votes of all but n5, whose log is longer.
+// Scripted traces of five servers around an election, produced by the real trace buffers: n2 leads term 2 and is
+// killed, and n1 wins term 3 with every vote except that of n5, whose log is longer.
 
 import type { Role } from '#core/raft/interface.ts';
 import type { RaftBody } from '#core/raft/messages.ts';
@@ -20,7 +20,7 @@ interface State {
   votedFor: string | null;
 }
 
-/** Servers that note what a test tells them. */
+/** Servers that trace scripted events. */
 export class Script {
   readonly #due: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #servers = new Map(
@@ -67,7 +67,7 @@ export class Script {
     return this.#servers.get(node)!.tape;
   }
 
-  /** `lastHeardMs`: when the agents of killed servers got their last notes. */
+  /** `lastHeardMs`: when the agent of each killed server last fetched its trace. */
   recording(lastHeardMs: Readonly<Record<string, number>> = {}): Recording {
     for (const { run } of this.#due.sort((one, other) => one.atMs - other.atMs)) run();
     const servers = Array.from(this.#servers, ([node, { notebook, tape }]) => {

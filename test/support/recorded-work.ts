@@ -1,6 +1,5 @@
-// Clients at work on a cluster whose every operation is written down in the checker's format: locks and guarded
-// appends, appends without a lock, keys. They go on through every fault, and a client number ends with its first
-// unknown outcome.
+// A workload that records every operation in the checker's history format: locks with fenced appends, unfenced appends,
+// and keys. It continues through faults, and retires a client id after its first indefinite outcome.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '#core/index.ts';
@@ -50,7 +49,7 @@ export class RecordedWork {
     return work;
   }
 
-  /** Milliseconds from now to the first acknowledgement of a write that is asked for from now on. */
+  /** Milliseconds until the first acknowledgement of a write invoked from now on. */
   nextWrite(): Promise<number> {
     return new Promise((resolve) => {
       this.#writeAwaited = { sinceNs: process.hrtime.bigint(), resolve };
@@ -82,7 +81,7 @@ export class RecordedWork {
     }
   }
 
-  /** Lets every client finish what it does, and closes the file. */
+  /** Waits for the operations in flight, and closes the history file. */
   async stop(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#workers);

@@ -1,4 +1,4 @@
-// The faults in force: what each does, how long it still lasts, and buttons that end one or all of them now.
+// Lists the active faults with their effect and remaining time, and offers buttons to heal one or all of them.
 
 import type { FaultView } from '../../agent/api.ts';
 import { faultWords, HANDS, idleWords } from '../../agent/faults/describe.ts';
@@ -7,17 +7,16 @@ import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts'
 import { count, countdown, longSpan, unbroken } from './format.ts';
 import type { Frame } from './frame.ts';
 
-/** `onHeal` gets the fault that should end; null: all of them. */
+/** `onHeal` receives the fault to heal, or null for all faults. */
 export function createStanding(onHeal: (fault: FaultView | null) => void): (frame: Frame) => void {
-  const list = byId('standing');
-  const title = byId('standing-title');
+  const list = byId('active-faults');
+  const title = byId('active-faults-title');
   const healAll = byId('heal-all');
   healAll.addEventListener('click', () => onHeal(null));
-  const nothing = html('p', { class: 'note' }, 'Nothing is broken on purpose.');
+  const nothing = html('p', { class: 'note' }, 'No active faults.');
   list.after(nothing);
   let passedMs = 0;
-  // An agent reports how much time is left, not the whole duration. The first value that the page saw counts as the
-  // whole.
+  // The agent reports only the remaining time, so the first value seen serves as the fault's total duration.
   const wholesMs = new WeakMap<Element, number>();
   const show = keyedList<FaultView, HTMLLIElement>(
     list,
@@ -40,9 +39,9 @@ export function createStanding(onHeal: (fault: FaultView | null) => void): (fram
       const [what, left, , how, bar] = element.children as unknown as HTMLElement[];
       const leftMs = fault.expiresInMs - passedMs;
       setText(what!, unbroken(faultWords(fault)));
-      setText(left!, leftMs < -1_000 ? `${longSpan(-leftMs)} too long` : countdown(leftMs));
-      const hit = fault.packets === null ? '' : ` · ${count(fault.packets)} datagrams met`;
-      setText(how!, `by ${HANDS[fault.hand]}${hit}${idleWords(fault)}`);
+      setText(left!, leftMs < -1_000 ? `${longSpan(-leftMs)} overdue` : countdown(leftMs));
+      const hit = fault.packets === null ? '' : ` · ${count(fault.packets)} datagrams affected`;
+      setText(how!, `via ${HANDS[fault.hand]}${hit}${idleWords(fault)}`);
       const wholeMs = wholesMs.get(element) ?? Math.max(1, leftMs);
       wholesMs.set(element, wholeMs);
       setAttributes(bar!, {
@@ -61,7 +60,7 @@ export function createStanding(onHeal: (fault: FaultView | null) => void): (fram
     nothing.hidden = faults.length > 0;
     show(faults);
     healAll.hidden = faults.length < 2;
-    // The keyboard's focus was on a button that is gone with its fault.
+    // The focused button was removed with its fault, so move the keyboard focus to a neighbour.
     if (!isHere || (focused!.isConnected && !healAll.hidden) || list.contains(focused)) return;
     const next = list.querySelectorAll('button')[Math.max(0, Math.min(place, faults.length - 1))];
     (next ?? title).focus();

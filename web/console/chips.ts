@@ -1,4 +1,4 @@
-// Fields of a form whose few options are all visible at once, as chips.
+// Form fields that show all of their options at once, as chips.
 
 import { html } from '../shared/dom.ts';
 
@@ -7,7 +7,7 @@ export interface Option<Value> {
   readonly label: string;
 }
 
-/** A chip for each server; the pressed ones are on one side. */
+/** One chip per server. The checked servers form one side of a partition. */
 export function sideChoice(
   ids: readonly string[],
   together: readonly string[],
@@ -30,7 +30,7 @@ export function sideChoice(
   return html('fieldset', {}, html('legend', {}, 'One side'), chips);
 }
 
-/** Radio buttons for a few options: all are visible at once, and the arrow keys move among them. */
+/** A group of radio buttons, navigable with the arrow keys. */
 export function choice<Value extends string | number>(
   name: string,
   legend: string,

@@ -1,6 +1,5 @@
-// The picture of the cluster: servers in a ring, the links between them, and what is wrong with each. A person
-// chooses a server or link by pointer or by keyboard. Behind the picture, messages.ts draws the messages that move
-// along the links.
+// The live cluster diagram: servers in a ring, the links between them, and their faults. The user selects a server or
+// link with the pointer or keyboard. traffic-animation.ts animates the traffic behind the diagram.
 
 import type { ClusterView, FaultView, LinkView, NodeView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText, svg } from '../shared/dom.ts';
@@ -25,13 +24,13 @@ import {
 } from './ring.ts';
 import { isLost, leaderOf, troubleOf } from './summary.ts';
 
-/** Lower losses are the ordinary noise of a network. */
+/** Packet loss below this ratio is normal network noise and is not shown. */
 const WORTH_TELLING_LOSS = 0.005;
-/** Up to this many servers leave room for words at each link. */
+/** With at most this many servers, every link has room for its measurements. */
 const FEW = 4;
-/** A finger may be this far beside a link and still choose it, in pixels. */
+/** How far from a link a tap still selects it, in pixels. */
 const REACH = 15;
-/** In a picture narrower than this, a label in one line would reach from one server into the next. */
+/** In a narrower diagram, a single-line label would overlap the servers. */
 const WIDE = 480;
 
 interface Pair {
@@ -40,16 +39,16 @@ interface Pair {
   readonly ends: readonly [Point, Point];
   readonly views: readonly LinkView[];
   readonly faults: readonly FaultView[];
-  /** Whether one of its servers is lost. */
+  /** Whether either server is unresponsive. */
   readonly isDead: boolean;
   /**
-   * Whether there is room for figures. Among many servers only the leader's links have them, as most datagrams
-   * travel there.
+   * Whether to show measurements. In a large cluster only the leader's links have them, because those carry most of the
+   * traffic.
    */
   readonly hasFigures: boolean;
 }
 
-/** What all parts of one drawing share. */
+/** State shared by all parts of one render pass. */
 interface Scene {
   readonly ring: Ring;
   readonly passedMs: number;
@@ -60,15 +59,14 @@ export interface Picture {
   render(frame: Frame, chosen: Place | null): void;
 }
 
-/** How large the picture is drawn. */
 export interface Stage {
-  /** The size of the picture's unit on the page, in pixels. */
+  /** Pixels per SVG unit. */
   readonly zoom: number;
-  /** Whether the picture fills the height of its place. Otherwise it is as high as the servers need. */
+  /** Whether the diagram fills its container's height. Otherwise it is only as tall as the servers need. */
   readonly fills: boolean;
 }
 
-/** Makes an SVG element a button: a click, Enter and space all press it. */
+/** Makes an SVG element respond to click, Enter and Space like a button. */
 function choosable(element: SVGGElement, choose: () => void): SVGGElement {
   element.addEventListener('click', choose);
   element.addEventListener('keydown', (event) => {
@@ -79,7 +77,7 @@ function choosable(element: SVGGElement, choose: () => void): SVGGElement {
   return element;
 }
 
-/** The part of a link that a person chooses. It lies over the servers' words, but is seen only while it is chosen. */
+/** A link's hit area. It covers the server labels, but is visible only while selected. */
 function createLink(pair: Pair, onChoose: (place: Place) => void): SVGGElement {
   const place = { type: 'link', from: pair.from, to: pair.to } as const;
   return choosable(
@@ -94,24 +92,24 @@ function createLink(pair: Pair, onChoose: (place: Place) => void): SVGGElement {
 }
 
 /**
- * What a fault does to a link, how long it still lasts, and what is measured there. A link to a lost server shows
+ * Returns a link's fault effect, the fault's remaining time, and the measurements. A link to an unresponsive server has
  * no measurements.
  */
 function linkWords({ views, faults, isDead, hasFigures }: Pair, passedMs: number): [string, string, string] {
   const roundTrips = views.flatMap((link) => (link.roundTripMs === null ? [] : [link.roundTripMs]));
   const loss = Math.max(0, ...views.map((link) => link.loss ?? 0));
   const silent = isSilent(views);
-  // A cut loses everything, so its label need not say so.
+  // A partition drops everything, so the loss figure would be redundant.
   const isCut = faults.some(({ kind }) => kind === 'partition');
   const measured =
     isDead || isCut || !hasFigures
       ? ''
       : [
           ...(silent || roundTrips.length === 0 ? [] : [span(Math.max(...roundTrips))]),
-          ...(loss >= WORTH_TELLING_LOSS ? [`${percent(loss)} lost`] : []),
+          ...(loss >= WORTH_TELLING_LOSS ? [`${percent(loss)} loss`] : []),
         ].join(', ');
   const [fault, ...others] = faults;
-  if (fault === undefined) return [silent && !isDead ? 'silent' : measured, '', ''];
+  if (fault === undefined) return [silent && !isDead ? 'unreachable' : measured, '', ''];
   const more = others.length === 0 ? '' : ` +${others.length}`;
   return [`${effectOf(fault)}${more}`, countdown(fault.expiresInMs - passedMs), measured];
 }
@@ -123,8 +121,8 @@ function inTwoLines([done, left, measured]: readonly [string, string, string]): 
 }
 
 /**
- * Whether one server sends and the other does not hear it. Two followers send each other nothing, which is no
- * fault.
+ * Whether one server sends datagrams that the other does not receive. Two followers exchange no traffic, so their link
+ * does not count.
  */
 function isSilent(views: readonly LinkView[]): boolean {
   return views.some(
@@ -159,7 +157,7 @@ function updateWire(element: SVGGElement, pair: Pair, { ring }: Scene): void {
   setAttributes(element, { class: linkClass(pair) });
 }
 
-/** Whether a person who has chosen `chosen` sees this link marked. */
+/** Whether the selection highlights this link. */
 function isMarked(chosen: Place | null, { from, to }: Pair): boolean {
   if (chosen?.type === 'sides') return includes(chosen, from) !== includes(chosen, to);
   return chosen !== null && placeKey(chosen) === placeKey({ type: 'link', from, to });
@@ -177,7 +175,7 @@ function updateLink(element: SVGGElement, pair: Pair, { ring, chosen, passedMs }
   setAttributes(element, {
     class: `link ${linkClass(pair)}`,
     'aria-pressed': String(isMarked(chosen, pair)),
-    'aria-label': `Link between ${pair.from} and ${pair.to}: ${words.join(', ') || 'quiet'}`,
+    'aria-label': `Link between ${pair.from} and ${pair.to}: ${words.join(', ') || 'idle'}`,
   });
 }
 
@@ -223,11 +221,11 @@ interface ServerState {
   readonly place: number;
   readonly at: Point;
   readonly faults: readonly FaultView[];
-  /** Whether the server leads as far as the others know, even if its own agent reports nothing. */
+  /** Whether the other servers follow this one, even if its own agent is not reporting. */
   readonly leads: boolean;
 }
 
-/** The fault that acts on a server, or else its trouble; null if it has neither. */
+/** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
 function troubleAt({ node, faults }: ServerState, passedMs: number): string | null {
   const [fault] = faults;
   if (fault === undefined) return troubleOf(node, passedMs);
@@ -277,10 +275,7 @@ function pairsIn(view: ClusterView, ring: Ring, passedMs: number): Pair[] {
   }));
 }
 
-/**
- * Chooses the labels that have room. Where servers stand close, the links' labels would overlap. The lists beside
- * the picture show everything.
- */
+/** Selects the link labels that fit without overlapping. The lists beside the diagram show the omitted information. */
 function labelsWithRoom(pairs: readonly Pair[], states: readonly ServerState[], scene: Scene): LinkLabel[] {
   const { radius } = scene.ring;
   const taken = states.flatMap((state) => {
@@ -289,7 +284,8 @@ function labelsWithRoom(pairs: readonly Pair[], states: readonly ServerState[], 
     return [body, boxOf(serverWords(state, scene))];
   });
   const labels = pairs.map((pair) => labelOf(pair, scene)).filter(({ lines }) => lines.length > 0);
-  // Faults come before figures. Links between neighbours come first: their words stand outside, where most room is.
+  // Faults take priority over measurements, and short links over long ones: their labels are outside the ring, where
+  // there is most space.
   const isHurt = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
   const lengthOf = ({ pair: { ends } }: LinkLabel): number =>
     Math.hypot(ends[0].x - ends[1].x, ends[0].y - ends[1].y);
@@ -301,11 +297,11 @@ interface Layers {
   readonly host: HTMLElement;
   readonly canvas: HTMLCanvasElement;
   readonly drawing: SVGSVGElement;
-  /** What is seen of the links. It lies below the servers. */
+  /** The visible link lines, drawn below the servers. */
   readonly wires: SVGGElement;
   readonly labels: SVGGElement;
   readonly servers: SVGGElement;
-  /** The links as buttons. By keyboard they come after the servers. */
+  /** The links' hit areas. They follow the servers in the tab order. */
   readonly links: SVGGElement;
 }
 
@@ -322,7 +318,7 @@ function createLayers(): Layers {
   return { host, canvas, drawing, wires, labels, servers, links };
 }
 
-/** `stage` is asked before each drawing. */
+/** `getViewport` is called before each render. */
 export function createPicture(onChoose: (place: Place) => void, stage: () => Stage): Picture {
   const layers = createLayers();
   const { host, drawing } = layers;

@@ -1,5 +1,5 @@
-// The form that injects a fault: where, what, which way, how much, how long. Its button says in full what it will
-// do.
+// The fault injection form: target, kind, direction, amount and duration. The submit button's label describes the
+// complete fault.
 
 import type { ClusterView, FaultKind, FaultView } from '../../agent/api.ts';
 import { insteadWords } from '../../agent/faults/describe.ts';
@@ -12,45 +12,44 @@ import { choiceWords, isOfNetwork, LINK_FAULTS, SERVER_FAULTS, withoutIds } from
 import { type Place, pairsOf, placeKey } from './frame.ts';
 
 const TOKEN_MISSING =
-  'Causing a fault needs the agent’s token. The lab prints it with this page’s address; on a node it stands in the agent’s token file.';
+  'Injecting a fault requires the agent token. The lab prints it with this page’s URL; on a node it is in the agent’s token file.';
 const TOKEN_WRONG =
-  'The agent does not accept this token. Look at the address that the lab printed, or in the agent’s token file.';
+  'The agent rejected this token. Check the URL that the lab printed, or the agent’s token file.';
 
 const SIDES_HINT =
-  'Nothing gets through between the two sides. You can also draw a line across the picture of the servers.';
+  'Drops all traffic between the two sides. You can also draw a line across the cluster diagram.';
 
-/** If an answer takes longer than this, the form says why. */
+/** The form shows a progress message if a response takes longer than this. */
 const SLOW_MS = 500;
-const AT_WORK = 'The agent is at it. On a busy machine this can take some seconds.';
+const AT_WORK = 'Waiting for the agent. This can take a few seconds on a busy machine.';
 
 function nameOf(place: Place): string {
   if (place.type === 'sides') return 'Two sides …';
   return place.type === 'link' ? `${place.from} ↔ ${place.to}` : place.node;
 }
 
-/** Picks a minority that includes the leader, so that the person sees the leader step down. */
+/** Picks a minority that includes the leader, so that the user sees the leader step down. */
 function minorityOf(ids: readonly string[], leader: string | null): string[] {
   const first = leader !== null && ids.includes(leader) ? [leader] : [];
   const rest = ids.filter((id) => id !== leader);
   return [...first, ...rest].slice(0, Math.max(1, Math.floor((ids.length - 1) / 2))).sort();
 }
 
-/** An action that an agent does only for a client with its token. */
+/** A request that requires the agent token. */
 export interface Deed {
   act(token: string): Promise<Answer>;
-  /** The message that follows a success. */
   readonly done: string;
-  /** The fault that was asked for. */
+  /** The requested fault kind. */
   readonly kind?: FaultKind;
 }
 
 export interface ComposerOptions {
   readonly token: string;
-  /** Called when a person has chosen another place. */
+  /** Called when the user selects another target. */
   readonly onChoose: () => void;
-  /** Called when the form needs the token, and so must be in sight. */
+  /** Called when the form prompts for the token and must be made visible. */
   readonly onToken: () => void;
-  /** Called when a fault that the form asked for has begun. */
+  /** Called when the requested fault has been injected. */
   readonly onBegun: () => void;
 }
 
@@ -72,19 +71,19 @@ export class Composer {
     this.#secret,
   );
   #places = new Map<string, Place>();
-  #standing: readonly FaultView[] = [];
+  #active-faults: readonly FaultView[] = [];
   #token: string;
   #isBusy = false;
-  /** The action that waits for a token. */
+  /** The action to retry once the user enters a token. */
   #pending: Deed | null = null;
-  /** The fault that the message is about, and whether a view has shown it; null: it is about none. */
+  /** The fault that the status message refers to, and whether a view has included it yet. */
   #told: { readonly id: string; readonly isSeen: boolean } | null = null;
 
   constructor(options: ComposerOptions) {
     this.#options = options;
     this.#token = options.token;
     this.#form.append(
-      html('div', { class: 'field' }, html('label', { for: 'where' }, 'Where'), this.#where),
+      html('div', { class: 'field' }, html('label', { for: 'where' }, 'Target'), this.#where),
       this.#kinds,
       this.#hint,
       this.#settings,
@@ -115,7 +114,7 @@ export class Composer {
     return this.#draft.place;
   }
 
-  /** Takes in the present servers and faults. */
+  /** Updates the form with the current servers and faults. */
   update({ nodes, faults, leader }: ClusterView): void {
     this.#noteFaults(folded(faults));
     const ids = nodes.map(({ id }) => id);
@@ -139,9 +138,9 @@ export class Composer {
     else if (first !== undefined) this.choose(first);
   }
 
-  /** Clears the message about a fault once that fault is over. */
+  /** Clears the status message once its fault has ended. */
   #noteFaults(standing: readonly FaultView[]): void {
-    this.#standing = standing;
+    this.#active-faults = standing;
     const told = this.#told;
     if (told === null) return;
     if (standing.some(({ id }) => id === told.id)) this.#told = { ...told, isSeen: true };
@@ -160,7 +159,7 @@ export class Composer {
     this.#options.onChoose();
   }
 
-  /** Chooses a way to split the servers, which the person may then change. */
+  /** Preselects a two-sided partition, which the user can then edit. */
   chooseSides(): void {
     this.choose(this.#places.get('sides')!);
   }
@@ -172,7 +171,7 @@ export class Composer {
     this.#kinds.hidden = draft.place?.type === 'sides';
     const options = known.map((one) => ({ value: one.kind, label: one.label }));
     this.#kinds.replaceChildren(
-      choice('kind', 'What', options, draft.kind.kind, (value) => {
+      choice('kind', 'Fault', options, draft.kind.kind, (value) => {
         draft.kind = known.find((one) => one.kind === value)!;
         this.#showSettings();
       }),
@@ -194,11 +193,11 @@ export class Composer {
     }
     const durations = DURATIONS.filter(({ value }) => value <= (kind.secondsMax ?? value));
     draft.seconds = Math.min(draft.seconds, durations.at(-1)!.value);
-    this.#settings.replaceChildren(...fields, this.#setting('seconds', 'For', durations));
+    this.#settings.replaceChildren(...fields, this.#setting('seconds', 'Duration', durations));
     this.#describe();
   }
 
-  /** The field for the two sides, or for the direction; none if the fault does not act on the network. */
+  /** The sides or direction field. Only network faults have one. */
   #placeFields(place: Place): HTMLFieldSetElement[] {
     const draft = this.#draft;
     if (place.type === 'sides') {
@@ -216,7 +215,7 @@ export class Composer {
       { value: 'forth', label: `${from} → ${to}` },
       { value: 'back', label: `${to} → ${from}` },
     ];
-    return [this.#setting('way', 'Which way', ways)];
+    return [this.#setting('way', 'Direction', ways)];
   }
 
   /** A field that sets one value of the draft. */
@@ -235,9 +234,9 @@ export class Composer {
   #describe(): void {
     const submit = this.#submit;
     submit.disabled = this.#draft.lack !== null && this.#pending === null;
-    // A disabled button would lose the keyboard's focus, so a busy one is only marked.
+    // A disabled button would lose keyboard focus, so a busy button only gets aria-disabled.
     setAttributes(submit, { 'aria-disabled': String(this.#isBusy) });
-    setText(submit, this.#pending === null ? this.#draft.words : 'Go on with this token');
+    setText(submit, this.#pending === null ? this.#draft.words : 'Retry with this token');
   }
 
   #onSubmit(): void {
@@ -253,8 +252,8 @@ export class Composer {
   }
 
   /**
-   * Does something that needs the token, and shows the result. Asks for the token if it is missing or wrong. Resolves
-   * to whether it is done.
+   * Runs an action and shows its result, prompting for the token if it is missing or rejected. Resolves to true on
+   * success.
    */
   async attempt(deed: Deed): Promise<boolean> {
     this.#isBusy = true;
@@ -270,14 +269,14 @@ export class Composer {
   }
 
   #showAnswer(deed: Deed, answer: Answer): void {
-    const standing = this.#standing;
+    const standing = this.#active-faults;
     const begun = answer.type === 'done' ? answer.fault : null;
-    // The view that shows the fault may have come before this answer.
+    // A view that includes the fault may arrive before this response.
     this.#told = begun === null ? null : { id: begun.id, isSeen: standing.some(({ id }) => id === begun.id) };
     this.#pending = answer.type === 'token' ? deed : null;
     this.#describe();
     this.#form.classList.toggle('refused', answer.type !== 'done');
-    // If the focused field were hidden, the keyboard's focus would be lost.
+    // Hiding the focused field would lose keyboard focus.
     if (document.activeElement === this.#secret) this.#submit.focus();
     this.#secretField.hidden = answer.type !== 'token';
     if (answer.type === 'token') {

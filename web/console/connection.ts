@@ -1,34 +1,34 @@
-// The page's connection to its agent: it receives events and sends faults. It reconnects by itself, even where the
-// browser's own EventSource gives up (the answer is not a stream) or does not notice that no more events come.
+// The console's connection to its agent: receives the event stream and sends fault requests. It also reconnects where
+// EventSource does not: after a response that is not a stream, and when the stream stalls.
 
 import type { ApiError, FaultRequest, FaultView, Happening, Recording, ToldView } from '../../agent/api.ts';
 import { askForChange } from '../../agent/http/proof.ts';
 import { hmacOfPage } from './hmac.ts';
 
-/** A view comes every second. After this long without one, the page reconnects. */
+/** The agent sends a view every second. The page reconnects after this long without one. */
 const SILENCE_MS = 6_000;
 const RETRY_MS = 1_500;
 /**
- * A browser opens at most six connections to one address, over all tabs. Pages forgotten in the background would
- * keep the next page from loading, so a page that has been hidden for this long closes its connection.
+ * Browsers allow six connections per origin across all tabs, so background tabs could block a new page from loading. A
+ * page that has been hidden for this long disconnects.
  */
 const UNSEEN_MS = 60_000;
 
 export interface Listener {
-  /** `isFresh`: this is the first view on a new connection, which was not held up on its way. */
+  /** `isFresh`: this is the first view on a new connection, so it was not delayed in a buffer. */
   onView(view: ToldView, isFresh: boolean): void;
   onHappening(happening: Happening): void;
-  /** The agent is part of a lab, which this command starts again. */
+  /** The agent belongs to a lab that `command` restarts. */
   onLab(again: string): void;
-  /** No program takes connections at the agent's address. */
+  /** The agent's address does not accept connections. */
   onGone(): void;
-  /** The agent answers, but takes no more readers now. */
+  /** The agent has reached its limit of event streams. */
   onRefused(): void;
-  /** The page has been hidden for long. It receives nothing until it is visible again. */
+  /** A page that has been hidden for a long time is suspended: it receives nothing until it is visible again. */
   onRest(isResting: boolean): void;
 }
 
-/** Listens for as long as the page is open. */
+/** Subscribes to the agent's events for the lifetime of the page. */
 export function listen(listener: Listener): void {
   let source: EventSource | null = null;
   let silence = 0;
@@ -49,7 +49,7 @@ export function listen(listener: Listener): void {
     });
     source.addEventListener('lab', (event) => listener.onLab(JSON.parse(event.data).again));
     source.addEventListener('error', () => {
-      // If the agent does not answer, the browser itself keeps trying.
+      // After a connection error, EventSource retries by itself.
       if (source?.readyState !== EventSource.CLOSED) return listener.onGone();
       listener.onRefused();
       retryIn(RETRY_MS);
@@ -82,10 +82,10 @@ export function listen(listener: Listener): void {
   attend();
 }
 
-/** The agent waits for the other agents, and its answer may have megabytes. */
+/** The agent waits for its peers, and the response may be several megabytes. */
 const RECORDING_MS_MAX = 40_000;
 
-/** Null if the agent does not answer. */
+/** Resolves to null if the request fails. */
 export async function fetchRecording(): Promise<Recording | null> {
   try {
     const response = await fetch('/api/recording', { signal: AbortSignal.timeout(RECORDING_MS_MAX) });
@@ -95,12 +95,12 @@ export async function fetchRecording(): Promise<Recording | null> {
   }
 }
 
-/** As long as `bramble fault` waits: the agent may have to start its guard, and then wait for other agents. */
+/** The same timeout as `bramble fault`: the agent may have to start its fault guard and then wait for other agents. */
 const CHANGE_MS_MAX = 150_000;
 
-/** The result of a request: done, refused with a message, or the token is missing or wrong. */
+/** The result of a request: success, rejection with a message, or a missing or invalid token. */
 export type Answer =
-  /** `fault`: what has begun, if anything has. It may differ from the requested fault. */
+  /** `fault`: the injected fault, if any. It may differ from the requested one. */
   | { readonly type: 'done'; readonly fault: FaultView | null }
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'token' };
@@ -113,15 +113,18 @@ async function ask(method: 'POST' | 'DELETE', path: string, token: string, body?
     const secret = { token, mayBeSent: false };
     response = await askForChange(new URL(path, location.href), change, secret, hmacOfPage);
   } catch {
-    return { type: 'refused', message: 'The agent did not answer. It may or may not have done it.' };
+    return {
+      type: 'refused',
+      message: 'The agent did not respond. The request may or may not have taken effect.',
+    };
   }
-  // The fault was already over: its time was up, or another client ended it.
+  // The fault had already expired, or another client healed it.
   const isOver = method === 'DELETE' && response.status === 404;
   if (response.status === 401) return { type: 'token' };
   const answer: Partial<ApiError & FaultView> = await response.json().catch(() => ({}));
   if (response.ok || isOver)
     return { type: 'done', fault: answer.kind === undefined ? null : (answer as FaultView) };
-  return { type: 'refused', message: answer.error?.message ?? `The agent answered ${response.status}.` };
+  return { type: 'refused', message: answer.error?.message ?? `The agent returned HTTP ${response.status}.` };
 }
 
 export function causeFault(request: FaultRequest, token: string): Promise<Answer> {
@@ -133,7 +136,7 @@ export function pauseHolder(lock: string, token: string): Promise<Answer> {
   return ask('POST', '/api/paused-holder', token, { lock });
 }
 
-/** Ends all faults in the cluster. */
+/** Heals all faults in the cluster. */
 export function healAll(token: string): Promise<Answer> {
   return ask('DELETE', '/api/faults', token);
 }
@@ -145,8 +148,8 @@ export function healFault(id: string, token: string): Promise<Answer> {
 const KEPT_AS = 'bramble-token';
 
 /**
- * The token from the link that opened the page, kept for this tab only. It is removed from the address, so that a
- * copied address does not contain it.
+ * Returns the agent token from the page's URL and stores it for this tab only. The token is removed from the URL, so
+ * that copying the URL does not leak it.
  */
 export function tokenFromAddress(): string {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
@@ -157,7 +160,7 @@ export function tokenFromAddress(): string {
   return given ?? sessionStorage.getItem(KEPT_AS) ?? '';
 }
 
-/** The other words behind the `#` stay, such as the one that opens the lecture view. */
+/** Preserves the other fragment parameters, such as `lecture`. */
 export function withoutToken(hash: string): string {
   const others = hash
     .replace(/^#/, '')

@@ -1,18 +1,18 @@
-// Splits the servers by a line that a person draws across the picture. A mouse may draw at any time. A finger draws
-// only while the servers are being split, because otherwise it scrolls the page.
+// Partitions the servers along a line that the user draws across the diagram. A mouse can draw at any time. Touch draws
+// only in split mode, because it otherwise scrolls the page.
 
 import { setAttributes, svg } from '../shared/dom.ts';
 import { leftOf, type Point, type Ring } from './ring.ts';
 
-/** A pointer that has moved less than this, in units of the picture, was a click. */
+/** A shorter drag, in SVG units, counts as a click. */
 const DRAWN_MIN = 16;
 
 export interface CutLine {
-  /** `isSplitting`: whether the person has chosen to split the servers. */
+  /** `isSplitting`: whether split mode is on. */
   show(ring: Ring, nodes: readonly { readonly id: string }[], isSplitting: boolean): void;
 }
 
-/** `onSplit` gets the servers on one side of the line; there is at least one on each side. */
+/** `onSplit` receives the servers on one side of the line. Neither side is empty. */
 export function createCutLine(
   drawing: SVGSVGElement,
   onSplit: (together: readonly string[]) => void,
@@ -45,7 +45,7 @@ export function createCutLine(
     if (start === null) return;
     const at = pointOf(event);
     if (end === null && Math.hypot(at.x - start.x, at.y - start.y) < DRAWN_MIN) return;
-    // From here on, this is no click on the link where the line began.
+    // Capturing the pointer suppresses the click on the link where the drag started.
     if (end === null) drawing.setPointerCapture(event.pointerId);
     end = at;
     setAttributes(line, { visibility: 'visible', x1: start.x, y1: start.y, x2: end.x, y2: end.y });

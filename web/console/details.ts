@@ -1,15 +1,14 @@
-// Describes the measurements of the chosen server or link, with a sentence for each direction.
+// Describes the measurements of the selected server, or of each direction of the selected link.
 
 import type { ClusterView, LinkView } from '../../agent/api.ts';
 import { count, percent, span } from './format.ts';
 import type { Place } from './frame.ts';
 
 function wayDetails({ from, to, sentPerSecond, loss, roundTripMs }: LinkView): string {
-  const sent =
-    sentPerSecond < 1 ? 'hardly anything' : `${count(Math.round(sentPerSecond))} datagrams a second`;
+  const sent = sentPerSecond < 1 ? 'idle' : `${count(Math.round(sentPerSecond))} datagrams/s`;
   const parts = [
     sent,
-    ...(loss !== null && loss > 0 ? [`${percent(loss)} lost`] : []),
+    ...(loss !== null && loss > 0 ? [`${percent(loss)} loss`] : []),
     ...(roundTripMs !== null ? [`round trip ${span(roundTripMs)}`] : []),
   ];
   return `${from} → ${to}: ${parts.join(', ')}.`;
@@ -26,5 +25,5 @@ export function detailsOf(view: ClusterView, place: Place): string {
   const node = view.nodes.find(({ id }) => id === place.node);
   if (node === undefined) return '';
   const snapshot = node.snapshotIndex === 0 ? 'no snapshot yet' : `snapshot at ${count(node.snapshotIndex)}`;
-  return `${node.id} at ${node.address}: has applied ${count(node.appliedIndex)} entries, ${snapshot}.`;
+  return `${node.id} at ${node.address}: applied index ${count(node.appliedIndex)}, ${snapshot}.`;
 }

@@ -1,5 +1,4 @@
-// What happened, newest first, in a box of its own that scrolls. Only the rows in sight are in the document, however
-// many there are.
+// The event list, newest first. It is virtualized: only the visible rows are in the DOM.
 
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import { isRepeated, type Row } from './event-rows.ts';
@@ -8,14 +7,13 @@ import { ago, count, longSpan } from './format.ts';
 import type { Frame } from './frame.ts';
 import { type Slice, sliceOf } from './slice.ts';
 
-/** A row's height until it was measured. */
+/** The estimated height of a row that has not been measured. */
 const ROW_PIXELS = 32;
 
-/** What a person may look for. */
 const CHOICES: Readonly<Record<string, (row: Row) => boolean>> = {
   Everything: () => true,
   'Leaders, faults, verdicts': ({ happening }) => !isRepeated(happening),
-  'Refused writes, lost locks': ({ happening: { kind } }) =>
+  'Fenced writes, expired leases': ({ happening: { kind } }) =>
     kind === 'append-refused' || kind === 'lease-expired',
 };
 
@@ -32,16 +30,16 @@ function createChoice(onChange: () => void): () => (row: Row) => boolean {
   return () => CHOICES[select.value]!;
 }
 
-/** The lecture view has room for three rows, and shows the verdict in a place of its own. */
+/** The lecture view has room for three rows and shows the verdict separately. */
 const isForLecture = ({ happening: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
 
 export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
-  const list = byId('happenings');
+  const list = byId('event-list');
   const [above, below] = [html('div'), html('div')];
   list.before(above);
   list.after(below);
-  const nothing = html('p', { class: 'note' }, 'Nothing yet.');
+  const nothing = html('p', { class: 'note' }, 'No events yet.');
   box.after(nothing);
   const heights = new Map<string, number>();
   const keys = new WeakMap<Element, string>();
@@ -49,7 +47,7 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   let rows: readonly Row[] = [];
   let nowMs = 0;
   let wasLecture = false;
-  /** The row at the top edge, and how much of it is out of sight. It stays there when newer rows come. */
+  /** The top visible row and its hidden height. The row stays in position when newer rows are inserted. */
   let held: { readonly key: string; readonly hiddenPixels: number } | null = null;
 
   const measured = new ResizeObserver((entries) => {

@@ -1,25 +1,25 @@
-// What happened, as rows for people: equal events in a row become one with a count. So a client in a loop does not push
-// out the changes of leader, the faults and the verdicts, which stay. Plain data; the functions read no clock.
+// Groups events into display rows. Repeated events collapse into one row with a count, so a client in a retry loop does
+// not evict leader changes, faults and verdicts. The functions are pure.
 
 import type { Happening, HappeningKind } from '../../agent/api.ts';
 
-/** Events that a loop brings again and again. All others are told one by one. */
+/** Event kinds that a loop can repeat. Every other event gets its own row. */
 const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
 
-/** Enough for some hours of a lecture with a fault every minute. */
+/** Enough for several hours with one fault per minute. */
 const LASTING_MAX = 2_000;
 const REPEATED_MAX = 500;
-/** Equal events that lie further apart are two rows. */
+/** Equal events further apart than this get separate rows. */
 const APART_MS = 10 * 60_000;
-/** Two reports of one happening may lie this far apart, because each says only how long ago it was. */
+/** Events carry only their age, so two reports of one event may differ by this much. */
 const SAME_WITHIN_MS = 5_000;
-/** The agent repeats at most so many. */
+/** An upper bound on the events that the agent resends after a reconnect. */
 const SEEN_MAX = 1_200;
 
 export interface Row {
-  /** The id and the time of the first event. A restarted agent counts its ids from the beginning. */
+  /** The first event's id and time. The id alone is not unique, because a restarted agent reuses ids. */
   readonly key: string;
-  /** Events with the same group are equal for a person. */
+  /** Events in the same group share a row. */
   readonly group: string;
   /** The newest of the events. */
   readonly happening: Happening;
@@ -35,7 +35,7 @@ interface Seen {
 }
 
 export interface Rows {
-  /** The latest first. */
+  /** Newest first. */
   readonly rows: readonly Row[];
   readonly seen: readonly Seen[];
 }
@@ -44,20 +44,20 @@ export const NO_ROWS: Rows = { rows: [], seen: [] };
 
 export const isRepeated = ({ kind }: Pick<Happening, 'kind'>): boolean => REPEATED.includes(kind);
 
-/** An agent counts the events since its last look, and says so at the end of the text or in `late`. */
+/** The agent reports the number of occurrences since its last poll, either as a text suffix or in `late`. */
 const COUNT = / \((\d+) times\)$/;
 
 function timesOf({ text, late }: Happening): number {
   return late?.times ?? Number(COUNT.exec(text)?.[1] ?? 1);
 }
 
-/** Leaves out the tokens, which differ each time. */
+/** Ignores fencing tokens, which differ for each event. */
 function groupOf({ kind, node, text, late }: Happening): string {
   if (late === undefined) return JSON.stringify([kind, node, text.replace(COUNT, '')]);
   return JSON.stringify([kind, late.lock, late.client ?? null]);
 }
 
-/** Takes in an event. The agent repeats those that a reader may have missed; a repeated one changes nothing. */
+/** Adds an event. Returns null for a duplicate, which the agent may resend after a reconnect. */
 export function withHappening({ rows, seen }: Rows, happening: Happening, atMs: number): Rows | null {
   const { id, text } = happening;
   const isSame = (one: Seen): boolean =>
@@ -68,7 +68,7 @@ export function withHappening({ rows, seen }: Rows, happening: Happening, atMs: 
   return { rows: counted ?? inserted(rows, happening, atMs), seen: nowSeen };
 }
 
-/** The rows with the event added to an equal one; null if there was none lately. */
+/** Adds the event to a recent row of the same group. Returns null if there is none. */
 function countedUp(rows: readonly Row[], happening: Happening, atMs: number): readonly Row[] | null {
   const group = groupOf(happening);
   const at = rows.findIndex((row) => row.group === group && Math.abs(atMs - row.lastMs) < APART_MS);
@@ -81,7 +81,7 @@ function countedUp(rows: readonly Row[], happening: Happening, atMs: number): re
     lastMs: Math.max(atMs, row.lastMs),
     times: row.times + timesOf(happening),
   };
-  // Two loops at a time would change places with every event.
+  // Keep the row in position, or two concurrent loops would swap rows on every event.
   const isAbove = atMs < row.lastMs || rows.slice(0, at).every((one) => isRepeated(one.happening));
   return isAbove ? rows.with(at, next) : [next, ...rows.toSpliced(at, 1)];
 }
@@ -90,13 +90,13 @@ function inserted(rows: readonly Row[], happening: Happening, atMs: number): rea
   const key = `${happening.id} ${Math.round(atMs)}`;
   const times = timesOf(happening);
   const row = { key, group: groupOf(happening), happening, firstMs: atMs, lastMs: atMs, times };
-  // Events come in order but for those of a moment.
+  // Events that are close in time may arrive out of order.
   const found = rows.findIndex(({ lastMs }) => lastMs <= atMs);
   const at = found === -1 ? rows.length : found;
   return limited([...rows.slice(0, at), row, ...rows.slice(at)], isRepeated(happening));
 }
 
-/** Drops the oldest row of a kind that has too many. */
+/** Evicts the oldest row of a category that exceeds its limit. */
 function limited(rows: readonly Row[], repeated: boolean): readonly Row[] {
   const isOfKind = (row: Row): boolean => isRepeated(row.happening) === repeated;
   const max = repeated ? REPEATED_MAX : LASTING_MAX;

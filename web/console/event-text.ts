@@ -1,29 +1,29 @@
-// Says in a sentence what happened, for a person who does not know the agents' own words.
+// Formats agent events as sentences for the event list.
 
 import type { Happening, LateView } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
 import { count, unbroken } from './format.ts';
 
-/** The name of the lab's own work, which needs no mention in its verdicts. */
+/** The scenario name of the lab's own workload, which is omitted from verdicts. */
 const LAB = 'lab';
 
 const quoted = (name: string): string => `“${name}”`;
 
-/** Names the client that has the lock in place of one that came too late. */
+/** Describes the lock's current holder. */
 function successor({ lock, currentToken, currentClient }: LateView): string {
   if (currentToken === null) return `no client holds ${quoted(lock)} now`;
   return `${currentClient ?? 'another client'} holds ${quoted(lock)} with token ${count(currentToken)}`;
 }
 
-/** Whose late write was refused, with which token, and which one is current. */
+/** Describes a fenced write: the client, its stale fencing token, and the current token. */
 export function refusalWords(late: LateView): string {
-  const whose = late.client === undefined ? 'A late write' : `A late write of ${late.client}`;
-  return `${whose} with token ${count(late.token)} was refused: ${successor(late)}.`;
+  const whose = late.client === undefined ? 'A stale write' : `A stale write by ${late.client}`;
+  return `${whose} with token ${count(late.token)} was rejected: ${successor(late)}.`;
 }
 
 function expiryWords(late: LateView): string {
   const whose = late.client === undefined ? 'A lease' : `The lease of ${late.client}`;
-  return `${whose} with token ${count(late.token)} ran out: ${successor(late)}.`;
+  return `${whose} with token ${count(late.token)} expired: ${successor(late)}.`;
 }
 
 const capitalised = (text: string): string => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`;
@@ -45,21 +45,21 @@ function sentence({ kind, node, text, fault, late }: Happening): string {
     case 'lease-expired':
       return late === undefined ? capitalised(text) : expiryWords(late);
     case 'healed':
-      return fault === undefined ? capitalised(text) : `Over: ${faultWords(fault)}`;
+      return fault === undefined ? capitalised(text) : `Ended: ${faultWords(fault)}`;
     case 'no-leader':
-      return text.replace(/^no leader/, 'No server leads');
+      return text.replace(/^no leader/, 'No leader');
     case 'node-lost':
-      return node === null ? text : `${node} does not answer`;
+      return node === null ? text : `${node} is unresponsive`;
     case 'node-back':
-      return node === null ? text : `${node} answers again`;
+      return node === null ? text : `${node} is responding again`;
     case 'members':
-      return text.replace(/^voters: /, 'These servers vote: ');
+      return text.replace(/^voters: /, 'Voters: ');
     case 'verdict':
       return verdictWords(text);
     case 'leader':
       return text;
     case 'fault':
-      // The words of a server's fault begin with its name.
+      // Not capitalised: the text starts with a server name.
       return fault === undefined ? capitalised(text) : faultWords(fault);
     default:
       return capitalised(text);

@@ -1,4 +1,4 @@
-// What a person has chosen so far in the form for faults, the request that follows from it, and its words.
+// The current values of the fault form, and the request and button label derived from them.
 
 import type { FaultRequest } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
@@ -24,7 +24,7 @@ export class FaultDraft {
   amount = 0;
   seconds = 20;
 
-  /** Null while no place is chosen. */
+  /** Null until a target is selected. */
   get request(): FaultRequest | null {
     const { ids, place: at, kind, way, amount, seconds } = this;
     if (at === null) return null;
@@ -43,20 +43,20 @@ export class FaultDraft {
         ? { ...common, node: at.node, peer: null, direction }
         : { ...common, node: at.node };
     }
-    // The node that sends carries out a fault in one direction.
+    // A one-way fault is injected on the sending node.
     return way === 'back'
       ? { ...common, node: at.to, peer: at.from, direction: 'out' }
       : { ...common, node: at.from, peer: at.to, direction: way === 'both' ? 'both' : 'out' };
   }
 
-  /** What the person must still choose; null if the request is complete. */
+  /** A prompt for the missing input, or null if the request is complete. */
   get lack(): string | null {
     const { request } = this;
-    if (request === null) return 'Choose where';
-    return request.sides?.some((side) => side.length === 0) ? 'Choose servers for both sides' : null;
+    if (request === null) return 'Select a target';
+    return request.sides?.some((side) => side.length === 0) ? 'Select servers for both sides' : null;
   }
 
-  /** The words of the button: what it will do, or what is still missing. */
+  /** The submit button's label: the action, or the prompt for missing input. */
   get words(): string {
     return this.lack ?? `${orderOf(this.request!)} for ${durationWords(this.seconds)}`;
   }
@@ -66,7 +66,7 @@ function durationWords(seconds: number | undefined): string {
   return DURATIONS.find(({ value }) => value === seconds)!.label;
 }
 
-/** Stays true for as long as the fault lasts: "n1 killed, for 10 s." */
+/** A confirmation that remains accurate while the fault is active: "n1 killed, for 10 s." */
 export function begunWords(asked: FaultRequest): string {
   const { sides, node = '' } = asked;
   const split = sides === undefined ? {} : { split: { id: '', sides } };

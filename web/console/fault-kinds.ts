@@ -1,22 +1,21 @@
-// The faults that a person can inject on this page: their names, their settings, and sentences about them.
+// The faults that the console can inject: their names, settings and labels.
 
 import type { FaultKind, FaultRequest, FaultView } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
 import { type Amount, FAULT_KINDS, type KindRow, kindsWhere } from '../../core/base/fault-kinds.ts';
 import { measure } from './format.ts';
 
-/** A fault as the page offers it. */
 export interface KindOfFault extends Pick<KindRow, 'label' | 'hint' | 'amount' | 'secondsMax'> {
   readonly kind: FaultKind;
 }
 
-/** The faults of a link between two servers, the cut first. */
+/** Faults of a link between two servers, with partition first. */
 export const LINK_FAULTS: readonly KindOfFault[] = [
   { kind: 'partition', ...FAULT_KINDS.partition },
   ...offers(kindsWhere(({ place }) => place === 'network').filter((kind) => kind !== 'partition')),
 ];
 
-/** The faults of one server. To cut it off is one of them. */
+/** Faults of a single server, including isolating it. */
 export const SERVER_FAULTS: readonly KindOfFault[] = offers(
   kindsWhere(({ place }) => place !== 'network'),
 ).toSpliced(2, 0, {
@@ -31,7 +30,7 @@ function offers(kinds: readonly FaultKind[]): KindOfFault[] {
 
 const UNITS = { delayMs: 'ms', percent: '%', kilobitsPerSecond: 'kbit/s' } as const;
 
-/** A choice on its button: "40 ms", "1 s", "1 Mbit/s". */
+/** An amount's label: "40 ms", "1 s", "1 Mbit/s". */
 export function choiceWords(field: Amount['field'], value: number): string {
   if (value < 1_000 || field === 'percent') return `${value} ${UNITS[field]}`;
   return `${value / 1_000} ${field === 'delayMs' ? 's' : 'Mbit/s'}`;
@@ -43,24 +42,23 @@ export function amountOf(fault: FaultRequest): string {
   return field === undefined ? '' : measure(fault[field] ?? 0, UNITS[field]);
 }
 
-/** Whether the fault acts on the way between servers, and not on a server itself. */
 export function isOfNetwork(kind: FaultKind): boolean {
   return FAULT_KINDS[kind].place === 'network';
 }
 
-/** "n1 → n2" or "n1 ↔ n2"; the second is "all" if the fault acts on the ways to all other servers. */
+/** "n1 → n2" or "n1 ↔ n2". The peer is "all" if the fault affects the links to all other servers. */
 function placeOf({ node, peer, direction }: Pick<FaultView, 'node' | 'peer' | 'direction'>): string {
   const other = peer ?? 'all';
   if (direction === 'both') return `${node} ↔ ${other}`;
   return direction === 'out' ? `${node} → ${other}` : `${other} → ${node}`;
 }
 
-/** What a fault does, in two or three words, for a label beside its place. */
+/** A fault's effect in two or three words, for a label in the diagram. */
 export function effectOf(fault: FaultRequest): string {
   return FAULT_KINDS[fault.kind].effect(amountOf(fault));
 }
 
-/** The words on a button that injects this fault: "Cut n1 ↔ n2", "Pause n2", "Split n1, n2 from n3". */
+/** The label of the button that injects this fault: "Cut n1 ↔ n2", "Pause n2", "Split n1, n2 from n3". */
 export function orderOf(request: FaultRequest): string {
   const { sides } = request;
   if (sides !== undefined) return `Split ${sides.map((side) => side.join(', ')).join(' from ')}`;
@@ -70,24 +68,21 @@ export function orderOf(request: FaultRequest): string {
   return FAULT_KINDS[fault.kind].order(place, amountOf(fault));
 }
 
-/**
- * Replaces the ids of faults in an agent's message by the words that stand beside their buttons. The page shows no
- * ids.
- */
+/** Replaces fault ids in an agent's message with descriptions, because the page does not show ids. */
 export function withoutIds(message: string, faults: readonly FaultView[]): string {
   return faults.reduce((text, fault) => text.replaceAll(fault.id, faultWords(fault)), message);
 }
 
 /**
- * Puts cuts, pauses and kills first, for places with room for one fault. While nothing gets through or a server
- * stands still, the other faults there have no visible effect.
+ * Sorts partitions, pauses and kills first, for labels that show only one fault. These faults mask the effect of the
+ * others.
  */
 export function gravestFirst(faults: readonly FaultView[]): readonly FaultView[] {
   const stops = ({ kind }: FaultView): boolean => FAULT_KINDS[kind].stopsAll === true;
   return [...faults.filter(stops), ...faults.filter((fault) => !stops(fault))];
 }
 
-/** Whether a fault acts on what travels from one server to another. */
+/** Whether a fault affects traffic from one server to another. */
 export function actsOn(fault: FaultView, from: string, to: string): boolean {
   if (!isOfNetwork(fault.kind)) return false;
   const out = fault.node === from && (fault.peer === null || fault.peer === to);

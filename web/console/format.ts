@@ -1,13 +1,13 @@
-// Numbers, times and counts as a person reads them.
+// Formats numbers, durations and counts for display.
 
 const grouped = new Intl.NumberFormat('en');
 
-/** A figure with its unit. No line break can part them. */
+/** Joins a value and its unit with a non-breaking space. */
 export function measure(value: number | string, unit: string): string {
   return `${value}\u00a0${unit}`;
 }
 
-/** Does the same for the figures in a given text. */
+/** Inserts a non-breaking space between each value and its unit. */
 export function unbroken(text: string): string {
   return text.replace(/(?<=\d) (?=ms|%|kbit)/g, '\u00a0');
 }
@@ -22,7 +22,7 @@ export function counted(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
 }
 
-/** A span of time, in the unit that fits: "0.4 ms", "12 ms", "1.9 s", "42 s", "3 min", "2 h". */
+/** A duration in a suitable unit: "0.4 ms", "12 ms", "1.9 s", "42 s", "3 min", "2 h". */
 export function span(ms: number): string {
   if (ms < 9.95) return measure(ms.toFixed(1), 'ms');
   if (ms < 999.5) return measure(Math.round(ms), 'ms');
@@ -30,7 +30,7 @@ export function span(ms: number): string {
   return longSpan(ms);
 }
 
-/** A span of time in whole seconds, minutes or hours. */
+/** A duration in whole seconds, minutes or hours. */
 export function longSpan(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
   if (seconds < 100) return measure(seconds, 's');
@@ -38,7 +38,7 @@ export function longSpan(ms: number): string {
   return minutes < 100 ? measure(minutes, 'min') : measure(Math.round(minutes / 60), 'h');
 }
 
-/** The time left until a deadline. It counts down to "0 s" and never shows that too early. */
+/** The time until a deadline, rounded up so that "0 s" never appears early. */
 export function countdown(ms: number): string {
   const seconds = Math.max(0, Math.ceil(ms / 1_000));
   if (seconds < 120) return measure(seconds, 's');
@@ -49,7 +49,7 @@ export function ago(ms: number): string {
   return ms < 1_500 ? 'just now' : `${longSpan(ms)} ago`;
 }
 
-/** A server's name for places with little room. Long names differ most at their ends, so the end stays. */
+/** Abbreviates a server name. Keeps the suffix, where long names usually differ. */
 export function shortName(id: string): string {
   return id.length <= 8 ? id : `…${id.slice(-7)}`;
 }
@@ -58,7 +58,7 @@ export function shortened(text: string, letters: number): string {
   return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
 }
 
-/** Shows a share of 0 to 1. A share above 0 never reads as 0 %. */
+/** Formats a ratio in [0, 1]. A positive ratio never appears as 0 %. */
 export function percent(share: number): string {
   const value = share * 100;
   if (value > 0 && value < 1) return '<\u00a01\u00a0%';

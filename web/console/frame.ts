@@ -1,30 +1,30 @@
-// The data from which every part of the page is drawn, several times a second.
+// The input of each render pass, and the targets that the user can select.
 
 import type { ClusterView } from '../../agent/api.ts';
 import type { History } from './history.ts';
 
 export interface Frame {
   readonly view: ClusterView;
-  /** Time since the view came. It keeps countdowns running between two views. */
+  /** Time since the view arrived. It keeps countdowns running between views. */
   readonly passedMs: number;
   readonly nowMs: number;
   readonly history: History;
 }
 
-/** The place where a fault acts. */
+/** The target of a fault. */
 export type Place =
   | { readonly type: 'server'; readonly node: string }
   | { readonly type: 'link'; readonly from: string; readonly to: string }
   /** All links between these servers and the others. */
   | { readonly type: 'sides'; readonly together: readonly string[] };
 
-/** Names a place, so that two places can be compared. All ways to split the servers count as one place. */
+/** A key for comparing targets. All two-sided partitions have the same key. */
 export function placeKey(place: Place): string {
   if (place.type === 'sides') return 'sides';
   return place.type === 'server' ? `server ${place.node}` : `link ${place.from} ${place.to}`;
 }
 
-/** Whether a person who has chosen `chosen` sees this server marked. */
+/** Whether the selection highlights this server. */
 export function includes(chosen: Place | null, node: string): boolean {
   if (chosen?.type === 'sides') return chosen.together.includes(node);
   return chosen?.type === 'server' && chosen.node === node;

@@ -1,20 +1,19 @@
-// The headline with the line below it: how the cluster is, or that the page has lost its agent or its lab.
+// The headline and its detail line: the cluster's health, or a notice that the agent or lab is unreachable.
 
 import type { ClusterView, NodeView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import { longSpan } from './format.ts';
 import { type Summary, summarize } from './summary.ts';
 
-/** A view comes every second. After this long without one, the page says that it is behind. */
+/** The agent sends a view every second. After this long without one, the page is marked stale. */
 export const STALE_AFTER_MS = 3_000;
-/** A lab starts an agent that has ended again within this time. */
+/** A running lab restarts an exited agent within this time. */
 const LAB_OVER_MS = 5_000;
 
-/** What the page knows of its agent. */
 export interface Contact {
-  /** Whether no program takes connections at the agent's address. */
+  /** Whether the agent's address refuses connections. */
   readonly isGone: boolean;
-  /** The command that starts the agent's lab again; null: it is part of none. */
+  /** The command that restarts the agent's lab, or null outside a lab. */
   readonly again: string | null;
   readonly token: string;
 }
@@ -25,19 +24,19 @@ function lostWords(view: ClusterView, passedMs: number, { isGone, again }: Conta
     return {
       tone: 'bad',
       headline: 'The lab has stopped',
-      details: `This is how it was ${since} ago. The page goes on when the lab runs again. To start it, type in its terminal:`,
+      details: `This is the state from ${since} ago. The page resumes when the lab restarts. To restart it, run:`,
     };
   }
   return {
     tone: 'bad',
-    headline: `No word from the agent of ${view.node}`,
-    details: `What stands here was so ${since} ago. Trying again …`,
+    headline: `Cannot reach the agent of ${view.node}`,
+    details: `This is the state from ${since} ago. Reconnecting …`,
   };
 }
 
 /**
- * The link contains the token only if the agent is on the same machine, as in a lab. Otherwise another machine may
- * have taken the address of an agent that is gone, and its page could read the token.
+ * Includes the token only if the agent is on the same host, as in a lab. Otherwise another machine could have taken
+ * over a dead agent's address, and its page could read the token.
  */
 function addressOf(agent: string, token: string): string {
   return new URL(agent).hostname === location.hostname ? `${agent}/#token=${token}` : agent;
@@ -47,7 +46,7 @@ export function createHeadline(): (view: ClusterView, passedMs: number, contact:
   const headline = html('p', { class: 'headline', role: 'status' });
   const details = html('p', { class: 'details' });
   const command = html('code', { id: 'again' });
-  const elsewhere = html('p', { id: 'elsewhere', class: 'details' }, 'See it from another server:');
+  const elsewhere = html('p', { id: 'elsewhere', class: 'details' }, 'Open the console of another node:');
   const consoles = html('span');
   elsewhere.append(consoles);
   byId('summary').append(headline, details, command, elsewhere);
@@ -71,7 +70,7 @@ export function createHeadline(): (view: ClusterView, passedMs: number, contact:
     command.hidden = !isStale || !isOfLab || passedMs <= LAB_OVER_MS;
     setText(byId('connection'), isStale ? 'Not connected' : `Live from the agent of ${view.node}`);
     const others = view.nodes.filter(({ id, agent }) => id !== view.node && agent?.startsWith('http'));
-    // The other agents of a lab have ended with it.
+    // When a lab stops, its other agents stop too.
     elsewhere.hidden = !isStale || isOfLab || others.length === 0;
     ({ token } = contact);
     showConsoles(others);

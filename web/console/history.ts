@@ -1,25 +1,23 @@
-// What the page remembers: what happened, and of the last minutes, for its time line, which server led when, which
-// faults were in force, when late writes were refused, and how fast entries were committed. Times are milliseconds on the page's
-// own clock. The functions return new values and read no clock.
+// The console's history: the event list, and the last minutes of leader changes, faults, fenced writes and commit rate
+// for the timeline. Times are milliseconds on the page clock. The functions are pure.
 
 import type { ClusterView, FaultView, Happening } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
 import { folded } from '../../agent/faults/plan/sides.ts';
 import { NO_ROWS, type Rows, withHappening } from './event-rows.ts';
 
-/** How far back the time line remembers. */
 export const KEPT_MS = 5 * 60_000;
 const SAMPLE_EVERY_MS = 900;
-/** If no server has answered for this long, the page assumes that nothing is committed. */
+/** If no server has responded for this long, the commit rate is assumed to be zero. */
 const TOLD_MS_MAX = 2_000;
-/** After this long without news, the page does not know how fast entries were committed. */
+/** After a gap this long between views, the commit rate is unknown. */
 const GAP_MS = 5_000;
-/** Refusals that follow each other faster than this are one mark on the time line. */
+/** Rejections closer together than this are merged into one timeline bar. */
 const ONE_MARK_MS = 1_500;
 
 export interface Change {
   readonly atMs: number;
-  /** null: no server led. */
+  /** Null while there is no leader. */
   readonly leader: string | null;
 }
 
@@ -27,20 +25,20 @@ export interface FaultSpan {
   readonly id: string;
   readonly text: string;
   readonly fromMs: number;
-  /** null: still in force. */
+  /** Null while the fault is active. */
   readonly toMs: number | null;
-  /** When the fault ends by itself. */
+  /** When the fault expires. */
   readonly dueMs: number;
 }
 
 export interface Sample {
   readonly atMs: number;
-  /** null: unknown, for example after the agent was away. */
+  /** Null if unknown, for example after the agent was unreachable. */
   readonly committedPerSecond: number | null;
   readonly commitIndex: number;
 }
 
-/** A time during which late writes were refused again and again. */
+/** A period in which stale writes were rejected repeatedly. */
 export interface Refusals {
   readonly fromMs: number;
   readonly toMs: number;
@@ -63,8 +61,8 @@ export const NO_HISTORY: History = {
 };
 
 /**
- * Inserts a change by its time. The latest change from before the window stays, because it still holds when the
- * window begins.
+ * Inserts a leader change in time order. Retains the last change before the window, because it names the leader at the
+ * window's start.
  */
 function withChange(changes: readonly Change[], change: Change, nowMs: number): readonly Change[] {
   const all = [...changes, change].sort((left, right) => left.atMs - right.atMs);
@@ -87,7 +85,7 @@ function faultsAfter(history: History, view: ClusterView, nowMs: number): readon
     }));
   return [
     ...history.faults.map((fault) =>
-      // After a time without news, the fault may have ended long ago, when it was due.
+      // After a gap between views, the fault may have expired long ago.
       fault.toMs === null && !inForce.has(fault.id)
         ? { ...fault, toMs: Math.min(nowMs, fault.dueMs) }
         : fault,
@@ -96,14 +94,14 @@ function faultsAfter(history: History, view: ClusterView, nowMs: number): readon
   ].filter(({ toMs }) => toMs === null || toMs > nowMs - KEPT_MS);
 }
 
-/** Takes in a fault's beginning or end as the agent reports it. Both may be from before the page was opened. */
+/** Records a fault's start or end event. Either may predate the page load. */
 function withTold(
   faults: readonly FaultSpan[],
   told: { readonly fault: FaultView; readonly atMs: number; readonly isOver: boolean },
 ): readonly FaultSpan[] {
   const { fault, atMs, isOver } = told;
   const { id } = fault;
-  // If no view has shown the fault, it is already over, and the report of its end comes next.
+  // A fault that no view included has already ended, and its end event follows.
   const unseen = { id, text: faultWords(fault), fromMs: atMs, toMs: atMs, dueMs: atMs };
   const known = faults.find((one) => one.id === id) ?? unseen;
   const span = isOver ? { ...known, toMs: atMs } : { ...known, fromMs: Math.min(known.fromMs, atMs) };
@@ -112,28 +110,27 @@ function withTold(
 
 const highestOf = (view: ClusterView): number => Math.max(0, ...view.nodes.map((node) => node.commitIndex));
 
-/** Whether the view shows another cluster than before. A lab that was started again at the same address begins at 0. */
+/** Whether the view is of a new cluster: a lab restarted at the same address starts from index 0. */
 function isOther(history: History, view: ClusterView): boolean {
   return highestOf(view) < (history.samples.at(-1)?.commitIndex ?? 0) / 2;
 }
 
 function samplesAfter(history: History, view: ClusterView, nowMs: number): readonly Sample[] {
   const last = history.samples.at(-1);
-  // On a busy machine the agent repeats old numbers until it has new ones. So the sample's time is when the servers
-  // last answered.
+  // A busy agent resends old values until it has new ones, so the sample is dated by the servers' last response.
   const toldMsAgo = Math.min(TOLD_MS_MAX, ...view.nodes.flatMap(({ heardMsAgo }) => heardMsAgo ?? []));
   const atMs = nowMs - toldMsAgo;
   const passedMs = last === undefined ? Number.POSITIVE_INFINITY : atMs - last.atMs;
   if (passedMs < SAMPLE_EVERY_MS) return history.samples;
   const highest = highestOf(view);
   const before = last?.commitIndex ?? 0;
-  // A server that has just started does not know yet what was committed before.
+  // A server that has just started does not know the commit index yet.
   const isAnew = passedMs > GAP_MS || before === 0 || isOther(history, view);
-  // Without the leader, the other servers know a slightly lower commit index than before.
+  // When the leader is lost, the remaining servers may report a slightly lower commit index.
   const commitIndex = isAnew ? highest : Math.max(before, highest);
   const sample = {
     atMs,
-    // Only the leader's agent knows it. Without that agent the page takes it from the commit index.
+    // Only the leader's agent reports the rate. Without it, derive the rate from the commit index.
     committedPerSecond:
       view.committedPerSecond ?? (isAnew ? null : ((commitIndex - before) * 1_000) / passedMs),
     commitIndex,
@@ -142,7 +139,7 @@ function samplesAfter(history: History, view: ClusterView, nowMs: number): reado
 }
 
 export function afterView(history: History, view: ClusterView, nowMs: number): History {
-  // If the view shows another cluster, the earlier one ended when the page last saw it, and its leader with it.
+  // If this is a new cluster, end the old leader's period at the last view of the old cluster.
   const lastSeenMs = history.samples.at(-1)?.atMs ?? nowMs;
   const known = isOther(history, view)
     ? withChange(history.changes, { atMs: lastSeenMs, leader: null }, nowMs)
@@ -165,7 +162,7 @@ function withRefusal(refusals: readonly Refusals[], atMs: number, nowMs: number)
   return kept.with(-1, { ...last, toMs: Math.max(atMs, last.toMs) });
 }
 
-/** Takes in a happening. The agent repeats those that a reader may have missed; a repeated one changes nothing. */
+/** Adds an event. Ignores duplicates, which the agent may resend after a reconnect. */
 export function afterHappening(history: History, happening: Happening, nowMs: number): History {
   const atMs = nowMs - happening.msAgo;
   const events = withHappening(history.events, happening, atMs);
@@ -189,7 +186,7 @@ export interface Reign {
   readonly toMs: number;
 }
 
-/** Which server led when, without the times when none did. */
+/** Each leader's period of leadership. Leaderless periods are omitted. */
 export function reigns(changes: readonly Change[], nowMs: number): Reign[] {
   const found: Reign[] = [];
   for (const [at, { leader, atMs }] of changes.entries()) {

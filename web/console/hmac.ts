@@ -1,4 +1,4 @@
-// HMAC-SHA256 for the page. Browsers offer their own only to pages that came by HTTPS or from the same machine.
+// HMAC-SHA256 for the console. Web Crypto is available only over HTTPS or on localhost.
 
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';

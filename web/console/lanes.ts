@@ -1,6 +1,6 @@
-// Bars on a time line: how much time it shows, and how bars that overlap share its rows.
+// Timeline layout: the time window, and the assignment of overlapping bars to rows.
 
-/** The time line shows the first of these windows that holds all known data, so that a new page is not mostly empty. */
+/** The timeline uses the shortest window that covers all data, so that a newly opened page is not mostly empty. */
 const WINDOWS_MS = [30_000, 60_000, 120_000];
 
 export function windowFor(knownMs: number): number {

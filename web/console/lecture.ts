@@ -1,15 +1,15 @@
-// The lecture view: what the last row of a lecture hall must be able to read, over the whole window. Its sizes are
-// in style/lecture.css. The address says whether it is on, so that a link can open it.
+// The lecture view: a full-window layout that is legible on a projector (style/lecture.css). A URL fragment parameter
+// enables it, so that a link can open it.
 
 import { byId, isShortcut, setAttributes, setText } from '../shared/dom.ts';
 import type { Stage } from './cluster-diagram.ts';
 
 const WORD = 'lecture';
 const KEY = 'l';
-/** The size of the words in the picture, in its own units. In the lecture view the style sets how large that becomes. */
+/** The diagram's font size in SVG units. The stylesheet determines its size on screen. */
 const TEXT_PIXELS = 12;
 
-/** The other words behind the `#` stay. */
+/** Preserves the other fragment parameters. */
 function withWord(hash: string, isOn: boolean): string {
   const others = hash
     .replace(/^#/, '')
@@ -22,11 +22,10 @@ const isAsked = (): boolean => location.hash.replace(/^#/, '').split('&').includ
 
 export interface Lecture {
   isOn(): boolean;
-  /** How large the picture of the cluster is drawn. */
   stage(): Stage;
 }
 
-/** `onChange` is called when the view was switched, and the page has its new sizes. */
+/** `onChange` is called after the view has switched and the new layout applies. */
 export function createLecture(onChange: () => void): Lecture {
   const button = byId<HTMLButtonElement>('lecture-view');
   let isOn = false;

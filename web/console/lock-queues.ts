@@ -1,5 +1,5 @@
-// Each lock as a line of persons: who holds it, with which token, and who waits for it. Below the line stands the last
-// late write that was refused.
+// Shows each lock as a queue of clients: the holders with their fencing tokens, then the waiters. The most recent
+// fenced write appears below the queue.
 
 import type { Happening, LateView, LockView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
@@ -12,12 +12,12 @@ import { withoutLocks } from './summary.ts';
 
 /** The most locks that an agent reports. */
 const LOCKS_SHOWN = 100;
-const MORE_LOCKS = `These are the first ${LOCKS_SHOWN} by name; “bramble lock list” shows all.`;
-/** So many of those who wait are named. */
+const MORE_LOCKS = `Showing the first ${LOCKS_SHOWN} locks by name. “bramble lock list” lists all of them.`;
+/** The number of waiters shown by name. */
 const NAMED_MAX = 3;
-/** A refusal stays below its lock for this long. */
+/** How long a fenced write stays below its lock. */
 const REFUSAL_MS = 30_000;
-/** The names of the lab's own locks begin with this. A person looks for other locks first. */
+/** Matches the locks of the lab's own workload, which are listed last. */
 const OF_LAB = /^lab-\d/;
 
 type Holder = LockView['holders'][number];
@@ -25,7 +25,6 @@ type Holder = LockView['holders'][number];
 const nameOf = ({ client, session }: { readonly client?: string; readonly session: number }): string =>
   client ?? `session ${session}`;
 
-/** A person in the line. */
 interface Person {
   readonly key: string;
   readonly name: string;
@@ -34,18 +33,18 @@ interface Person {
 }
 
 /**
- * What is left of a paused holder's lease. Only the server can say that a lease is over: a holder that runs may have
- * renewed it since the view came.
+ * Describes a paused holder's remaining lease. This countdown is not shown for a running holder, which may have renewed
+ * since the view arrived.
  */
 function pauseWords({ remainingMs }: Holder, passedMs: number): string {
   const leftMs = remainingMs - passedMs;
-  return leftMs > 0 ? `paused · ${span(leftMs)} of its lease left` : 'paused · its lease is over';
+  return leftMs > 0 ? `paused · ${span(leftMs)} of its lease left` : 'paused · lease expired';
 }
 
-/** Holders first, then those who wait, the next one first. */
+/** Holders first, then waiters in queue order. */
 export function personsOf({ holders, queue = [], waiters }: LockView, passedMs: number): Person[] {
   const held = holders.map((holder): Person => {
-    const words = holder.paused ? pauseWords(holder, passedMs) : 'holds it';
+    const words = holder.paused ? pauseWords(holder, passedMs) : 'holder';
     const type = holder.paused ? 'paused' : 'holder';
     return {
       key: `${holder.token}`,
@@ -65,11 +64,7 @@ export function personsOf({ holders, queue = [], waiters }: LockView, passedMs: 
   });
   const left = waiters - named.length;
   const words =
-    named.length > 0
-      ? `and ${count(left)} more`
-      : left === 1
-        ? '1 client waits'
-        : `${count(left)} clients wait`;
+    named.length > 0 ? `and ${count(left)} more` : left === 1 ? '1 waiter' : `${count(left)} waiters`;
   return [
     ...held,
     ...waiting,
@@ -77,7 +72,7 @@ export function personsOf({ holders, queue = [], waiters }: LockView, passedMs: 
   ];
 }
 
-/** The last refusal for each lock, if it was a moment ago. */
+/** Each lock's most recent fenced write, if it is recent enough to show. */
 function refusalsOf(rows: readonly Row[], nowMs: number): ReadonlyMap<string, LateView> {
   const isRefusal = ({ kind, late }: Happening): boolean => kind === 'append-refused' && late !== undefined;
   const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.happening));
@@ -99,13 +94,13 @@ function createLine(list: Element): (persons: readonly Person[]) => void {
 
 interface Line {
   readonly show: (persons: readonly Person[]) => void;
-  /** When the person asked for a pause that has not begun yet. */
+  /** When the user requested a pause that has not started yet. */
   askedAtMs: number;
 }
 /** The lab pauses a holder within about two seconds. */
 const PAUSE_WITHIN_MS = 5_000;
 
-/** The lock that shows most, for a view with room for one. */
+/** Picks the most interesting lock, for a view with room for only one. */
 function mostTelling(
   locks: readonly LockView[],
   refusals: ReadonlyMap<string, LateView>,
@@ -133,7 +128,9 @@ export function createLocks({ onPause, isOne }: LocksOptions): (frame: Frame) =>
   let refusals: ReadonlyMap<string, LateView> = new Map();
   const create = ({ name }: LockView): HTMLLIElement => {
     const pause = html('button', { type: 'button' });
-    const persons = html('ol', { 'aria-label': `Who holds ${name}, and who waits` });
+    const persons = html(`Holders and waiters of ${name}`, {
+      'aria-label': `Who holds ${name}, and who waits`,
+    });
     const element = html('li', {}, html('strong', { title: name }, name), pause, persons, html('p'));
     const line = { show: createLine(persons), askedAtMs: Number.NEGATIVE_INFINITY };
     lines.set(element, line);
@@ -158,7 +155,7 @@ export function createLocks({ onPause, isOne }: LocksOptions): (frame: Frame) =>
     );
     setAttributes(pause!, { 'aria-disabled': String(isPaused || isAsked) });
     const persons = personsOf(lock, passedMs);
-    const free: Person = { key: 'free', name: '', words: 'No client holds it', type: 'more' };
+    const free: Person = { key: 'free', name: '', words: 'Not held', type: 'more' };
     line.show(lock.holders.length === 0 ? [free, ...persons] : persons);
     const late = refusals.get(lock.name);
     setText(refused!, late === undefined ? '' : refusalWords(late));

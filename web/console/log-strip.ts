@@ -1,5 +1,4 @@
-// Chooses which part of the servers' logs the strips show, so that a server that is behind can be seen to be
-// behind.
+// Selects the range of the Raft log that the strips show, so that a lagging server is visible.
 
 import type { NodeView } from '../../agent/api.ts';
 import { pleasantStep } from './scale.ts';
@@ -11,17 +10,17 @@ interface Seen {
   readonly commitIndex: number;
 }
 
-/** This much of the past is enough to find a moment that all servers have reported. */
+/** Enough history to find an instant that every server's reports cover. */
 const KEPT_MS = 10_000;
 
 /**
- * Gives all logs as of one moment. The servers' reports come one after the other, so the server that was asked last
- * would always seem to be ahead. The moment is the newest one that all answering servers have reported.
+ * Interpolates all servers' log indexes to one instant. Servers are polled at different times, so the one polled last
+ * would otherwise appear to be ahead. The instant is the latest that all responsive servers have reported.
  */
 export class SameMoment {
   readonly #seen = new Map<string, Seen[]>();
 
-  /** `cameAt`: when the view came, in milliseconds on any clock. */
+  /** `receivedAtMs`: when the view arrived, on any monotonic clock. */
   of(nodes: readonly NodeView[], cameAt: number): readonly NodeView[] {
     const answering = nodes.filter((node) => !isLost(node));
     for (const node of answering) this.#note(node, cameAt - (node.heardMsAgo ?? 0));
@@ -32,12 +31,12 @@ export class SameMoment {
   #note({ id, lastIndex, commitIndex }: NodeView, at: number): void {
     const seen = this.#seen.get(id) ?? [];
     this.#seen.set(id, seen);
-    // A view that is drawn again contains nothing new.
+    // Rendering the same view again must not add a sample.
     if (at > (seen.at(-1)?.at ?? Number.NEGATIVE_INFINITY) + 1) seen.push({ at, lastIndex, commitIndex });
     while (seen.length > 1 && (seen[0] as Seen).at < at - KEPT_MS) seen.shift();
   }
 
-  /** Assumes that the log grew evenly between two reports. */
+  /** Interpolates linearly between two reports. */
   #asOf({ id }: NodeView, moment: number): Pick<NodeView, 'lastIndex' | 'commitIndex'> {
     const seen = this.#seen.get(id) as readonly Seen[];
     const next = seen.find(({ at }) => at >= moment) ?? (seen.at(-1) as Seen);
@@ -52,8 +51,8 @@ export class SameMoment {
 }
 
 /**
- * A leader has every entry before its followers. If it seems to be behind, the moments differed slightly, so it
- * gets its followers' highest indexes.
+ * A leader has every entry before its followers do. If it appears to lag, that is sampling error, so it gets its
+ * followers' highest indexes.
  */
 function leaderAhead(nodes: readonly NodeView[]): readonly NodeView[] {
   const term = Math.max(...nodes.map((node) => node.term));
@@ -70,12 +69,12 @@ export interface Stretch {
   /** Log indexes. `to` is past the last entry that any server has. */
   readonly from: number;
   readonly to: number;
-  /** Entries between two marks of the scale. */
+  /** Entries between two ticks of the scale. */
   readonly step: number;
 }
 
 const MARKS = 5;
-/** If a strip shows more entries than this, they are too narrow to be seen one by one. */
+/** With more entries than this, individual cells are too narrow to draw. */
 const CELLS_MAX = 60;
 
 /** The newest entries: at least fifty, and more if the slowest server is further behind. */
@@ -83,17 +82,17 @@ export function stretchOf(nodes: readonly NodeView[]): Stretch {
   const last = Math.max(1, ...nodes.map((node) => node.lastIndex));
   const slowest = Math.min(last, ...nodes.map((node) => node.commitIndex));
   const step = pleasantStep(Math.max(10, ((last - slowest) * 1.3) / MARKS));
-  // A young log begins at the left, because nothing comes before its first entry.
+  // A short log is aligned left.
   const from = Math.max(0, last + Math.ceil(step / 5) - step * MARKS);
   return { from, to: from + step * MARKS, step };
 }
 
-/** The place of an index in the stretch, 0 to 1. */
+/** An index's position in the range, from 0 to 1. */
 export function placeOfIndex({ from, to }: Stretch, index: number): number {
   return Math.max(0, Math.min(1, (index - from) / (to - from)));
 }
 
-/** The share of the strip that one entry takes; null if there are too many entries to tell them apart. */
+/** The fraction of the strip that one entry occupies, or null if the cells are too narrow to draw. */
 export function cellShare({ from, to }: Stretch): number | null {
   return to - from > CELLS_MAX ? null : 1 / (to - from);
 }

@@ -1,4 +1,4 @@
-// The console's page: keeps what the agent reports, and draws it.
+// The console's entry point: stores the agent's views and events, and renders them.
 
 import type { ClusterView } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
@@ -21,7 +21,7 @@ import { createSheet } from './sheet.ts';
 import { createStrips } from './strips.ts';
 import { createTimeLine } from './timeline.ts';
 
-/** Countdowns change this often. */
+/** The refresh interval of countdowns. */
 const DRAW_EVERY_MS = 250;
 
 const clock = new PageClock(() => performance.now());
@@ -29,12 +29,12 @@ let view: ClusterView | null = null;
 let viewAtMs = 0;
 let history = NO_HISTORY;
 let isResting = false;
-/** The command that starts the agent's lab again. */
+/** The command that restarts the agent's lab. */
 let again: string | null = null;
-/** Whether no program takes connections at the agent's address. */
+/** Whether the agent's address refuses connections. */
 let isGone = false;
 
-// First of all, since it takes the token out of the address.
+// Must run first, because it removes the token from the URL.
 const token = tokenFromAddress();
 const sheet = createSheet();
 const lecture = createLecture(() => {
@@ -51,13 +51,13 @@ const picture = createPicture((place) => choose(place), lecture.stage);
 const drawStanding = createStanding((fault) => {
   void composer.attempt(
     fault === null
-      ? { act: healAll, done: 'All faults are over.' }
+      ? { act: healAll, done: 'All faults healed.' }
       : { act: (given) => healFault(fault.id, given), done: `Healed: ${faultWords(fault)}.` },
   );
 });
 function pause(lock: string): void {
-  const done = `The holder of “${lock}” is stopped for longer than its lease.`;
-  // A refusal stands in the form.
+  const done = `The holder of “${lock}” is paused for longer than its lease.`;
+  // The form displays any error.
   void composer
     .attempt({ act: (given) => pauseHolder(lock, given), done })
     .then((isDone) => isDone || sheet.open(document.activeElement));
@@ -70,7 +70,7 @@ const drawHeadline = createHeadline();
 const drawScenario = createScenario();
 new Replay(() => view?.nodes.map(({ id }) => id) ?? []);
 
-/** A person has chosen a place in the picture. */
+/** Called when the user selects a target in the diagram. */
 function choose(place: Place): void {
   composer.choose(place);
   sheet.open(document.activeElement);
@@ -85,7 +85,7 @@ function draw(): void {
   if (view === null || isResting) return;
   const nowMs = clock.now();
   drawHeadline(view, nowMs - viewAtMs, { isGone, again, token: composer.token() });
-  // Without news the picture stays as it was, because the servers may well be fine.
+  // Freeze the diagram while disconnected, because the servers may still be healthy.
   const passedMs = Math.min(nowMs - viewAtMs, STALE_AFTER_MS);
   const frame: Frame = { view, passedMs, nowMs: viewAtMs + passedMs, history };
   const place = composer.chosen();
@@ -100,7 +100,7 @@ function draw(): void {
 }
 
 let isDue = false;
-/** Draws once for all the happenings that come together, as when the page has just been opened. */
+/** Coalesces a burst of events, such as the backlog after page load, into one render. */
 function drawSoon(): void {
   if (isDue) return;
   isDue = true;
@@ -135,12 +135,12 @@ listen({
     isGone = true;
   },
   onRefused() {
-    const words = 'Too many pages are open at this agent. Trying again …';
+    const words = 'Too many pages are open at this agent. Retrying …';
     if (view === null) setText(byId('connection'), words);
   },
   onRest(resting) {
     isResting = resting;
-    // A page in the background shows only its title, which must not claim an old state.
+    // A background tab shows only its title, which must not report stale state.
     if (resting) document.title = 'bramble';
   },
 });

@@ -1,5 +1,5 @@
-// Dots that move along the links as datagrams do, but slowly enough to be seen. They stop if the user has asked the
-// system for less motion or has pressed the button. While they are out of sight, they cost nothing.
+// Animates traffic as dots that move along the links. The animation stops if the user prefers reduced motion or presses
+// the button, and while the canvas is off screen.
 
 import type { ClusterView } from '../../agent/api.ts';
 import { setText } from '../shared/dom.ts';
@@ -63,7 +63,7 @@ export class Messages {
     this.#canvas = canvas;
     this.#context = canvas.getContext('2d')!;
     this.#button = button;
-    // On a busy machine the browser reports several changes at once, the newest last.
+    // A busy browser batches several changes, the newest last.
     new IntersectionObserver((changes) => {
       this.#isVisible = changes.at(-1)?.isIntersecting ?? true;
       this.#schedule();
@@ -74,7 +74,7 @@ export class Messages {
     this.#setStopped(calm.matches);
   }
 
-  /** `zoom`: the size of the picture's unit on the page, in pixels. */
+  /** `zoom`: pixels per SVG unit. */
   show(ring: Ring, view: ClusterView, zoom: number): void {
     const canvas = this.#canvas;
     this.#zoom = zoom;

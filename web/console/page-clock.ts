@@ -1,14 +1,13 @@
-// The page's own clock. A browser's clock stands still while its machine sleeps, and everything from before the
-// sleep would seem too recent. Each view contains the agent's clock, which shows how long the sleep was. Neither
-// clock is the time of day, which may jump.
+// The console's clock. A browser's monotonic clock stops while the machine is suspended, which would make earlier
+// events appear too recent. Each view carries the agent's clock, which reveals the length of the suspension. Neither
+// clock is wall-clock time.
 
 export class PageClock {
   readonly #read: () => number;
   /** The time that the browser's clock has missed so far. */
   #missedMs = 0;
   /**
-   * How far the agent's clock is ahead of this one, measured by the view that came fastest; null before the first
-   * view.
+   * The agent clock's offset from this clock, measured on the view with the lowest latency. Null before the first view.
    */
   #aheadMs: number | null = null;
 
@@ -22,9 +21,9 @@ export class PageClock {
   }
 
   /**
-   * Takes in a view that the agent sent at `agentMs` on its own clock. `isFresh`: the page has just asked for it.
-   * An older view may have been held up, so it proves nothing if it is behind. If a fresh view is behind, the
-   * agent's clock began anew.
+   * Adjusts the clock for a view that the agent sent at `agentMs`. `isFresh`: it is the first view on a new connection.
+   * Any other view may have been delayed, so a smaller offset means nothing. A smaller offset in a fresh view means
+   * that the agent's clock was reset.
    */
   heard(agentMs: number, isFresh: boolean): void {
     const aheadMs = agentMs - this.now();

@@ -1,22 +1,22 @@
-// Keeps a lock in the list for a moment after its release. A lock that passes from client to client many times a
-// second is often free when an agent looks.
+// Keeps a released lock in the list briefly. A lock that changes holders many times per second is often free when the
+// agent polls.
 
 import type { ClusterView, LockView } from '../../agent/api.ts';
 import { knowsLocks } from './summary.ts';
 
-/** A lock stays in the list for this long after its release. Otherwise the page would jump with every look. */
+/** How long a released lock stays listed. Without this, the layout would shift on every poll. */
 const KEPT_MS = 5_000;
 
 export class RecentLocks {
   readonly #heldAt = new Map<string, number>();
 
   /**
-   * The locks that are held or were held a moment ago, the first `max` by name. A view contains at most `max`
-   * locks, so it does not tell whether locks with later names are free.
+   * The first `max` locks by name that are or were recently held. A view contains at most `max` locks, so the state of
+   * locks with later names is unknown.
    */
   of(view: ClusterView, nowMs: number, max: number): readonly LockView[] {
     const { locks } = view;
-    // If the view does not contain the locks, the page cannot tell whether they are free.
+    // If the view has no lock data, the earlier locks must not be shown as free.
     if (!knowsLocks(view)) this.#heldAt.clear();
     for (const { name } of locks) this.#heldAt.set(name, nowMs);
     for (const [name, atMs] of this.#heldAt) if (nowMs - atMs > KEPT_MS) this.#heldAt.delete(name);

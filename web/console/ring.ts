@@ -1,4 +1,5 @@
-// Where servers, links and messages stand in the picture of the cluster. Lengths are pixels; y grows downwards.
+// The geometry of the cluster diagram: servers, links, labels and traffic dots. Lengths are in pixels; y grows
+// downwards.
 
 export interface Point {
   readonly x: number;
@@ -28,8 +29,8 @@ function heightFor(width: number, servers: number, radius: number): number {
 }
 
 /**
- * Places `servers` evenly on an ellipse that fits the width, the first at the top; two stand side by side. Without a
- * given `height`, the picture is as high as the servers need.
+ * Places `servers` evenly on an ellipse that fits the width, the first at the top; two are placed side by side. Without
+ * `fixedHeight`, the diagram is as tall as the servers need.
  */
 export function ringOf(width: number, servers: number, given: number | null = null): Ring {
   const radius = width < 480 ? (servers > 5 ? 26 : 32) : servers > 7 ? 32 : 40;
@@ -42,8 +43,7 @@ export function ringOf(width: number, servers: number, given: number | null = nu
   const start = servers === 2 ? Math.PI : -Math.PI / 2;
   const round = Array.from({ length: servers }, (_, at) => start + (2 * Math.PI * at) / servers);
   const points = round.map((angle) => ({ x: Math.cos(angle) * across, y: Math.sin(angle) * down }));
-  // A ring with an odd number of servers reaches higher than low. This puts the middle of the drawing in the
-  // middle.
+  // A ring with an odd number of servers is vertically asymmetric, so centre its bounding box.
   const lowest = Math.max(...points.map(({ y }) => y));
   const highest = Math.min(...points.map(({ y }) => y));
   const stretch = servers > 2 ? (2 * down) / (lowest - highest) : 1;
@@ -54,15 +54,12 @@ export function ringOf(width: number, servers: number, given: number | null = nu
   return { width, height, radius, centers };
 }
 
-/**
- * Where the words of server `at` stand, measured from its centre. They avoid its links, which lead down from the
- * top server.
- */
+/** The vertical offset of a server's label from its centre. The top server's label is above it, clear of its links. */
 export function wordsOf({ centers, radius }: Ring, at: number): number {
   return at === 0 && centers.length > 2 ? -radius - 11 : radius + 19;
 }
 
-/** The way from one circle's edge to another's, moved `aside` to the right as seen by a dot that travels on it. */
+/** The segment between two circles' edges, shifted by `offset` to the right of the direction of travel. */
 export function wayBetween(from: Point, to: Point, radius: number, aside = 0): [Point, Point] {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const ahead = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
@@ -74,7 +71,7 @@ export function wayBetween(from: Point, to: Point, radius: number, aside = 0): [
   return [at(radius), at(length - radius)];
 }
 
-/** Which points lie on the left of a line, as seen by a person who goes along it. */
+/** For each point, whether it is to the left of the directed line. */
 export function leftOf(line: readonly [Point, Point], points: readonly Point[]): boolean[] {
   const [from, to] = line;
   return points.map(({ x, y }) => (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x) < 0);
@@ -84,7 +81,7 @@ export function pointOn([from, to]: readonly [Point, Point], share: number): Poi
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share };
 }
 
-/** The ends of a short bar across the way from one circle to another, at the place where a cut stops the dots. */
+/** The endpoints of the short bar that marks a partition, at the point where the dots stop. */
 export function barrierOn(from: Point, to: Point, radius: number): [Point, Point] {
   const inner = wayBetween(from, to, radius, WAY_ASIDE - BARRIER);
   const outer = wayBetween(from, to, radius, WAY_ASIDE + BARRIER);
@@ -96,13 +93,13 @@ const THROUGH_AT = 0.33;
 export interface Label {
   readonly at: Point;
   readonly anchor: 'start' | 'middle' | 'end';
-  /** 1: the words stand below the point, -1: above it, 0: beside it. */
+  /** 1: the text is below the point; -1: above it; 0: beside it. */
   readonly down: -1 | 0 | 1;
 }
 
 /**
- * Where a link's words stand: beside its middle, on the side away from the ring's centre, clear of its dots. Links
- * through the ring's centre cross there, and their words could be mixed up. So these words stand nearer to one end.
+ * Positions a link's label beside its midpoint, on the side facing away from the ring's centre and clear of the dots.
+ * Links through the centre cross there, so their labels move towards one end.
  */
 export function labelBeside(from: Point, to: Point, ring: Ring): Label {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
@@ -120,7 +117,7 @@ export function labelBeside(from: Point, to: Point, ring: Ring): Label {
   return { at, anchor: away.x > 0 ? 'start' : 'end', down: 0 };
 }
 
-/** Some words in the picture. `y` is the first line's baseline; `x` is where their beginning, middle or end stands. */
+/** A text block in the diagram. `y` is the first line's baseline; `x` is the position of the anchor. */
 export interface Words {
   readonly lines: readonly string[];
   readonly x: number;
@@ -138,7 +135,7 @@ export interface Box {
 export const LINE_HEIGHT = 14;
 /** The average width of a letter. */
 const LETTER_WIDTH = 7;
-/** How far words may reach out of the picture, into the space around it. */
+/** How far text may overflow the diagram horizontally. */
 const ROOM_BESIDE = 10;
 
 export function boxOf({ lines, x, y, anchor }: Words, letterWidth = LETTER_WIDTH): Box {
@@ -147,7 +144,7 @@ export function boxOf({ lines, x, y, anchor }: Words, letterWidth = LETTER_WIDTH
   return { left, right: left + width, top: y - 11, bottom: y + 3 + (lines.length - 1) * LINE_HEIGHT };
 }
 
-/** Moves words sideways until they are in the picture. On a phone, long ones would reach out of it. */
+/** Shifts text horizontally into the diagram. Long labels would overflow on a phone. */
 export function keptInside(words: Words, { width }: Ring): Words {
   const { left, right } = boxOf(words);
   const inwards = Math.max(0, -ROOM_BESIDE - left) - Math.max(0, right - width - ROOM_BESIDE);
@@ -160,7 +157,7 @@ export function areApart(one: Box, other: Box): boolean {
   );
 }
 
-/** Keeps the words that overlap neither a `taken` box nor any words before them. */
+/** Keeps the labels that overlap neither an `occupied` box nor an earlier label. */
 export function withRoom<Placed extends Words>(all: readonly Placed[], taken: readonly Box[]): Placed[] {
   const boxes = [...taken];
   return all.filter((words) => {
@@ -171,36 +168,36 @@ export function withRoom<Placed extends Words>(all: readonly Placed[], taken: re
   });
 }
 
-/** A datagram on its way: how far it has come, 0 to 1, and how visible it is. */
+/** A datagram in flight: its progress from 0 to 1, and its opacity. */
 export interface Dot {
   readonly share: number;
   readonly opacity: number;
 }
 
-/** Where on its way a lost datagram vanishes and a cut is drawn. The true place is unknown. */
+/** The point on a link where a lost datagram disappears and a partition is drawn. It is purely illustrative. */
 export const LOST_AT = 0.34;
 
 const SLOTS = 6;
-/** The order in which the slots of a way are taken, so that a few dots stand apart. */
+/** The order in which slots are filled, so that a few dots are spaced evenly. */
 const SLOT_ORDER = [0, 3, 1, 4, 2, 5];
 
-/** How many dots stand for this much traffic: the number grows with the traffic, but far more slowly. */
+/** The number of dots grows logarithmically with the traffic. */
 export function dotsFor(sentPerSecond: number): number {
   return sentPerSecond <= 0 ? 0 : Math.min(SLOTS, 1 + Math.floor(Math.log10(1 + sentPerSecond) * 1.6));
 }
 
-/** How long a dot travels, in milliseconds. A real datagram is too fast to see, but a slower link has slower dots. */
+/** A dot's travel time in milliseconds. It is far longer than the real latency, but grows with it. */
 export function travelMs(roundTripMs: number | null): number {
   return 900 + 700 * Math.log10(1 + (roundTripMs ?? 0));
 }
 
-/** A number from 0 to 1 that looks random and is the same for the same arguments. */
+/** A deterministic pseudorandom number in [0, 1). */
 function chance(seed: number, slot: number): number {
   const value = Math.sin(seed * 12.9898 + slot * 78.233) * 43_758.5453;
   return value - Math.floor(value);
 }
 
-/** The dots on one way. `phase` counts travels and only grows. The share `loss` of the dots vanishes at LOST_AT. */
+/** The dots in one direction. `phase` counts traversals and only grows. A fraction `loss` disappears at LOST_AT. */
 export function dotsAt(phase: number, dots: number, loss: number): Dot[] {
   return SLOT_ORDER.slice(0, dots).map((slot) => {
     const travelled = phase + slot / SLOTS;

@@ -1,11 +1,10 @@
-// The form that causes faults, where it has no place of its own beside the picture: on a phone and in the lecture
-// view. It opens over the page when a person chooses a server or a link, and leaves the picture and the headline in
-// sight.
+// Shows the fault form as an overlay on a phone and in the lecture view, where it does not fit beside the diagram. It
+// opens when the user selects a server or link, and leaves the diagram and headline visible.
 
 import { byId } from '../shared/dom.ts';
 
 export interface Sheet {
-  /** `opener`: what gets the keyboard's focus back. */
+  /** `opener` regains keyboard focus when the sheet closes. */
   open(opener: Element | null): void;
   close(): void;
 }
@@ -29,9 +28,9 @@ export function createSheet(): Sheet {
     open(by) {
       opener = by;
       body.classList.add('choosing');
-      // Beside the picture the form is always open.
+      // In the wide layout the form is always visible.
       if (!isShown()) return body.classList.remove('choosing');
-      // The picture is at the top, so that it stays in sight above the sheet.
+      // Scroll to the top, so that the diagram stays visible above the sheet.
       scrollTo({ top: 0 });
       sheet.scrollTop = 0;
       byId('composer').querySelector<HTMLElement>('button[type="submit"]')?.focus({ preventScroll: true });

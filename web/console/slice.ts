@@ -1,18 +1,18 @@
-// Which rows of a long list are in sight.
+// Computes the visible rows of a virtualized list.
 
 export interface Slice {
-  /** The rows to draw: from this one up to, but without, `to`. */
+  /** The rows to render: [from, to). */
   readonly from: number;
   readonly to: number;
   /** The heights of all rows before and after them. */
   readonly above: number;
   readonly below: number;
-  /** The row at the top edge, and how much of it is out of sight. */
+  /** The top visible row, and how much of it is scrolled out of view. */
   readonly top: number;
   readonly hidden: number;
 }
 
-/** Rows this far out of sight are drawn, too, so that a fast scroll finds them. */
+/** Rows this far outside the viewport are also rendered, so that fast scrolling shows no gaps. */
 const BESIDE_PIXELS = 200;
 
 export function sliceOf(heights: readonly number[], scrolled: number, height: number): Slice {

@@ -1,4 +1,4 @@
-// The servers' logs as strips, one above the other.
+// Draws each server's Raft log as a horizontal strip.
 
 import type { NodeView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';

@@ -1,4 +1,4 @@
-// The cluster's state in a headline and a line below it, for a person who sees this page for the first time.
+// Summarizes the cluster's health as a headline and a detail line.
 
 import type { ClusterView, FaultView, NodeView } from '../../agent/api.ts';
 import { folded } from '../../agent/faults/plan/sides.ts';
@@ -11,37 +11,37 @@ export interface Summary {
   readonly details: string;
 }
 
-/** A server that has not answered for this long is shown as lost. */
+/** A server that has not responded for this long is shown as lost. */
 export const LOST_AFTER_MS = 3_500;
 
 export function isLost(node: NodeView, passedMs = 0): boolean {
   return node.heardMsAgo === null || node.heardMsAgo + passedMs > LOST_AFTER_MS;
 }
 
-/** What is wrong with a server, or null. `passedMs`: time since the view came. */
+/** Describes a server's health problem, or returns null. `elapsedMs`: time since the view arrived. */
 export function troubleOf(node: NodeView, passedMs = 0): string | null {
-  if (node.heardMsAgo === null) return node.health === 'ok' ? 'never heard' : node.health;
-  if (isLost(node, passedMs)) return `last heard ${longSpan(node.heardMsAgo + passedMs)} ago`;
-  // "n1 leads, n2: no leader" would read as if one of the two were wrong.
-  if (node.health === 'no leader') return 'hears no leader';
+  if (node.heardMsAgo === null) return node.health === 'ok' ? 'never seen' : node.health;
+  if (isLost(node, passedMs)) return `last seen ${longSpan(node.heardMsAgo + passedMs)} ago`;
+  // "n1 leads, n2: no leader" would read as a contradiction.
+  if (node.health === 'no leader') return 'cannot reach a leader';
   return node.health === 'ok' ? null : node.health;
 }
 
-/** Describes servers that all answer and report no problem. While a fault is in force, it does not call them well. */
+/** Describes a cluster whose servers all respond and report no problem. It avoids "healthy" while a fault is active. */
 function howAll({ nodes, faults }: ClusterView): string {
-  const [is, answer] = nodes.length === 1 ? ['is', 'answers'] : ['are', 'answer'];
+  const verb = nodes.length === 1 ? 'is' : 'are';
   return faults.length === 0
-    ? `${is} well`
-    : `${answer} · ${counted(folded(faults).length, 'fault')} in force`;
+    ? `${verb} healthy`
+    : `${verb} up · ${counted(folded(faults).length, 'active fault')}`;
 }
 
-/** The fault that has stopped a server, if there is one. Such a server answers nothing from the first moment on. */
+/** The pause or kill fault on a server, if any. Such a server is unresponsive immediately. */
 const stopOf = ({ faults }: ClusterView, id: string): FaultView | undefined =>
   faults.find(({ node, kind }) => node === id && (kind === 'pause' || kind === 'kill'));
 
 /**
- * The leader that the other servers follow; null if the picture shows that it does not lead. Followers notice only
- * by its silence that a leader is gone. A new leader's own report may come later than those of its followers.
+ * The leader that the other servers follow, or null if the view shows that it no longer leads. Followers detect a
+ * failed leader only after a timeout. A new leader's own report may arrive after its followers' reports.
  */
 export function leaderOf(view: ClusterView): string | null {
   const leader = view.nodes.find(({ id }) => id === view.leader);
@@ -50,7 +50,7 @@ export function leaderOf(view: ClusterView): string | null {
   return saysNo || stopOf(view, leader.id) !== undefined ? null : leader.id;
 }
 
-/** How many servers the one with the fewest cuts can talk with, itself included. */
+/** The largest number of servers that any one server can reach, including itself. */
 function mostTogether(nodes: readonly NodeView[], faults: readonly FaultView[]): number {
   const cuts = faults.filter(({ kind }) => kind === 'partition');
   const talk = (one: string, other: string): boolean =>
@@ -68,30 +68,30 @@ export function summarize(view: ClusterView, passedMs = 0): Summary {
   const bad = (headline: string, details: string): Summary => ({ tone: 'bad', headline, details });
   if (voters.length === 0) {
     return bad(
-      'No server answers',
-      'Who is in the cluster is not known yet. Does the server of this node run?',
+      'No server is up',
+      'The cluster’s membership is not known yet. Is this node’s server running?',
     );
   }
   const leader = leaderOf(view);
   if (leader === null) {
-    // A server without a leader knows nothing about the other servers; only their agents do.
+    // A server without a leader knows nothing about its peers; only their agents do.
     if (voters.some((node) => node.agent === null)) {
-      return bad('No leader', 'The servers are choosing one, or too few of them answer');
+      return bad('No leader', 'An election is in progress, or too few servers are up');
     }
     if (answering >= majority && mostTogether(alive, view.faults) < majority) {
       const servers = counted(voters.length, 'server');
       return bad(
-        'No majority',
-        `No ${majority} of ${servers} hear each other; it takes ${majority} to go on`,
+        'No quorum',
+        `No ${majority} of ${servers} can reach each other; a quorum needs ${majority}`,
       );
     }
-    if (answering >= majority) return bad('No leader', 'The servers are choosing one');
-    const answer = answering === 1 ? 'answers' : 'answer';
-    const details = `${answering} of ${counted(voters.length, 'server')} ${answer}; it takes ${majority} to go on`;
-    return bad('No majority', details);
+    if (answering >= majority) return bad('No leader', 'An election is in progress');
+    const answer = answering === 1 ? 'is up' : 'are up';
+    const details = `${answering} of ${counted(voters.length, 'server')} ${answer}; a quorum needs ${majority}`;
+    return bad('No quorum', details);
   }
   const troubles = view.nodes.flatMap((node) => {
-    // A person who caused the problem on purpose needs no advice on how to mend it.
+    // For an injected fault, show its effect instead of repair advice.
     const known =
       stopOf(view, node.id) ??
       view.faults.find((fault) => fault.node === node.id && fault.kind === 'full-disk');
@@ -110,17 +110,17 @@ export function summarize(view: ClusterView, passedMs = 0): Summary {
 }
 
 /**
- * Whether the view contains the locks. Only the leader knows them, and only its agent reports them. If that agent
- * is silent, the leader's role is unknown.
+ * Whether the view contains lock data. Only the leader's agent reports locks. If that agent is unresponsive, the
+ * leader's role is unknown.
  */
 export function knowsLocks({ leader, nodes }: ClusterView): boolean {
   return nodes.some(({ id, agent, role }) => id === leader && agent !== null && role !== 'unknown');
 }
 
-/** What the page says when it shows no lock. */
+/** The message for an empty lock list. */
 export function withoutLocks(view: ClusterView): string {
-  if (leaderOf(view) === null) return 'There is no leader, so it is not known who holds a lock.';
+  if (leaderOf(view) === null) return 'There is no leader, so the lock holders are unknown.';
   return knowsLocks(view)
     ? 'No lock is held.'
-    : `Only the agent of ${view.leader} can tell who holds a lock, and nothing is heard of it.`;
+    : `Only the agent of ${view.leader} reports lock holders, and it is unreachable.`;
 }

@@ -1,5 +1,5 @@
-// Up to two minutes of the past: how fast entries were committed. Below, on the same scale, it shows which server
-// led, which faults were in force, and which late appends were refused.
+// The timeline: up to two minutes of commit rate, with lanes for leaders, active faults and fenced writes on the same
+// time axis.
 
 import uPlot from 'uplot';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
@@ -9,17 +9,17 @@ import { type Bar, inRows, windowFor } from './lanes.ts';
 import { pleasantStep } from './scale.ts';
 
 const PLOT_HEIGHT = 120;
-/** The width left of the plot and of the lanes below it; style/base.css has the same. */
+/** The margin to the left of the plot and lanes. Must match style/base.css. */
 const GUTTER = 72;
 
 const ROW_HEIGHT = 24;
 const ROWS_MAX = 8;
-/** A bar shows its words only if this many letters fit. */
+/** A bar shows its label only if this many characters fit. */
 const LETTERS_MIN = 6;
 const LETTER_WIDTH = 8;
 const BAR_PADDING = 12;
 
-/** The period that the time line shows: from `shownMs` ago until now. */
+/** The visible period: from `shownMs` ago until now. */
 interface Window {
   readonly nowMs: number;
   readonly shownMs: number;
@@ -111,7 +111,7 @@ function createPlot(host: HTMLElement): (frame: Frame, window: Window) => void {
   return ({ history }, { nowMs, shownMs }) => {
     seconds = shownMs / 1_000;
     const samples = history.samples.filter(({ atMs }) => atMs > nowMs - shownMs - 2_000);
-    // uPlot hangs on a single value, so an empty one stands left of what is seen.
+    // uPlot hangs on a single data point, so add a null point to the left of the visible range.
     plot.setData([
       [-2 * seconds, ...samples.map(({ atMs }) => (atMs - nowMs) / 1_000)],
       [null, ...samples.map(({ committedPerSecond }) => committedPerSecond)],
@@ -124,9 +124,9 @@ export function createTimeLine(): (frame: Frame) => void {
   const plotHost = html('div', { class: 'plot', 'aria-hidden': 'true' });
   const leaders = createLane('Leader', 'leaders');
   const faults = createLane('Faults', 'faults');
-  const refusals = createLane('Refused', 'refusals');
+  const refusals = createLane('Fenced', 'refusals');
   host.append(
-    html('p', { class: 'note' }, 'Entries committed a second'),
+    html('p', { class: 'note' }, 'Entries committed per second'),
     plotHost,
     leaders.element,
     faults.element,
@@ -153,7 +153,7 @@ export function createTimeLine(): (frame: Frame) => void {
     refusals.show(
       history.refusals.map(({ fromMs, toMs }) => ({
         key: String(fromMs),
-        text: 'Late writes were refused',
+        text: 'Stale writes rejected',
         fromMs,
         toMs,
       })),

@@ -1,9 +1,8 @@
 /**
- * Makes the playground's page: one file of HTML that holds the page's script and style, the program that its worker
- * runs, and the changes that plant a mistake in that program.
+ * Builds the playground as one HTML file that contains the page's script and styles, the worker's code, and the patches
+ * that inject bugs into that code.
  *
- * The page is made anew when it is needed, and not kept in the repository: it holds the servers themselves, so every
- * change of core would change it.
+ * The page is not committed: it contains the server code, so every change to core would change it.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,15 +15,16 @@ import { SCENES } from './scenes/scenes.ts';
 const ROOT = join(import.meta.dirname, '..', '..');
 const TARGET = ['es2022', 'chrome109', 'firefox115', 'safari16.4'];
 
-/** Puts a mistake into its file while the file is loaded. */
+/** An esbuild plugin that applies a mutation when its file is loaded. */
 function plant({ file, from, to }: PlantedMistake): Plugin {
   return {
-    name: 'mistake',
+    name: 'mutation',
     setup: (builder) => {
       builder.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         if (path !== join(ROOT, file)) return null;
         const pieces = readFileSync(path, 'utf8').split(from);
-        if (pieces.length !== 2) throw new Error(`${file} has ${pieces.length - 1} times: ${from}`);
+        if (pieces.length !== 2)
+          throw new Error(`Expected one match in ${file}, found ${pieces.length - 1}: ${from}`);
         return { contents: pieces.join(to), loader: 'ts' };
       });
     },
@@ -50,7 +50,7 @@ async function bundle(file: string, plugins: Plugin[] = [], hasShortNames = true
   return result.outputFiles[0]!.text.trim();
 }
 
-/** A change of a text: what stands there from `at` on, `length` characters, gives way to `text`. */
+/** Replaces `length` characters at offset `at` with `text`. */
 export interface Patch {
   readonly at: number;
   readonly length: number;
@@ -66,26 +66,25 @@ export function difference(before: string, after: string): Patch {
   return { at, length: before.length - at - behind, text: after.slice(at, after.length - behind) };
 }
 
-/** The longest change that one planted line may make in the bundle. */
+/** The largest change that one mutation may cause in the bundle. */
 const PATCH_CHARACTERS_MAX = 1_000;
 
 async function patches(worker: string): Promise<Record<string, Patch & PlantedMistake>> {
   const made = Array.from(PLANTED, async ([name, mistake]) => {
-    // Names stay as they are in the sources: a bundler chooses short ones by how often they occur, so that one changed
-    // line could change them all.
+    // Do not minify identifiers: short names are assigned by frequency, so one changed line could change them all.
     const patch = difference(worker, await bundle('worker.ts', [plant(mistake)], false));
     const size = patch.length + patch.text.length;
     if (size === 0 || size > PATCH_CHARACTERS_MAX)
-      throw new Error(`mistake ${name} changes ${size} characters`);
+      throw new Error(`mutation ${name} changes ${size} characters`);
     const { file, from, to } = mistake;
     return [name, { ...patch, file, from, to }] as const;
   });
   return Object.fromEntries(await Promise.all(made));
 }
 
-/** A text that a script element may hold. */
+/** Checks that the code can be inlined in a script element. */
 function kept(text: string): string {
-  if (/<\/script|<!--/i.test(text)) throw new Error('the text would end its script element');
+  if (/<\/script|<!--/i.test(text)) throw new Error('the code would terminate its script element');
   return text;
 }
 
@@ -96,7 +95,7 @@ export async function buildPlayground(): Promise<string> {
     bundle('page/style.css'),
   ]);
   const planted = JSON.stringify(await patches(worker)).replaceAll('<', '\\u003c');
-  // What a link's interventions mean depends on the program and on the scenes' clusters, not on the page's words.
+  // A link's interventions depend on the worker's code and the scenes' settings, but not on the page's text.
   const settings = JSON.stringify(SCENES.map(({ name, setting }) => [name, setting]));
   const version = createHash('sha256')
     .update(worker)
@@ -115,8 +114,8 @@ export async function buildPlayground(): Promise<string> {
       () => `<script id="worker" type="text/plain">${kept(worker)}</script>`,
     )
     .replace(
-      '<script id="mistakes"></script>',
-      () => `<script id="mistakes" type="application/json">${planted}</script>`,
+      '<script id="mutations"></script>',
+      () => `<script id="mutations" type="application/json">${planted}</script>`,
     )
     .replace('<script></script>', () => `<script>${kept(script)}</script>`);
 }

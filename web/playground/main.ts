@@ -1,6 +1,6 @@
 /**
- * `npm run playground` makes the page, says where it is, and opens it: a whole cluster in one file, which needs no
- * server. `--help` has the options.
+ * `npm run playground` builds the playground, prints its URL and opens it. The page runs a whole cluster and needs no
+ * server. See `--help` for options.
  */
 
 import { spawn } from 'node:child_process';
@@ -13,20 +13,20 @@ import { buildPlayground } from './build.ts';
 
 const HELP = `Usage: npm run playground -- [--seed S [--faults 2,5]] [--out FILE] [--no-open]
 
-Makes the playground, one file of HTML with a whole cluster in it, prints its address and opens it in the browser.
+Builds the playground, one HTML file that runs a whole cluster, prints its URL and opens it in the browser.
 
   --seed S       show this seed of \`npm run sim\` at its end, or at its failure
-  --faults 2,5   only these faults of the seed's schedule
-  --out FILE     write the page there (.artifacts/playground/bramble-playground.html); - writes it to the terminal
-  --no-open      only print the address
+  --faults 2,5   inject only these faults from the seed's schedule
+  --out FILE     output file (default .artifacts/playground/bramble-playground.html); - for stdout
+  --no-open      only print the URL
 `;
 
 const FOLDER = join(import.meta.dirname, '..', '..', '.artifacts', 'playground');
 
-/** Opens an address in the machine's browser, if it has one. */
+/** Opens a URL in the default browser, if there is one. */
 function openBrowser(address: string): void {
   const command = process.platform === 'darwin' ? 'open' : 'xdg-open';
-  // Without a browser the printed address is all that is needed.
+  // Without a browser, the printed URL is enough.
   spawn(command, [address], { stdio: 'ignore', detached: true })
     .on('error', () => {})
     .unref();

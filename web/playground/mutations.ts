@@ -1,6 +1,5 @@
 /**
- * The planted mistakes that the "break it" scenes run with. Each is one of sim/mutations/index.ts, which the simulator must
- * find.
+ * The bugs that the "Break it" scenes inject. Each is a mutation from sim/mutations, which the simulator must detect.
  */
 
 import { MISTAKES, type Mistake } from '../../sim/mutations/index.ts';
@@ -14,11 +13,11 @@ const TITLES: Readonly<Record<string, string>> = {
 
 export type PlantedMistake = Pick<Mistake, 'file' | 'from' | 'to'>;
 
-/** By the name that a scene has for it. */
+/** Keyed by the name that scenes use. */
 export const PLANTED: ReadonlyMap<string, PlantedMistake> = new Map(
   Object.entries(TITLES).map(([name, title]) => {
     const mistake = MISTAKES.find((one) => one.title === title);
-    if (mistake === undefined) throw new Error(`sim/mutations/index.ts has no mistake "${title}"`);
+    if (mistake === undefined) throw new Error(`sim/mutations/index.ts has no mutation "${title}"`);
     return [name, mistake];
   }),
 );

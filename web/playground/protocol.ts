@@ -1,4 +1,4 @@
-/** What the page and its worker tell each other. */
+/** The messages between the page and its worker. */
 
 import type { Act, Intervention } from './world/interventions.ts';
 import type { Start } from './world/setting.ts';
@@ -7,18 +7,18 @@ import type { News } from './world/view.ts';
 export type Sought = 'step' | 'moment';
 
 export type ToWorker =
-  /** Begins the worker's only run, and plays it up to a time. */
+  /** Starts the worker's only run and advances it to `untilMs`. */
   | { readonly type: 'start'; readonly start: Start; readonly untilMs: number }
   | { readonly type: 'play'; readonly untilMs: number }
-  /** Goes on until something happens that does not happen all the time, or until a moment that is worth a line. */
+  /** Advances to the next non-routine change (`step`) or the next entry in the event list (`moment`). */
   | { readonly type: 'seek'; readonly sought: Sought; readonly untilMs: number }
-  /** Does all of this at one time. */
+  /** Applies all actions at the same simulated time. */
   | { readonly type: 'act'; readonly acts: readonly Act[] };
 
 export interface FromWorker {
-  /** True if the wanted time has come; false on the way there. */
+  /** True if the target time was reached; false in a progress report. */
   readonly isThere: boolean;
-  /** How many orders the worker has heard since `start`. Later ones may be on their way to it. */
+  /** The number of commands received since `start`. Later commands may still be in flight. */
   readonly orders: number;
   readonly nowMs: number;
   readonly trace: string;

@@ -1,16 +1,16 @@
-/** Carries out the page's orders on one run, and tells the page what has happened. Its caller takes it step by step. */
+/** Executes the page's commands on one run and reports the results. The caller drives it one step at a time. */
 
 import type { FromWorker, Sought, ToWorker } from './protocol.ts';
 import { type Play, SeedPlay, StagePlay } from './world/play.ts';
 
 export class Runner {
-  /** True while the wanted time has not come. */
+  /** True until the target time is reached. */
   isBusy = false;
   readonly #post: (message: FromWorker) => void;
   readonly #settle: (() => void) | null;
   #play: Play | null = null;
   #untilMs = 0;
-  /** What to stop at before that time. */
+  /** The kind of event that stops the run early. */
   #sought: Sought | null = null;
   #orders = 0;
 
@@ -40,7 +40,7 @@ export class Runner {
   step(): void {
     const play = this.#play;
     if (!this.isBusy || play === null) return;
-    // A step that throws ends the work.
+    // If the step throws, the runner stays idle.
     this.isBusy = false;
     this.isBusy = play.step(this.#untilMs) && (this.#sought === null || !play.has[this.#sought]);
     if (!this.isBusy) this.tell();

@@ -1,17 +1,17 @@
 /**
- * Runs the cluster in a worker of the browser, so that the page stays smooth.
+ * Runs the cluster in a Web Worker, so that the page stays responsive.
  *
- * The simulator needs all microtasks to run between two events. A browser runs them after each callback that it calls
- * itself. So many listeners wait for one message, and each of them takes one step: that is far cheaper than a message
- * for each step.
+ * The simulator needs the microtask queue drained between events, and a browser drains it after each callback. The
+ * worker therefore registers many listeners for one message, each of which runs one step. That is far cheaper than one
+ * message per step.
  */
 
 import type { FromWorker, ToWorker } from './protocol.ts';
 import { Runner } from './runner.ts';
 
-/** Enough to hide what a message costs, and few enough for the worker to hear the page in between. */
+/** Large enough to amortize the cost of a message, and small enough to handle the page's commands promptly. */
 const STEPS_PER_MESSAGE = 256;
-/** How long a long replay may be silent. */
+/** The interval between progress reports during a long replay. */
 const PROGRESS_MS = 100;
 
 const scope = globalThis as unknown as {

@@ -1,5 +1,5 @@
-// The few DOM functions that the page needs, in place of a framework. They insert text as text, never as markup,
-// because the names of locks and servers may contain anything.
+// Minimal DOM helpers, in place of a framework. They never insert markup, because lock and server names may contain any
+// characters.
 
 type Attributes = Readonly<Record<string, string | number | boolean | null>>;
 type Child = Node | string;
@@ -44,12 +44,12 @@ export function byId<Found extends HTMLElement = HTMLElement>(id: string): Found
   return element as Found;
 }
 
-/** Changes the document only if the text differs, because a screen reader speaks every change. */
+/** Updates the DOM only if the text differs, because a screen reader announces every change. */
 export function setText(element: Element, text: string): void {
   if (element.textContent !== text) element.textContent = text;
 }
 
-/** Whether a person has pressed this letter alone, and does not type into a field. */
+/** Whether the user pressed this letter without modifiers and outside an input field. */
 export function isShortcut(event: KeyboardEvent, letter: string): boolean {
   const { target, key } = event;
   const isTyping =
@@ -65,8 +65,8 @@ export function isShortcut(event: KeyboardEvent, letter: string): boolean {
 }
 
 /**
- * Keeps one child of `parent` for each item, in their order. An element stays the same as long as its key is there,
- * so that the keyboard's focus and the pointer's target survive an update.
+ * Maintains one child of `parent` per item, in order. An element is reused while its key exists, so keyboard focus and
+ * pointer targets survive an update.
  */
 export function keyedList<Item, Kept extends Element>(
   parent: Element,

@@ -1,6 +1,6 @@
 /**
- * The picture of Raft at work, for the playground and for the console's replay: servers with their terms and votes,
- * clients, and the messages on their way. Its style is in style/raft-picture.css.
+ * The Raft diagram of the playground and the console's replay: servers with their terms and votes, clients, and
+ * messages in flight. Its styles are in raft-diagram.css.
  */
 
 import { shortName } from '../console/format.ts';
@@ -19,28 +19,28 @@ import {
 } from './raft-view.ts';
 
 export interface PictureOptions {
-  /** The picture's size in its own units. The browser scales it to the page. */
+  /** The diagram's size in SVG units. The browser scales it to the page. */
   readonly width: number;
   readonly height: number;
   /** Servers first. */
   readonly places: ReadonlyMap<string, Placed>;
-  /** Absent: nothing in the picture can be chosen. */
+  /** If absent, nothing is selectable. */
   readonly choose?: (choice: Chosen) => void;
-  /** Called when a link was pulled until it tore. */
+  /** Called when the user drags a link far enough to cut it. */
   readonly pull?: (from: string, to: string) => void;
-  /** Whether a server's vote stays beside it when the election is over. */
+  /** Whether to keep showing a server's vote after the election. */
   readonly keepsVotes?: boolean;
 }
 
 const TIMER_RADIUS = SERVER_RADIUS + 8;
 const TIMER_LENGTH = 2 * Math.PI * TIMER_RADIUS;
 const ASIDE = 8;
-/** A lost message vanishes here. */
+/** The point on a link where a lost message disappears. */
 const LOST_AT = 0.5;
-/** A link that is pulled this far tears. */
+/** The drag distance that cuts a link. */
 const TEARS_AT = 40;
 const LABELS_MAX = 8;
-/** From a server's centre to the line below it, and from a label above a message to one below it. */
+/** The offsets of a server's status line from its centre, and of a label below a message from one above it. */
 const NOTE_BELOW = SERVER_RADIUS + 24;
 const LABEL_FLIP = 35;
 const BOLD_LETTER_WIDTH = 8.4;
@@ -50,7 +50,7 @@ const boldBoxOf = (words: Words): Box => boxOf(words, BOLD_LETTER_WIDTH);
 const disc = (radius: number): string =>
   `M${-radius} 0a1 1 0 0 0 ${2 * radius} 0a1 1 0 0 0 ${-2 * radius} 0Z`;
 const PARCEL = 'M-7 -6H3L8 0L3 6H-7Z';
-/** Each points to the right. A shape tells the kind without its colour, and the direction in a picture that stands still. */
+/** Each shape points right. Shapes convey the kind without colour, and the direction while playback is paused. */
 const SHAPES: Readonly<Record<MessageKind, string>> = {
   vote: 'M9 0L-8 -7L-4 0L-8 7Z',
   entries: PARCEL,
@@ -61,18 +61,18 @@ const SHAPES: Readonly<Record<MessageKind, string>> = {
 };
 
 const ROLES = {
-  leader: 'leads',
-  follower: 'follows',
-  learner: 'learns',
-  'pre-candidate': 'may I?',
-  candidate: 'elect me!',
+  leader: 'leader',
+  follower: 'follower',
+  learner: 'learner',
+  'pre-candidate': 'pre-vote',
+  candidate: 'candidate',
 } as const;
 const STATES = {
   down: 'down',
-  paused: 'stands still',
-  starting: 'starts',
-  silent: 'no answer',
-  unknown: 'no record',
+  paused: 'paused',
+  starting: 'starting',
+  silent: 'no reply',
+  unknown: 'no trace',
 } as const;
 
 interface Drawn {
@@ -141,7 +141,7 @@ export class Picture {
     return group;
   }
 
-  /** Makes a part of the picture a button, if anything can be chosen. */
+  /** Makes an element a button if the diagram is selectable. */
   #offer(group: SVGGElement, choice: Chosen, tabindex: number): void {
     const { choose } = this.#options;
     if (choose === undefined) return;
@@ -165,7 +165,7 @@ export class Picture {
     }
   }
 
-  /** A link can be pulled aside like a string. If it is pulled far enough, it tears. */
+  /** Lets the user drag a link sideways like a rubber band. Dragging far enough cuts it. */
   #listenToPull({ from, to, group, wire }: Link, straight: string): void {
     let begin: Point | null = null;
     let pulled = 0;
@@ -293,7 +293,7 @@ export class Picture {
     drawn.timer?.classList.toggle('short', left < 0.35);
   }
 
-  /** The line below a server. */
+  /** The status line below a server. */
   #noteOf({ state, role, leader, votedFor, isDiskFull }: PicturedServer): string {
     const isVoting = state === 'up' && votedFor !== '' && role !== 'leader' && leader === '';
     if (isVoting) return `votes for ${shortName(votedFor)}`;
@@ -302,7 +302,7 @@ export class Picture {
     return votedFor === '' ? 'has not voted' : `voted for ${shortName(votedFor)}`;
   }
 
-  /** `isTrue`: the client holds the lock that it believes to hold. */
+  /** `isHolder`: the client really holds the lock that it believes it holds. */
   #drawClient(
     name: string,
     view: PicturedClient,
@@ -311,7 +311,7 @@ export class Picture {
     const drawn = this.#hosts.get(name);
     if (drawn === undefined) return;
     const believes = view.held?.isHeld === true;
-    const holds = believes ? `${isTrue ? 'token' : 'old token'} ${view.held?.token}` : '';
+    const holds = believes ? `${isTrue ? 'token' : 'stale token'} ${view.held?.token}` : '';
     const asks = view.isAsleep ? 'asleep' : (view.asks[0] ?? '');
     const words = [holds, asks === '' ? '' : view.isAsleep ? asks : `${asks} …`]
       .filter((one) => one !== '')
@@ -366,7 +366,7 @@ export class Picture {
       const box = boldBoxOf(words);
       return box.left > 0 && box.right < this.#options.width && taken.every((other) => areApart(box, other));
     };
-    // Words stand above their message, or else below it.
+    // Place a label above its message if there is room, otherwise below.
     const shown = placed.flatMap((above) => {
       const words = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
       if (words === undefined) return [];
@@ -382,7 +382,7 @@ export class Picture {
   }
 }
 
-/** Calls `press` when an element that acts as a button is clicked, or when Enter or the space bar is pressed on it. */
+/** Calls `press` on click, Enter or Space. */
 function onPress(element: SVGElement, press: () => void): void {
   element.addEventListener('click', press);
   element.addEventListener('keydown', (event) => {
@@ -401,7 +401,7 @@ const KIND_WORDS: readonly (readonly [MessageKind, string])[] = [
   ['hello', 'hellos'],
 ];
 
-/** The legend of the messages. Each kind can be hidden. */
+/** The message legend, with a checkbox to hide each kind. */
 export function makeLegend(
   parent: Element,
   changed: () => void,

@@ -1,10 +1,10 @@
-// Says in a few words what one server tells another, for the picture in the playground and in the console.
+// Short labels for Raft messages, for the diagram in the playground and the console.
 
 import type { Flight } from './raft-view.ts';
 
 export type Said = Pick<Flight, 'kind' | 'isReply' | 'words'>;
 
-/** As core/wire/raft-trace.ts makes it of a message. */
+/** A message summary, as produced by core/wire/raft-trace.ts. */
 export interface Brief {
   readonly message: string;
   readonly term: number;
@@ -17,32 +17,32 @@ export function sayBrief({ message, term, first, last }: Brief): Said {
     case 'heartbeat':
       return { kind: 'heartbeat', isReply: false, words: `heartbeat, term ${term}` };
     case 'heartbeat-reply':
-      return { kind: 'heartbeat', isReply: true, words: 'I hear you' };
+      return { kind: 'heartbeat', isReply: true, words: 'heartbeat ack' };
     case 'pre-vote':
-      return { kind: 'vote', isReply: false, words: `would you vote for me in term ${term}?` };
+      return { kind: 'vote', isReply: false, words: `PreVote, term ${term}` };
     case 'pre-vote-reply':
-      return { kind: 'vote', isReply: true, words: first === 1 ? 'I would' : 'I would not' };
+      return { kind: 'vote', isReply: true, words: first === 1 ? 'pre-vote granted' : 'pre-vote denied' };
     case 'vote':
-      return { kind: 'vote', isReply: false, words: `vote for me in term ${term}!` };
+      return { kind: 'vote', isReply: false, words: `RequestVote, term ${term}` };
     case 'vote-reply':
-      return { kind: 'vote', isReply: true, words: first === 1 ? `my vote, term ${term}` : 'no vote' };
+      return { kind: 'vote', isReply: true, words: first === 1 ? 'vote granted' : 'vote denied' };
     case 'append': {
       const words =
         last < first ? 'no entry' : first === last ? `entry ${first}` : `entries ${first}–${last}`;
       return { kind: 'entries', isReply: false, words };
     }
     case 'append-reply':
-      return { kind: 'entries', isReply: true, words: `on my disk up to ${first}` };
+      return { kind: 'entries', isReply: true, words: `durable up to ${first}` };
     case 'append-gap':
-      return { kind: 'entries', isReply: true, words: `I lack ${first}–${last}` };
+      return { kind: 'entries', isReply: true, words: `missing ${first}–${last}` };
     case 'append-conflict':
-      return { kind: 'entries', isReply: true, words: `my log differs at ${first}` };
+      return { kind: 'entries', isReply: true, words: `conflict at ${first}` };
     case 'transfer':
-      return { kind: 'vote', isReply: false, words: 'you lead next' };
+      return { kind: 'vote', isReply: false, words: 'leader transfer' };
     case 'newer-term':
-      return { kind: 'vote', isReply: true, words: `it is term ${term} already` };
+      return { kind: 'vote', isReply: true, words: `newer term ${term}` };
     default:
-      // A server of a later release may know more.
+      // A newer release may send other message types.
       return { kind: 'hello', isReply: false, words: message };
   }
 }

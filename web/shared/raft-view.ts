@@ -1,34 +1,33 @@
-// What raft-diagram.ts draws. The playground fills it from its simulator, the console from what real servers have
-// recorded. Times are milliseconds on one clock.
+// The input of raft-diagram.ts. The playground derives it from the simulator, and the console from the traces of real
+// servers. Times are milliseconds on one clock.
 
 import type { Point } from '../console/ring.ts';
 
 export type MessageKind = 'heartbeat' | 'hello' | 'vote' | 'entries' | 'client' | 'snapshot';
 
-/** A datagram on its way. */
+/** A datagram in flight. */
 export interface Flight {
   readonly from: string;
   readonly to: string;
   readonly at: number;
-  /** When it arrives. For a lost one: when it would have. */
+  /** The arrival time. For a lost datagram, when it would have arrived. */
   readonly until: number;
   readonly isLost: boolean;
   readonly kind: MessageKind;
-  /** True for an answer. */
   readonly isReply: boolean;
   readonly words: string;
 }
 
 export interface PicturedServer {
-  /** `silent`: it does not answer, for an unknown reason. `unknown`: there is no record of it. */
+  /** `silent`: unresponsive for an unknown reason. `unknown`: there is no trace. */
   readonly state: 'down' | 'starting' | 'up' | 'paused' | 'silent' | 'unknown';
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
   readonly term: number;
-  /** The node that this server takes for the leader of its term; '' if it knows none. */
+  /** The current term's leader as known to this server, or ''. */
   readonly leader: string;
-  /** The node that has this server's vote in this term; '' if none has. */
+  /** The node that this server voted for in this term, or ''. */
   readonly votedFor: string;
-  /** When the election timer was last set, and when it rings. Both are 0 for a leader, and absent if unknown. */
+  /** When the election timer was last reset, and when it fires. Both are 0 for a leader, and absent if unknown. */
   readonly timerFrom?: number;
   readonly timerUntil?: number;
   readonly isDiskFull?: boolean;
@@ -68,7 +67,7 @@ export interface Placed {
 
 export const SERVER_RADIUS = 43;
 
-/** The way from one circle's edge to another's, moved to the right by `aside` as seen by what travels on it. */
+/** The segment between two circles' edges, shifted by `offset` to the right of the direction of travel. */
 export function wayFrom(from: Placed, to: Placed, aside: number): readonly [Point, Point] {
   const [dx, dy] = [to.center.x - from.center.x, to.center.y - from.center.y];
   const length = Math.hypot(dx, dy) || 1;

@@ -1,4 +1,4 @@
-// What people do with the console (tasks.ts), in Chromium.
+// Runs the console's user tasks (tasks.ts) in Chromium.
 
 import test from 'ava';
 import { openBrowser } from '../../support/browser.ts';

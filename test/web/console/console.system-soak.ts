@@ -1,5 +1,4 @@
-// The console as a person uses it: a real browser on the page of a real lab. Pictures of it are kept in
-// .artifacts/console.
+// End-to-end tests of the console: a real browser against a real lab. Screenshots are saved in .artifacts/console.
 
 import test, { type ExecutionContext } from 'ava';
 import type { Browser, Page, Request } from 'playwright-core';
@@ -32,7 +31,7 @@ interface Look {
   readonly colorScheme?: 'light' | 'dark';
 }
 
-/** A page in a context of its own; at the end it must not have broken a rule of its own policy, or thrown. */
+/** Opens the console in a new context. Teardown fails if the page threw or violated its Content Security Policy. */
 async function openConsole(t: ExecutionContext, look: Look = {}): Promise<Page> {
   const { url = address, width = 1280, colorScheme = 'light' } = look;
   const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme });
@@ -63,13 +62,16 @@ async function leader(page: Page, accept: (id: string) => boolean = () => true):
   }
 }
 
-/** The link of the picture between two servers, whichever is named first. */
+/** The link between two servers, in either order. */
 const link = (page: Page, one: string, other: string) =>
   page.getByRole('button', { name: new RegExp(`^Link between (${one} and ${other}|${other} and ${one}):`) });
 
-const AT_WORK = 'The agent is at it.';
+const AT_WORK = 'Waiting for the agent.';
 
-/** Presses a fault's button until the fault begins. On a busy machine a server may answer its agent too late once. */
+/**
+ * Presses a fault's button until the fault is injected. On a busy machine the agent's request to its server may time
+ * out.
+ */
 async function cause(page: Page, button: string): Promise<void> {
   const answer = page.locator('#answer');
   const deadline = performance.now() + PATIENCE_MS;
@@ -79,7 +81,7 @@ async function cause(page: Page, button: string): Promise<void> {
     await answer.filter({ hasText: /\S/, hasNotText: AT_WORK }).waitFor();
     const text = await answer.textContent();
     if (/, for \d+ (s|min)\.$/.test(text ?? '')) return;
-    if (!text?.includes('does not answer') || performance.now() > deadline) {
+    if (!/not (answer|respond)|unresponsive/.test(text ?? '') || performance.now() > deadline) {
       throw new Error(`${button}: ${text}`);
     }
   }
@@ -87,7 +89,7 @@ async function cause(page: Page, button: string): Promise<void> {
 
 /** Goes step by step through the newest election. */
 async function replayElection(page: Page): Promise<void> {
-  // On a busy machine an agent may be too slow once, and its server's record is then missing.
+  // On a busy machine an agent may time out, and its server's trace is then missing.
   for (const deadline = performance.now() + PATIENCE_MS; ; await page.keyboard.press('Escape')) {
     await page.getByRole('button', { name: 'Freeze and replay' }).click();
     const notice = page.locator('#replay-notice');
@@ -98,14 +100,14 @@ async function replayElection(page: Page): Promise<void> {
   }
   const newest = (await page.locator('#part option').first().textContent()) ?? '';
   const [, winner, term] = /^(n\d) wins term (\d+)/.exec(newest) ?? [];
-  const won = page.getByRole('img', { name: `${winner}: leads, term ${term}, voted for ${winner}` });
+  const won = page.getByRole('img', { name: `${winner}: leader, term ${term}, voted for ${winner}` });
   let hasSeenVote = false;
   for (let steps = 0; (await won.count()) === 0; steps++) {
     if (steps === 500) throw new Error(`the replay does not show that ${newest}`);
     await page.keyboard.press('ArrowRight');
     hasSeenVote ||= (await page.locator('#picture .flights .vote.reply').count()) > 0;
   }
-  if (!hasSeenVote) throw new Error('no vote was seen on its way');
+  if (!hasSeenVote) throw new Error('no vote was seen in flight');
   const voters = page.getByRole('img', { name: new RegExp(`term ${term}, vote[sd] for ${winner}`) });
   await voters.nth(1).waitFor();
   await page.getByRole('button', { name: 'Back to live' }).click();
@@ -116,7 +118,7 @@ test.serial(
   async (t) => {
     const page = await openConsole(t);
     const first = await leader(page);
-    const standing = page.getByRole('list', { name: 'In force' });
+    const standing = page.getByRole('list', { name: 'Active faults' });
     const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
     for (const [at, other] of others.entries()) {
       await link(page, first, other).click();
@@ -133,24 +135,27 @@ test.serial(
     for (const other of others) {
       await standing.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
     }
-    await page.getByText('Nothing is broken on purpose.').waitFor();
-    await page.getByText(/^all 3 servers are well/).waitFor();
+    await page.getByText('No active faults.').waitFor();
+    await page.getByText(/^all 3 servers are healthy/).waitFor();
   },
 );
 
-test.serial('console: a split is one fault, whichever agents carry it out, and ends as one', async (t) => {
-  const page = await openConsole(t);
-  const first = await leader(page);
-  const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
-  await page.getByRole('button', { name: 'Split in two' }).click();
-  await page.getByText('5 min', { exact: true }).click();
-  await cause(page, `Split ${first} from ${others.join(', ')} for 5 min`);
-  await leader(page, (id) => id !== first);
-  const standing = page.getByRole('list', { name: 'In force' });
-  t.is(await standing.getByRole('listitem').count(), 1);
-  await standing.getByRole('button', { name: `Heal: ${first} cut off from ${others.join(', ')}` }).click();
-  await page.getByText(/^all 3 servers are well/).waitFor();
-});
+test.serial(
+  'console: a two-sided partition is listed and healed as one fault, however many agents inject it',
+  async (t) => {
+    const page = await openConsole(t);
+    const first = await leader(page);
+    const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
+    await page.getByRole('button', { name: 'Split in two' }).click();
+    await page.getByText('5 min', { exact: true }).click();
+    await cause(page, `Split ${first} from ${others.join(', ')} for 5 min`);
+    await leader(page, (id) => id !== first);
+    const standing = page.getByRole('list', { name: 'Active faults' });
+    t.is(await standing.getByRole('listitem').count(), 1);
+    await standing.getByRole('button', { name: `Heal: ${first} cut off from ${others.join(', ')}` }).click();
+    await page.getByText(/^all 3 servers are healthy/).waitFor();
+  },
+);
 
 test.serial('console: the page explains that a token is wrong, and accepts the right one', async (t) => {
   const { origin, hash } = new URL(address);
@@ -162,10 +167,10 @@ test.serial('console: the page explains that a token is wrong, and accepts the r
   await page.getByText('Delay', { exact: true }).click();
   await page.getByText('10 s', { exact: true }).click();
   await page.getByRole('button', { name: /^Delay/ }).click();
-  await page.getByText('The agent does not accept this token.').waitFor();
+  await page.getByText('The agent rejected this token.').waitFor();
   await page.getByLabel('Token').fill(new URLSearchParams(hash.slice(1)).get('token')!);
-  await cause(page, 'Go on with this token');
-  const fault = page.getByRole('list', { name: 'In force' }).getByRole('listitem');
+  await cause(page, 'Retry with this token');
+  const fault = page.getByRole('list', { name: 'Active faults' }).getByRole('listitem');
   await fault.waitFor();
   await page.screenshot({ path: artifactPath('phone-dark.png'), fullPage: true });
   t.is(await page.evaluate('document.documentElement.scrollWidth'), 390, 'nothing to scroll sideways');
@@ -173,7 +178,7 @@ test.serial('console: the page explains that a token is wrong, and accepts the r
   await fault.waitFor({ state: 'detached' });
 });
 
-test.serial('console: while an agent is slow to answer, the page says that it is at work', async (t) => {
+test.serial('console: shows a progress message while the agent is slow to respond', async (t) => {
   const page = await openConsole(t);
   await leader(page);
   const answer = page.locator('#answer');
@@ -190,26 +195,23 @@ test.serial('console: while an agent is slow to answer, the page says that it is
   t.pass();
 });
 
-test.serial(
-  'console: healing a fault that another person has just ended still reports success',
-  async (t) => {
-    const page = await openConsole(t);
-    await leader(page);
-    await page.route('**/api/faults/*', async (route) => {
-      const authorization = `Bearer ${address.split('#token=')[1]}`;
-      await fetch(route.request().url(), { method: 'DELETE', headers: { authorization } });
-      await route.continue();
-    });
-    await link(page, 'n1', 'n2').click();
-    await page.getByText('Double', { exact: true }).click();
-    await page.getByText('1 min', { exact: true }).click();
-    await cause(page, 'Double 20 % on n1 ↔ n2 for 1 min');
-    await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
-    const answer = page.locator('#answer');
-    await answer.filter({ hasText: /\S/, hasNotText: /, for |at it/ }).waitFor();
-    t.regex((await answer.textContent())!, /^Healed: /);
-  },
-);
+test.serial('console: healing a fault that another user has just healed still reports success', async (t) => {
+  const page = await openConsole(t);
+  await leader(page);
+  await page.route('**/api/faults/*', async (route) => {
+    const authorization = `Bearer ${address.split('#token=')[1]}`;
+    await fetch(route.request().url(), { method: 'DELETE', headers: { authorization } });
+    await route.continue();
+  });
+  await link(page, 'n1', 'n2').click();
+  await page.getByText('Double', { exact: true }).click();
+  await page.getByText('1 min', { exact: true }).click();
+  await cause(page, 'Double 20 % on n1 ↔ n2 for 1 min');
+  await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
+  const answer = page.locator('#answer');
+  await answer.filter({ hasText: /\S/, hasNotText: /, for |Waiting for/ }).waitFor();
+  t.regex((await answer.textContent())!, /^Healed: /);
+});
 
 test.serial('console: the selected option stays visible in forced-colours mode', async (t) => {
   const page = await openConsole(t);
@@ -235,26 +237,23 @@ test.serial('console: the keyboard alone is enough to pause the leader', async (
   t.is(await page.locator(':focus').textContent(), `Pause ${first} for 1 min`, 'the focus is where it was');
   t.not(await leader(page, (id) => id !== first), first);
   await page.getByRole('button', { name: `Heal: ${first} paused` }).press('Enter');
-  await page.getByText(/^all 3 servers are well/).waitFor();
+  await page.getByText(/^all 3 servers are healthy/).waitFor();
 });
 
-test.serial(
-  'console: says that it has lost its agent, where else to look, and comes back by itself',
-  async (t) => {
-    const page = await openConsole(t);
-    await leader(page);
-    const { pid } = agents[0]!;
-    t.teardown(() => void process.kill(pid, 'SIGCONT'));
-    process.kill(pid, 'SIGSTOP');
-    await page.getByText('No word from the agent of n1').waitFor();
-    t.is(
-      await page.getByRole('link', { name: 'n2' }).getAttribute('href'),
-      `${agents[1]!.url}/${new URL(address).hash}`,
-    );
-    process.kill(pid, 'SIGCONT');
-    await leader(page);
-  },
-);
+test.serial('console: reports an unreachable agent, links to the others, and reconnects', async (t) => {
+  const page = await openConsole(t);
+  await leader(page);
+  const { pid } = agents[0]!;
+  t.teardown(() => void process.kill(pid, 'SIGCONT'));
+  process.kill(pid, 'SIGSTOP');
+  await page.getByText('Cannot reach the agent of n1').waitFor();
+  t.is(
+    await page.getByRole('link', { name: 'n2' }).getAttribute('href'),
+    `${agents[1]!.url}/${new URL(address).hash}`,
+  );
+  process.kill(pid, 'SIGCONT');
+  await leader(page);
+});
 
 test.serial(
   'console: a page in the background closes its connection after a minute, and reconnects when it is shown',
@@ -303,5 +302,5 @@ test.serial('console: shows a scenario while it runs, and its verdict', async (t
   await page.screenshot({ path: artifactPath('verdict.png') });
   // The old verdict must not seem to cover the next fault.
   await cause(page, 'Cut n1 ↔ n2 for 20 s');
-  await scenario.filter({ hasText: 'will be checked when the fault is over' }).waitFor();
+  await scenario.filter({ hasText: /will be checked/ }).waitFor();
 });

@@ -1,4 +1,4 @@
-// Where the page places things in its pictures.
+// The geometry of the console's diagrams.
 
 import test from 'ava';
 import { inRows, windowFor } from '../../../web/console/lanes.ts';
@@ -99,7 +99,7 @@ test('dotsAt: dots vanish in proportion to the loss, and a lost dot stays invisi
   }
 });
 
-test('dotsFor, travelMs: silence has no dots, more traffic has more, and a slower link is slower', (t) => {
+test('dotsFor, travelMs: an idle link has no dots, more traffic has more, and higher latency slows them', (t) => {
   t.is(dotsFor(0), 0);
   t.true(dotsFor(1) < dotsFor(50) && dotsFor(50) <= dotsFor(1e9));
   t.true(travelMs(0.4) < travelMs(100));

@@ -1,4 +1,4 @@
-// How the page lists events as rows: it counts equal events in one row, and keeps the important ones.
+// The event list collapses repeated events into one row and retains the important ones.
 
 import test from 'ava';
 import type { Happening } from '../../../agent/api.ts';
@@ -77,7 +77,7 @@ test('rows: the number of rows is limited, and repeating events never push out o
   t.is(rows.filter(({ happening }) => happening.kind === 'append-refused').length, 500);
 });
 
-test('eventWords: says whose late write was refused, with which token, and which one is current', (t) => {
+test('eventWords: names the client of a fenced write, its token, and the current token', (t) => {
   const late = {
     lock: 'files',
     token: 2_466,
@@ -90,21 +90,21 @@ test('eventWords: says whose late write was refused, with which token, and which
     eventWords({ ...refused(1, '').happening, late: { ...late, ...changes } });
   t.is(
     words({}),
-    'A late write of backup.sh with token 2,466 was refused: alice holds “files” with token 2,467.',
+    'A stale write by backup.sh with token 2,466 was rejected: alice holds “files” with token 2,467.',
   );
   t.is(
     words({ currentToken: null }),
-    'A late write of backup.sh with token 2,466 was refused: no client holds “files” now.',
+    'A stale write by backup.sh with token 2,466 was rejected: no client holds “files” now.',
   );
 });
 
-test('eventWords: an end, a silence and a verdict read as sentences', (t) => {
+test('eventWords: formats faults, leader loss, unresponsive nodes and verdicts as sentences', (t) => {
   const words = (kind: Happening['kind'], text: string, changes: Partial<Happening> = {}): string =>
     eventWords({ id: 1, kind, node: null, text, msAgo: 0, ...changes });
-  t.is(words('healed', 'over: n1 killed', { fault: faultView({ kind: 'kill' }) }), 'Over: n1 killed');
+  t.is(words('healed', 'over: n1 killed', { fault: faultView({ kind: 'kill' }) }), 'Ended: n1 killed');
   t.is(words('fault', 'the holder of a lock is paused'), 'The holder of a lock is paused');
-  t.is(words('no-leader', 'no leader (n1 killed)'), 'No server leads (n1 killed)');
-  t.is(words('node-lost', 'n1 is silent', { node: 'n1' }), 'n1 does not answer');
+  t.is(words('no-leader', 'no leader (n1 killed)'), 'No leader (n1 killed)');
+  t.is(words('node-lost', 'n1 is silent', { node: 'n1' }), 'n1 is unresponsive');
   t.is(words('verdict', 'lab: nothing got lost: all is well'), 'Verdict: nothing got lost: all is well');
   t.is(words('verdict', 'rolling-crash: passed'), 'Verdict on rolling-crash: passed');
 });

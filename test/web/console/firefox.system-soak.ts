@@ -1,4 +1,4 @@
-// What people do with the console (tasks.ts), in Debian's Firefox.
+// Runs the console's user tasks (tasks.ts) in Debian's Firefox.
 
 import test from 'ava';
 import { openFirefox, openInFirefox } from '../../support/firefox.ts';

@@ -1,4 +1,4 @@
-// What the page remembers for its time line.
+// The history behind the console's timeline.
 
 import test from 'ava';
 import type { Happening } from '../../../agent/api.ts';
@@ -63,7 +63,7 @@ test('afterView: a fault has a beginning and, once it is gone, an end', (t) => {
   const span = { id: 'f', text: 'n1 cut off from n2', fromMs: 50_000, dueMs: 65_000 };
   t.deepEqual(history.faults, [{ ...span, toMs: null }]);
   const away = afterView(history, clusterView(), 100_000);
-  t.deepEqual(away.faults, [{ ...span, toMs: 65_000 }], 'nobody looked for a while');
+  t.deepEqual(away.faults, [{ ...span, toMs: 65_000 }], 'no view arrived for a while');
   history = afterView(history, clusterView(), 60_000);
   t.deepEqual(history.faults, [{ ...span, toMs: 60_000 }]);
   t.deepEqual(afterView(history, clusterView(), 60_000 + KEPT_MS).faults, []);
@@ -145,13 +145,13 @@ test('afterView: shows no leader between the end of one lab and the start of the
   ]);
 });
 
-test('afterView: a report that an agent repeats while it waits for news does not count as a standstill', (t) => {
+test('afterView: a report that the agent resends between polls does not count as a stall', (t) => {
   const told = (commitIndex: number, heardMsAgo: number) =>
     clusterView({ nodes: [nodeView('n1', { commitIndex, heardMsAgo })] });
   let history = afterView(NO_HISTORY, told(100, 0), 0);
   history = afterView(history, told(100, 1_000), 1_000);
   history = afterView(history, told(300, 0), 2_000);
-  // After a longer silence, the server counts as committing nothing.
+  // After a longer gap, the commit rate counts as zero.
   history = afterView(history, told(300, 5_000), 7_000);
   t.deepEqual(
     history.samples.map(({ committedPerSecond }) => committedPerSecond),

@@ -1,4 +1,4 @@
-// The console's page in a real browser, with clusters of all sizes and the longest and oddest words that may come.
+// The console's layout in a real browser, with clusters of all sizes and worst-case names.
 
 import test from 'ava';
 import type { Browser } from 'playwright-core';
@@ -9,7 +9,7 @@ import { serveConsole } from './stand.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1">';
 
-/** Servers with the longest names that there may be, each pair of neighbours under a fault. */
+/** Servers with maximum-length names, and a fault between each pair of neighbours. */
 function crowded(servers: number): ClusterView {
   const ids = Array.from({ length: servers }, (_, at) => `raspberry-in-the-server-room-${at + 10}`);
   const leader = ids[0]!;
@@ -61,7 +61,7 @@ test.after.always(async () => {
 
 for (const servers of [1, 3, 9]) {
   test.serial(
-    `console, servers with long names, ${servers}: nothing to scroll sideways, and words are never markup`,
+    `console, servers with long names, ${servers}: no horizontal scrolling, and text is never parsed as markup`,
     async (t) => {
       const page = await browser.newPage();
       await page.goto(await serveConsole(t, crowded(servers)));
@@ -84,7 +84,7 @@ for (const servers of [1, 3, 9]) {
 
 for (const servers of [3, 4, 5, 9]) {
   test.serial(
-    `console, ${servers} servers on a phone: no words lie over other words or a server`,
+    `console, ${servers} servers on a phone: no label overlaps another label or a server`,
     async (t) => {
       const ids = Array.from({ length: servers }, (_, at) => `n${at + 1}`);
       const faults = [
@@ -136,7 +136,7 @@ test.serial(
   },
 );
 
-test.serial('console: a leader whose agent is silent is drawn as the leader', async (t) => {
+test.serial('console: a leader whose agent is unresponsive is drawn as the leader', async (t) => {
   const silent = nodeView('n1', { role: 'unknown', health: 'its agent is silent' });
   const page = await browser.newPage();
   await page.goto(await serveConsole(t, clusterView({ nodes: [silent, nodeView('n2'), nodeView('n3')] })));
@@ -145,10 +145,10 @@ test.serial('console: a leader whose agent is silent is drawn as the leader', as
   t.pass();
 });
 
-test.serial('console: a form that knows no server yet says what is missing', async (t) => {
+test.serial('console: the form prompts for a target while no server is known', async (t) => {
   const page = await browser.newPage();
   await page.goto(await serveConsole(t, clusterView({ leader: null, nodes: [] })));
-  await page.getByRole('button', { name: 'Choose where', disabled: true }).waitFor();
+  await page.getByRole('button', { name: 'Select a target', disabled: true }).waitFor();
   await page.close();
   t.pass();
 });
@@ -186,7 +186,7 @@ interface Box {
   readonly height: number;
 }
 
-/** Lines of text may come as close as their empty margins. */
+/** Lines of text may overlap by their padding. */
 const MARGIN = 4;
 
 function touch(one: Box, other: Box): boolean {

@@ -19,7 +19,7 @@ const node = (id: string, index: number, heardMsAgo: number | null): NodeView =>
 
 test('SameMoment: logs that grow at the same rate look equally long, whichever server reported last', (t) => {
   const moment = new SameMoment();
-  // Both get an entry every 10 ms; b was always asked 800 ms before a.
+  // Both append an entry every 10 ms; b is always polled 800 ms before a.
   const view = (at: number): NodeView[] => [node('a', at / 10, 0), node('b', (at - 800) / 10, 800)];
   const shown = (at: number): number[] => moment.of(view(at), at).map(({ commitIndex }) => commitIndex);
   shown(10_000);
@@ -28,14 +28,14 @@ test('SameMoment: logs that grow at the same rate look equally long, whichever s
   t.deepEqual(shown(12_000), [1_120, 1_120]);
 });
 
-test('SameMoment: a leader is never behind its followers, though it may have been asked before them', (t) => {
+test('SameMoment: a leader is never behind its followers, though it may have been polled before them', (t) => {
   const leader = { ...node('a', 100, 0), role: 'leader' } as const;
   const cutOff = { ...node('c', 110, 0), role: 'candidate' } as const;
   const shown = new SameMoment().of([leader, { ...node('b', 102, 0), commitIndex: 101 }, cutOff], 10_000);
   t.like(shown[0], { lastIndex: 102, commitIndex: 101 });
 });
 
-test('SameMoment: a silent server delays no other, and shows what it last reported', (t) => {
+test('SameMoment: an unresponsive server does not hold back the others, and shows its last report', (t) => {
   const moment = new SameMoment();
   const nodes = [node('a', 500, 0), node('b', 100, 60_000), node('c', 0, null)];
   t.deepEqual(

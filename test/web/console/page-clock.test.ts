@@ -20,7 +20,7 @@ function scene() {
     rebooted(): void {
       agentMs = 3_000;
     },
-    /** `lateMs`: how long the view was on its way. */
+    /** `lateMs`: the view's delay. */
     view({ lateMs = 0, isFresh = false } = {}): void {
       clock.heard(agentMs - lateMs, isFresh);
     },

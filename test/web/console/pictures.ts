@@ -1,7 +1,6 @@
-// The pages' pictures of the console: `node test/web/console/pictures.ts` starts a lab, makes its leader deaf, and
-// writes web/console/screenshots/{phone,light,dark}.webp, the first while that lasts, the others when the lab has
-// judged it. Then it replays that election for election.webp, pauses a lock's holder, and writes lock.webp and
-// lecture.webp.
+// Generates the console's screenshots: `node test/web/console/pictures.ts` starts a lab, drops the leader's inbound
+// traffic, and writes web/console/screenshots/phone.webp during the fault and {light,dark}.webp after the verdict. It
+// then replays the election for election.webp, and pauses a lock holder for lock.webp and lecture.webp.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +11,7 @@ import { openBrowser, webpOf } from '../../support/browser.ts';
 import { PATIENCE_MS, startBramble, temporaryFolder } from '../../support/processes.ts';
 
 const FOLDER = join(import.meta.dirname, '..', '..', '..', 'web', 'console', 'screenshots');
-/** So that the time line has something to show from before the fault. */
+/** Gives the timeline some data from before the fault. */
 const CALM_MS = 25_000;
 const FAULT_SECONDS = 20;
 const MARGIN_PIXELS = 10;
@@ -43,13 +42,13 @@ async function makeLeaderDeaf(address: string, token: string): Promise<void> {
   };
   const headers = { authorization: `Bearer ${token}` };
   const answer = await fetch(new URL('faults', api), { method: 'POST', headers, body: JSON.stringify(deaf) });
-  if (!answer.ok) throw new Error(`${node} is not made deaf: ${await answer.text()}`);
+  if (!answer.ok) throw new Error(`Cannot partition ${node}: ${await answer.text()}`);
 }
 
-/** Pauses a lock's holder in the lecture view, and takes its story while the refusal of its late write is new. */
+/** Pauses a lock holder in the lecture view, and takes screenshots while its fenced write is displayed. */
 async function takeLockStory(lecture: Page, plain: Page): Promise<void> {
   await lecture.getByRole('button', { name: 'Pause the holder' }).first().click();
-  const refused = plain.locator('#lock-list > ul > li').filter({ hasText: 'was refused' }).first();
+  const refused = plain.locator('#lock-list > ul > li').filter({ hasText: 'was rejected' }).first();
   await refused.waitFor();
   const { width, height } = lecture.viewportSize()!;
   writeFileSync(join(FOLDER, 'lecture.webp'), await webpOf(lecture, { width, height, scale: 0.6 }));
@@ -65,11 +64,11 @@ async function takeLockStory(lecture: Page, plain: Page): Promise<void> {
   writeFileSync(join(FOLDER, 'lock.webp'), await webpOf(plain, { ...clip, scale: 1.5 }));
 }
 
-/** Freezes the page, and steps through the newest election until a vote is on its way. */
+/** Opens the replay and steps through the latest election until a vote is in flight. */
 async function takeElection(page: Page): Promise<void> {
   await page.keyboard.press('f');
   await page.getByRole('button', { name: 'Play', exact: true }).waitFor();
-  const vote = page.locator('#picture .labels text').filter({ hasText: 'my vote' });
+  const vote = page.locator('#picture .labels text').filter({ hasText: /^vote granted/ });
   for (let steps = 0; (await vote.count()) === 0; steps++) {
     if (steps === 200) throw new Error('the election has no vote that can be seen');
     await page.keyboard.press('ArrowRight');
@@ -96,7 +95,7 @@ async function takeAll(): Promise<void> {
   await sleep(CALM_MS);
 
   await makeLeaderDeaf(address, readFileSync(tokenFile, 'utf8').trim());
-  await phone.getByRole('list', { name: 'In force' }).getByRole('listitem').waitFor();
+  await phone.getByRole('list', { name: 'Active faults' }).getByRole('listitem').waitFor();
   await sleep((FAULT_SECONDS / 4) * 1_000);
   const successor = await leader(phone);
   await take(phone, 'phone', '#faults');

@@ -51,7 +51,7 @@ export const refusal = (msAgo: number, token: number): Happening =>
     late: { lock: 'files', token, client: 'loop.py', currentToken: 2_467, currentClient: 'alice', times: 1 },
   });
 
-/** Plays an agent on which every fault begins and ends as asked. */
+/** A fake agent handler that accepts every request to inject or heal a fault. */
 export function obliging(stand: () => Stand): NonNullable<StandOptions['answer']> {
   return (method, _, body) => {
     if (method === 'DELETE') {

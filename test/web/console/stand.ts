@@ -9,13 +9,13 @@ import type { Teardown } from '../../support/processes.ts';
 
 export interface Stand {
   readonly address: string;
-  /** What the page asked the agent to change: `POST /api/faults {…}`. */
+  /** The page's mutating requests, as `POST /api/faults {…}`. */
   readonly asked: readonly string[];
   show(view: ClusterView): void;
   tell(...happenings: readonly Happening[]): void;
   /** Stops listening at the address. */
   stop(): void;
-  /** Listens there again. */
+  /** Resumes listening at the same address. */
   again(): Promise<void>;
 }
 
@@ -23,9 +23,9 @@ export interface StandOptions {
   readonly view: ClusterView;
   readonly happenings?: readonly Happening[];
   readonly recording?: Recording;
-  /** The command that starts the lab again. */
+  /** The command that restarts the lab. */
   readonly lab?: string;
-  /** Answers a request for a change. By default every change succeeds. */
+  /** Handles a mutating request. By default every request succeeds. */
   readonly answer?: (method: string, path: string, body: unknown) => { status: number; body: unknown };
 }
 

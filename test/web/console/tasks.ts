@@ -1,6 +1,5 @@
-// The console as a teacher on a projector and students at home use it: each task at the sizes of a projector, a laptop,
-// a tablet and a phone. The agent is a fake, so each state comes when it is needed. Each browser has a test file that
-// runs the tasks.
+// The console's main user tasks, each at projector, laptop, tablet and phone sizes. A fake agent supplies each state on
+// demand. Each browser has a test file that runs the tasks.
 
 import type { ExecutionContext, TestFn } from 'ava';
 import { artifactPath } from '../../support/browser.ts';
@@ -25,17 +24,17 @@ interface Visit {
   readonly person: Person;
   readonly device: Device;
   open(options?: Partial<StandOptions> & { readonly hash?: string }): Promise<Stand>;
-  /** Keeps a picture for people to look at, if BRAMBLE_TEST_PICTURES is set. */
+  /** Saves a screenshot if BRAMBLE_TEST_PICTURES is set. */
   picture(name: string): Promise<void>;
 }
 
 const button = (words: string | RegExp): Target => ['button', words];
 const server = (id: string, state = ''): Target => ['#ring .server', new RegExp(`^Server ${id}:.*${state}`)];
-const event = (words: string | RegExp = ''): Target => ['#happenings li', words];
+const event = (words: string | RegExp = ''): Target => ['#event-list li', words];
 const answer = (words: string): Target => ['#answer', words];
 const HEADLINE: Target = ['.headline'];
 const RING: Target = ['#ring svg'];
-const ALL_WELL: Target = ['#faults .note', 'Nothing is broken on purpose.'];
+const ALL_WELL: Target = ['#faults .note', 'No active faults.'];
 
 async function assertReadable({ t, person, device }: Visit, what: string): Promise<void> {
   if (device !== 'projector') return;
@@ -54,15 +53,15 @@ async function lecture(visit: Visit): Promise<void> {
       fault: faultView({ kind: 'kill', node: 'n4' }),
     }),
     happening({ msAgo: 69_000 }),
-    happening({ kind: 'standstill', text: 'writes stood still for 396 ms (n4 killed)', msAgo: 60_000 }),
+    happening({ kind: 'standstill', text: 'writes stalled for 396 ms (n4 killed)', msAgo: 60_000 }),
     happening({ kind: 'verdict', text: `lab: ${VERDICT}`, msAgo: 50_000 }),
   ];
   const stand = await open({ hash: '&lecture', happenings });
-  await person.sees(event('Writes stood still for 396 ms'));
-  const rows = await person.words(['#happenings span']);
-  t.deepEqual(rows, ['Writes stood still for 396 ms (n4 killed)', 'n1 leads, term 3', 'n4 killed']);
+  await person.sees(event('Writes stalled for 396 ms'));
+  const rows = await person.words(['#event-list span']);
+  t.deepEqual(rows, ['Writes stalled for 396 ms (n4 killed)', 'n1 leads, term 3', 'n4 killed']);
   await person.sees(['#locks', 'alice']);
-  await person.sees(['#scenario', `${VERDICT}At the last fault, writes stood still for 396 ms`]);
+  await person.sees(['#scenario', `${VERDICT}At the last fault, writes stalled for 396 ms`]);
   t.true((await person.isInSight(HEADLINE)) && (await person.isInSight(RING)));
   t.false(await person.scrollsSideways());
   await picture('lecture');
@@ -81,9 +80,9 @@ async function lecture(visit: Visit): Promise<void> {
   await person.seesNo(button('Close'));
 
   await person.click(button('Leave (L)'));
-  await person.sees(['h2', 'Time line']);
+  await person.sees(['h2', 'Timeline']);
   t.is(await person.read('location.hash'), '');
-  // The lecture view hides the form until a person chooses something in it.
+  // The lecture view hides the form until the user selects a target.
   await person.click(server('n3'));
   await person.press('l');
   await person.sees(button('Leave (L)'));
@@ -93,20 +92,20 @@ async function lecture(visit: Visit): Promise<void> {
 
 async function lock({ t, person, open, picture }: Visit): Promise<void> {
   const stand = await open({ happenings: [refusal(1_000, 2_466)] });
-  const persons = '[aria-label="Who holds files, and who waits"] li';
+  const persons = '[aria-label="Holders and waiters of files"] li';
   await person.sees([persons, 'alice']);
   t.deepEqual(await person.words([persons]), [
-    'aliceholds it · token 2,467',
+    'aliceholder · token 2,467',
     `${MARKUP}is next`,
     'session 10',
     'and 4 more',
   ]);
   await person.sees([
     '#locks',
-    'A late write of loop.py with token 2,466 was refused: alice holds “files” with token 2,467.',
+    'A stale write by loop.py with token 2,466 was rejected: alice holds “files” with token 2,467.',
   ]);
   await person.click(button('Pause the holder'));
-  await person.sees(answer('is stopped for longer than its lease'));
+  await person.sees(answer('is paused for longer than its lease'));
   t.deepEqual(stand.asked, ['POST /api/paused-holder {"lock":"files"}']);
   stand.show(five({ locks: [{ ...FILES, holders: [{ ...FILES.holders[0]!, paused: true }] }] }));
   await person.sees([persons, /paused · .* of its lease left/]);
@@ -120,7 +119,7 @@ async function election(visit: Visit): Promise<void> {
   const servers: Target = ['#picture .server'];
   const flights = (kind: string): Target => [`#picture .flights .${kind}`];
   await person.click(button('Freeze and replay'));
-  await person.sees(['#picture .server', 'n2: leads, term 2']);
+  await person.sees(['#picture .server', 'n2: leader, term 2']);
   t.is(
     await person.read("document.getElementById('part').selectedOptions[0].text"),
     'n1 wins term 3, 2\u00a0s earlier',
@@ -138,29 +137,29 @@ async function election(visit: Visit): Promise<void> {
     await person.press('ArrowRight');
   }
   t.deepEqual(await person.words(servers), [
-    'n1: elect me!, term 3, votes for n1',
+    'n1: candidate, term 3, votes for n1',
     'n2: down, term 2, voted for n2',
-    'n3: follows, term 3, votes for n1',
-    'n4: follows, term 3, votes for n1',
-    'n5: follows, term 3, has not voted',
+    'n3: follower, term 3, votes for n1',
+    'n4: follower, term 3, votes for n1',
+    'n5: follower, term 3, has not voted',
   ]);
   t.is((await person.words(flights('vote.reply'))).length, 3);
-  await person.sees(['#picture .labels text', 'my vote, term 3']);
+  await person.sees(['#picture .labels text', /^vote granted/]);
   await picture('election');
   for (const part of ['#picture svg', '#moment', '#play', '#live', '#clock', '#moments li'])
     t.true(await person.isInSight([part]), part);
   await assertReadable(visit, 'the replay');
   await person.click(['#legend label', 'votes']);
   await person.seesNo(flights('vote'));
-  await person.click(button('One step on'));
-  await person.sees(['#moments li', 'n1 has a majority of the votes, and leads term 3.']);
+  await person.click(button('Step forward'));
+  await person.sees(['#moments li', 'n1 wins a majority and becomes leader of term 3.']);
 
   // Show the whole record, and go back in it to the old leader.
   await person.press('ArrowDown', ['#part']);
   await person.sees(['#clock', '0.000 s before the freeze']);
-  await person.sees(['#picture .server', 'n1: leads, term 3']);
+  await person.sees(['#picture .server', 'n1: leader, term 3']);
   await person.drag(['#moment'], [0.98, 0.5], [0.25, 0.5]);
-  await person.sees(['#picture .server', 'n2: leads, term 2']);
+  await person.sees(['#picture .server', 'n2: leader, term 2']);
   await person.press('Escape');
   await person.seesNo(['#replay']);
   t.is(await person.focused(), 'Freeze and replay');
@@ -180,7 +179,7 @@ async function events({ t, person, open }: Visit): Promise<void> {
   await person.sees(event(/loop\.py with token 9,999.*1,801 times/));
   const { x, y, width, height } = await person.reach(['#events']);
   await person.tab.page.mouse.move(Math.round(x + width / 2), Math.round(y + height / 2));
-  const first: Target = ['#happenings span', /^n1 leads, term 1$/];
+  const first: Target = ['#event-list span', /^n1 leads, term 1$/];
   const box = "document.getElementById('events')";
   // Firefox scrolls by one box at most for each turn of the wheel.
   const isAtEnd = `${box}.scrollTop + ${box}.clientHeight > ${box}.scrollHeight - 2`;
@@ -190,7 +189,7 @@ async function events({ t, person, open }: Visit): Promise<void> {
     await person.until(`${box}.scrollTop > ${top} || ${isAtEnd}`);
     t.true((await person.words(event())).length < 60);
   }
-  // New events must not move the row that a person is reading.
+  // New events must not move the row that the user is reading.
   const before = await person.reach(first);
   stand.tell(happening({ node: 'n2', text: 'n2 leads, term 999' }));
   await person.until(HAS_DRAWN);
@@ -221,17 +220,17 @@ async function split({ t, person, open }: Visit): Promise<void> {
   t.deepEqual(stand.asked, [
     `POST /api/faults ${JSON.stringify({ kind: 'partition', sides, ttlSeconds: 10 })}`,
   ]);
-  await person.sees(['#standing li', 'cut off']);
-  t.is((await person.words(['#standing li'])).length, 1);
+  await person.sees(['#active-faults li', 'cut off']);
+  t.is((await person.words(['#active-faults li'])).length, 1);
 
   stand.show(
     five({
       faults: [faultView({ kind: 'pause', node: 'n1', peer: null }), faultView({ id: 'n2-b', node: 'n2' })],
     }),
   );
-  await person.sees(['#standing li', 'n1 paused']);
+  await person.sees(['#active-faults li', 'n1 paused']);
   await person.click(button('Heal all'));
-  await person.sees(answer('All faults are over.'));
+  await person.sees(answer('All faults healed.'));
   await person.sees(ALL_WELL);
   t.is(stand.asked.at(-1), 'DELETE /api/faults');
 }
@@ -245,7 +244,7 @@ async function keyboard({ t, person, open, picture }: Visit): Promise<void> {
   await person.sees(button('Kill n1 for 20 s'));
   const isAllInSight = async (): Promise<boolean> =>
     (await person.isInSight(HEADLINE)) && person.isInSight(RING);
-  t.true(await isAllInSight(), 'while the person chooses');
+  t.true(await isAllInSight(), 'while the form is open');
   await picture('choosing');
   await person.press('Enter', button('Kill n1 for 20 s'));
   await person.sees(answer('n1 killed, for 20 s.'));
@@ -261,11 +260,11 @@ async function keyboard({ t, person, open, picture }: Visit): Promise<void> {
   t.is(await person.focused(), 'Heal: n3 killed');
   await person.press('Enter');
   await person.sees(ALL_WELL);
-  t.is(await person.focused(), 'In force');
+  t.is(await person.focused(), 'Active faults');
   await person.sees(['[role="status"]', `Passed: ${VERDICT}`]);
 }
 
-/** One visit for all sizes, since the page waits five seconds before it gives the lab up. */
+/** One test covers all sizes, because the page takes five seconds to report that the lab has stopped. */
 async function endOfLab({ t, person, open, picture }: Visit): Promise<void> {
   const stand = await open({ lab: 'npm run lab -- --nodes 5' });
   stand.stop();
@@ -278,7 +277,7 @@ async function endOfLab({ t, person, open, picture }: Visit): Promise<void> {
   }
   await picture('stopped');
   await person.press('f');
-  await person.sees(['#replay-notice', 'The agent does not answer.']);
+  await person.sees(['#replay-notice', 'The agent is not responding.']);
   await person.click(button('Back to live'));
   await stand.again();
   await person.sees(['.headline', 'n1 leads']);
@@ -286,14 +285,13 @@ async function endOfLab({ t, person, open, picture }: Visit): Promise<void> {
 }
 
 const TASKS = {
-  'lecture view: opens by key, button and address, tells of the standstill, and a click still causes a fault':
-    lecture,
-  'lock: its story has names, the late write has an explanation, and the holder can be paused': lock,
+  'lecture view: opens by key, button and URL, reports the stall, and can still inject a fault': lecture,
+  'lock: names its holder and waiters, explains a fenced write, and can pause the holder': lock,
   'election: freezes, plays, and goes back by slider and by steps, with each server’s term and vote':
     election,
-  'events: after an hour with a client in a loop the first ones are found, and few rows are drawn': events,
+  'events: the oldest are reachable after an hour of repeated events, and few rows are rendered': events,
   'split: by a line and by choosing sides it is one fault, and “Heal all” ends it': split,
-  'keyboard and words: servers come first, the ring stays in sight, the focus stays, the verdict is announced':
+  'keyboard: servers come first in tab order, the diagram stays visible, focus is kept, the verdict is announced':
     keyboard,
 };
 
@@ -333,7 +331,7 @@ export function testTasks(test: TestFn, browser: string, openTab: (t: Teardown) 
     for (const [title, task] of Object.entries(TASKS))
       test.serial(`${device}, ${title}`, (t) => run(t, device, task));
   test.serial(
-    'all sizes, end of the lab: the page says so, keeps its picture, and goes on with the next lab',
+    'all sizes, lab stopped: the page reports it, keeps its diagram, and resumes with the next lab',
     (t) => run(t, 'projector', endOfLab),
   );
 }

@@ -45,7 +45,7 @@ test('countdown: shows 0 only when the time is over', (t) => {
   );
 });
 
-test('faultWords, orderOf: every kind of fault has words of its own', (t) => {
+test('faultWords, orderOf: every kind of fault has a distinct label', (t) => {
   const faults = [
     ...LINK_FAULTS.map(({ kind, amount }) =>
       faultView({ kind, ...(amount && { [amount.field]: amount.preset }) }),
@@ -80,32 +80,32 @@ test('summarize: names the leader, or says why there is none', (t) => {
     const { tone, headline, details } = summarize(clusterView(...changes));
     return plain(`${tone}: ${headline}. ${details}`);
   };
-  t.is(told(), 'good: n1 leads. all 3 servers are well · term 3 · 100 entries committed');
+  t.is(told(), 'good: n1 leads. all 3 servers are healthy · term 3 · 100 entries committed');
   const silent = nodeView('n3', { heardMsAgo: 12_000 });
   t.is(
     told({ nodes: [nodeView('n1'), nodeView('n2'), silent] }),
-    'warning: n1 leads. n3: last heard 12 s ago · term 3 · 100 entries committed',
+    'warning: n1 leads. n3: last seen 12 s ago · term 3 · 100 entries committed',
   );
-  t.is(told({ leader: null }), 'bad: No leader. The servers are choosing one');
+  t.is(told({ leader: null }), 'bad: No leader. An election is in progress');
   t.is(
     told({ leader: null, nodes: [nodeView('n1'), { ...silent, id: 'n2' }, silent] }),
-    'bad: No majority. 1 of 3 servers answers; it takes 2 to go on',
+    'bad: No quorum. 1 of 3 servers is up; a quorum needs 2',
   );
   const cutOff = (node: string) => faultView({ id: node, node, peer: null });
   t.is(
     told({ leader: null, faults: [cutOff('n2'), cutOff('n3')] }),
-    'bad: No majority. No 2 of 3 servers hear each other; it takes 2 to go on',
-    'though all of them answer',
+    'bad: No quorum. No 2 of 3 servers can reach each other; a quorum needs 2',
+    'although all of them are up',
   );
   t.regex(told({ leader: null, faults: [cutOff('n2')] }), /^bad: No leader/);
   const unknown = { agent: null, role: 'unknown', heardMsAgo: null } as const;
   t.is(
     told({ leader: null, nodes: [nodeView('n1'), nodeView('n2', unknown), nodeView('n3', unknown)] }),
-    'bad: No leader. The servers are choosing one, or too few of them answer',
+    'bad: No leader. An election is in progress, or too few servers are up',
     'one agent alone cannot tell',
   );
   const stranger = nodeView('n1', { voter: false, role: 'unknown', heardMsAgo: null });
-  t.regex(told({ leader: null, nodes: [stranger] }), /^bad: No server answers/);
+  t.regex(told({ leader: null, nodes: [stranger] }), /^bad: No server is up/);
   t.regex(told({ faults: [faultView({ kind: 'pause', node: 'n2', peer: null })] }), /n2: paused/);
   const killed = faultView({ kind: 'kill', node: 'n1', peer: null });
   t.regex(told({ faults: [killed] }), /^bad: No leader/, 'though the others have not noticed yet');
@@ -116,14 +116,14 @@ test('summarize: names the leader, or says why there is none', (t) => {
     told({ nodes: [full, ...others], faults: [faultView({ kind: 'full-disk', node: 'n1', peer: null })] }),
     /n1: disk full ·/,
   );
-  t.regex(told({ faults: [faultView()] }), /all 3 servers answer · 1 fault in force · term 3/);
+  t.regex(told({ faults: [faultView()] }), /all 3 servers are up · 1 active fault · term 3/);
 });
 
-test('summarize: a server that is cut off hears no leader, though there is one', (t) => {
+test('summarize: reports a partitioned server that cannot reach the leader', (t) => {
   const nodes = [nodeView('n1'), nodeView('n2', { role: 'candidate', health: 'no leader' }), nodeView('n3')];
   const { headline, details } = summarize(clusterView({ nodes }));
   t.is(headline, 'n1 leads');
-  t.regex(details, /^n2: hears no leader · /);
+  t.regex(details, /^n2: cannot reach a leader · /);
 });
 
 test('detailsOf: describes each direction of a link in its own sentence', (t) => {
@@ -131,7 +131,7 @@ test('detailsOf: describes each direction of a link in its own sentence', (t) =>
   const back = { ...link, from: 'n2', to: 'n1', roundTripMs: null, loss: 0, sentPerSecond: 0 };
   t.is(
     plain(detailsOf(clusterView({ links: [link, back] }), { type: 'link', from: 'n1', to: 'n2' })),
-    'n1 → n2: 60 datagrams a second, 20 % lost, round trip 0.4 ms. n2 → n1: hardly anything.',
+    'n1 → n2: 60 datagrams/s, 20 % loss, round trip 0.4 ms. n2 → n1: idle.',
   );
 });
 
@@ -142,12 +142,13 @@ test('gravestFirst: puts a cut or a pause before milder faults, even if those ca
   t.deepEqual(kinds('slow-disk', 'pause'), ['pause', 'slow-disk']);
 });
 
-test('withoutIds: a refusal names the conflicting fault in the page’s words instead of by its id', (t) => {
+test('withoutIds: an error describes the conflicting fault instead of giving its id', (t) => {
   const cut = faultView({ id: 'n1-8k2vq' });
   const refusal = conflict({ ...faultView({ peer: null }), ttlSeconds: 20 }, [cut]) ?? '';
+  t.true(refusal.includes(cut.id));
   t.is(
     withoutIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
-    'Cannot add partition to n1: there is one already (n1 cut off from n2) on the same way; end it first',
+    refusal.replace(cut.id, faultWords(cut)),
   );
 });
 

@@ -1,5 +1,5 @@
-// A person at a page, in Chromium or in Firefox: finds things by their words, and uses the browser's own mouse and
-// keyboard. Playwright and Puppeteer find elements in different ways, so the page itself does that here.
+// A simulated user in Chromium or Firefox, who finds elements by their text and uses real mouse and keyboard input.
+// Playwright and Puppeteer have different locator APIs, so the lookup runs inside the page.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PATIENCE_MS } from '../../support/processes.ts';
@@ -28,7 +28,7 @@ export interface Tab {
   wheel(pixels: number): Promise<void>;
 }
 
-/** The visible elements that fit a selector, and whose label or text has these words. */
+/** The visible elements that match a selector and whose label or text contains `text`. */
 export type Target = readonly [selector: string, words?: string | RegExp];
 
 export interface Box {
@@ -67,14 +67,14 @@ export class Person {
     return this.tab.page.evaluate(expression) as Promise<Value>;
   }
 
-  /** Waits until an expression has a value that counts as true, and resolves to it. */
+  /** Polls until an expression is truthy, and resolves to its value. */
   async until<Value>(expression: string, what = expression): Promise<Value> {
     for (const deadline = performance.now() + PATIENCE_MS; performance.now() < deadline; await sleep(25)) {
       const value = await this.read<Value>(expression);
       if (value) return value;
     }
     throw new Error(
-      `it never came true: ${what}\nThe page says:\n${await this.read('document.body.innerText')}`,
+      `timed out waiting until: ${what}\nThe page says:\n${await this.read('document.body.innerText')}`,
     );
   }
 
@@ -94,7 +94,7 @@ export class Person {
     return this.until(`${all(target)}.map((one) => ${BOX})[0]`, `${target.join(' with ')} is seen`);
   }
 
-  /** Scrolls to an element, and resolves to its place once it stands still there and nothing covers its middle. */
+  /** Scrolls to an element, and resolves to its box once that is stable and its centre is uncovered. */
   reach(target: Target): Promise<Box> {
     const reached = `(async (one) => {
       if (one === undefined) return null;
@@ -115,7 +115,7 @@ export class Person {
     await this.tab.page.mouse.click(x + width / 2, y + height / 2);
   }
 
-  /** Drags the mouse through points of an element, each given as shares of its width and its height. */
+  /** Drags the mouse through points given as fractions of an element's width and height. */
   async drag(target: Target, ...points: readonly (readonly [number, number])[]): Promise<void> {
     const { x, y, width, height } = await this.reach(target);
     const { mouse } = this.tab.page;
@@ -133,7 +133,7 @@ export class Person {
     await this.read(`${all(target)}[0].focus()`);
   }
 
-  /** `target`: what gets the focus first. */
+  /** `target` is focused first. */
   async press(key: Key, target?: Target): Promise<void> {
     if (target !== undefined) await this.focus(target);
     await this.tab.page.keyboard.press(key);

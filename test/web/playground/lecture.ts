@@ -17,7 +17,7 @@ const ROUND: readonly Press[] = [
   ['Read x', 'A'],
   ['Start all', ''],
   ['Isolate', 'up'],
-  ['Mend all links', ''],
+  ['Heal all links', ''],
 ];
 const COUNT_FRAMES = `globalThis.framesDrawn = 0;
   requestAnimationFrame(function count() { framesDrawn++; requestAnimationFrame(count); })`;
@@ -64,7 +64,7 @@ const busyMs = 1_000 * (metrics.find(({ name }) => name === 'TaskDuration')?.val
 const clusterMs = await page.evaluate<number>('playground.player.timeMs');
 process.stdout.write(
   `${seconds.toFixed(0)} s, ${INTERVENTIONS} interventions, the cluster's clock at ${(clusterMs / 1_000).toFixed(1)} s\n` +
-    `${(frames / seconds).toFixed(1)} frames a second, at a load average of ${load.toFixed(1)}\n` +
+    `${(frames / seconds).toFixed(1)} frames per second, at a load average of ${load.toFixed(1)}\n` +
     `${(busyMs / frames).toFixed(1)} ms of the page's thread for each frame\n` +
     `${megabytes.toFixed(0)} MB at most for the page and its worker, ${allMegabytes.toFixed(0)} MB with Chromium's own controls\n` +
     `errors in the page: ${visitor.errors.join('; ') || 'none'}\n`,

@@ -1,4 +1,4 @@
-// The playground's page from its three places: a file, an agent, and the simulator's line about a failing seed.
+// The playground as served by an agent, and as linked from the simulator's report of a failing seed.
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

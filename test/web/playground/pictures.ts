@@ -18,7 +18,7 @@ interface Picture {
   readonly width?: number;
   /** How many tasks are done before the picture, if not all. */
   readonly tasks?: number;
-  /** The moment to show: so long after the newest line of “What happened” that has these words. */
+  /** The instant to show: this long after the latest event that contains this text. */
   readonly after?: readonly [words: string, ms: number];
   /** An entry to choose in the logs. */
   readonly entry?: string;
@@ -27,7 +27,7 @@ interface Picture {
 const VOTES: Omit<Picture, 'name'> = {
   scene: 'election',
   tasks: 2,
-  after: ['asks for votes', 14],
+  after: ['requests votes', 14],
 };
 const PICTURES: readonly Picture[] = [
   { name: 'light', ...VOTES },
@@ -45,7 +45,7 @@ const PICTURES: readonly Picture[] = [
     scene: 'partition',
     width: 800,
     tasks: 2,
-    after: ['asks for votes', 10],
+    after: ['requests votes', 10],
   },
 ];
 

@@ -1,11 +1,11 @@
-// How the page keeps the time that it shows in step with the time of the worker's cluster.
+// How the player keeps the playback position in sync with the worker's cluster.
 
 import test, { type ExecutionContext } from 'ava';
 import { Player, type WorkerPort } from '../../../web/playground/page/player.ts';
 import type { FromWorker, ToWorker } from '../../../web/playground/protocol.ts';
 import type { Intervention } from '../../../web/playground/world/interventions.ts';
 
-/** A worker that answers when the test says so. */
+/** A fake worker that reports only when the test calls it. */
 class Played implements WorkerPort {
   readonly heard: ToWorker[] = [];
   onmessage: ((event: { readonly data: FromWorker }) => void) | null = null;
@@ -16,7 +16,7 @@ class Played implements WorkerPort {
 
   terminate(): void {}
 
-  /** Answers the first `orders` orders, by default all that it has received. */
+  /** Acknowledges the given number of commands, by default all that it has received. */
   tell(nowMs: number, interventions: readonly Intervention[] = [], orders = this.heard.length - 1): void {
     const data = { isThere: true, orders, nowMs, trace: '', end: null, interventions, news: [] };
     this.onmessage?.({ data });
@@ -27,7 +27,7 @@ class Played implements WorkerPort {
   }
 }
 
-/** A player in real time that shows 1,000 ms, and the workers that it makes. */
+/** A player at real-time speed and position 1,000 ms, and the workers that it creates. */
 function open(t: ExecutionContext): { player: Player; workers: [Played, ...Played[]] } {
   const workers: Played[] = [];
   const setting = { seed: 1, servers: 3, clients: ['A'] };
@@ -52,7 +52,7 @@ test('Player: if the cluster carries out an action later than the page showed, t
   workers[0].tell(1_200, [{ ...KILL, taken: 9, nowMs: 1_150 }]);
   t.is(player.timeMs, 1_150);
   player.act(START);
-  t.is(workers.length, 1, 'no other run takes the place of this one');
+  t.is(workers.length, 1, 'the run does not branch');
   t.deepEqual(workers[0].verbs, ['kill', 'start']);
 });
 
@@ -63,13 +63,13 @@ test('Player: after a slow frame, a second action does not undo the first', (t) 
   player.isPlaying = false;
   player.act(KILL);
   workers[0].tell(1_160, [], 1);
-  t.false(player.isIdle, 'the kill has no answer yet');
+  t.false(player.isIdle, 'the kill is still pending');
   player.act(START);
   t.is(workers.length, 1);
   t.deepEqual(workers[0].verbs, ['kill', 'start']);
 });
 
-test('Player: actions that a person takes during a replay are carried out after it', (t) => {
+test('Player: actions taken during a replay are applied after it', (t) => {
   const { player, workers } = open(t);
   player.seek(990);
   player.act(KILL);

@@ -1,5 +1,5 @@
-// The playground in a real browser: the same runs as in Node, every scene to its end, and the same moments however
-// often a person goes back to them. Pictures of the scenes' ends are kept in .artifacts/console.
+// The playground in a real browser: runs match Node's, every scene can be completed, and seeking is repeatable.
+// Screenshots of the completed scenes are saved in .artifacts/console.
 
 import test from 'ava';
 import type { Browser } from 'playwright-core';
@@ -31,7 +31,7 @@ test.after.always(async () => {
 /** All 100 with BRAMBLE_TEST_SCALE=full. Firefox takes several seconds for each, so each is a test of its own. */
 const SEEDS = Array.from({ length: scale(100) === 100 ? 100 : 3 }, (_, at) => at + 1);
 
-/** What the page knows of a whole run of the simulator. */
+/** The trace and failure of a complete simulator run in the page. */
 const RUN = 'JSON.stringify([playground.player.trace, playground.player.end.failure])';
 
 /** One page in each browser serves all seeds: a new page costs more than a run. */
@@ -81,7 +81,7 @@ for (const scene of SCENES) {
     const visitor = await Visitor.open(browser, `${address}#scene=${name}`);
     await visitor.playScene(name);
     t.true(await visitor.page.locator('.end').isVisible());
-    // This process runs the program without mistakes.
+    // This process runs the code without mutations.
     if (mistake === undefined)
       t.is(await visitor.page.evaluate('playground.player.trace'), await traceInNode(scene));
     t.deepEqual(visitor.errors, []);
@@ -100,7 +100,7 @@ test.serial(
     await page.locator('#play').click();
     await visitor.until('!playground.player.isPlaying');
     await visitor.rest();
-    t.regex(await page.locator('#happenings li').first().innerText(), /^A: x is A1/);
+    t.regex(await page.locator('#event-list li').first().innerText(), /^A: x is A1/);
     for (const press of [
       ['Cut all power', ''],
       ['Start all', ''],
@@ -116,19 +116,19 @@ test.serial(
 
 for (const finger of [false, true]) {
   test.serial(
-    `playground: a link tears when it is pulled far, by ${finger ? 'finger' : 'mouse'}`,
+    `playground: dragging a link far enough cuts it, by ${finger ? 'finger' : 'mouse'}`,
     async (t) => {
       const visitor = await Visitor.open(browser, `${address}#scene=election`, { hasTouch: finger });
-      const isCut = "playground.glance().cuts.has('n1>n2') && playground.glance().cuts.has('n2>n1')";
+      const isCut = "playground.state().cuts.has('n1>n2') && playground.state().cuts.has('n2>n1')";
       await visitor.pullLink('n1', 'n2', { by: 100, finger });
       await visitor.until(isCut);
-      // The test gives another order afterwards, to show that the short pull gave none.
+      // A later command shows that the short drag sent none.
       await visitor.pullLink('n1', 'n2', { by: 10, finger });
       await visitor.page.evaluate("playground.player.act({ verb: 'kill', at: 'n3', to: '' })");
-      await visitor.until("playground.glance().servers.get('n3').state === 'down'");
+      await visitor.until("playground.state().servers.get('n3').state === 'down'");
       t.true(await visitor.page.evaluate(isCut));
       await visitor.pullLink('n1', 'n2', { by: 100, finger });
-      await visitor.until('playground.glance().cuts.size === 0');
+      await visitor.until('playground.state().cuts.size === 0');
       t.deepEqual(visitor.errors, []);
       await visitor.close();
     },
@@ -136,7 +136,7 @@ for (const finger of [false, true]) {
 }
 
 for (const scene of ['election', 'majority']) {
-  test.serial(`playground: ${scene}: all logs are in sight at 1280×800`, async (t) => {
+  test.serial(`playground: ${scene}: all logs are visible at 1280×800`, async (t) => {
     const visitor = await Visitor.open(browser, `${address}#scene=${scene}`);
     const { page } = visitor;
     const bar = await page.locator('footer').boundingBox();
@@ -147,11 +147,11 @@ for (const scene of ['election', 'majority']) {
   });
 }
 
-/** In the page: shows a random known moment, and says what can be seen there. */
+/** Runs in the page: seeks to a fraction of the recording and returns the state there. */
 const SEEK = `(share) => {
   const { player } = playground;
   player.seek(1000 + share * (Math.floor(player.knownMs) - 1000));
-  const glance = playground.glance();
+  const glance = playground.state();
   return JSON.stringify([player.timeMs, [...glance.servers], [...glance.clients], glance.locks, [...glance.cuts]]);
 }`;
 
@@ -165,7 +165,7 @@ test.serial(
     const shares = Array.from({ length: 50 }, () => prng.fraction());
     const seen: string[] = [];
     for (const share of shares) seen.push(await page.evaluate(`(${SEEK})(${share})`));
-    // The same address in a new page: the run begins anew from its seed.
+    // Opening the same URL in a new page replays the run from its seed.
     await page.evaluate('playground.player.seek(playground.player.knownMs)');
     await page.locator('#share').click();
     const again = await Visitor.open(browser, page.url());

@@ -1,5 +1,5 @@
-// The playground's scenes without a browser: each can be played to its end as its words say, however fast or slow the
-// student and the machine are, and a replay from the seed repeats the run.
+// The playground's scenes without a browser: each can be completed by following its instructions at any speed, and a
+// replay from the seed reproduces the run.
 
 import { execFile } from 'node:child_process';
 import process from 'node:process';

@@ -1,9 +1,9 @@
-// Lets students play a scene of the playground, in a process of its own, since a scene may have a planted mistake:
+// Lets students play a scene of the playground, in a process of its own, because a scene may inject a bug:
 //
 //   node test/web/playground/students.ts SCENE COUNT [FIRST]
 //
 // A student's number is the seed of the delays and of the choices. Every second student also gets another seed for the
-// cluster, as a change of core would give it. Prints a line for each student who could not finish.
+// cluster, to mimic a change to core. Prints a line for each student who could not finish.
 
 import { registerHooks } from 'node:module';
 import process from 'node:process';
@@ -11,7 +11,7 @@ import { PLANTED } from '../../../web/playground/mutations.ts';
 import { SCENES } from '../../../web/playground/scenes/scenes.ts';
 import { MOVES } from '../../support/playground-moves.ts';
 
-/** Longer than a session lives without a request. */
+/** Longer than the session timeout. */
 const TALK_MS = 40_000;
 
 const [name = '', count = '1', first = '1'] = process.argv.slice(2);

@@ -1,4 +1,4 @@
-// When a server was away: killed, paused, or silent for a reason that its agent does not know.
+// Finds the periods in which a server was killed, paused, or unresponsive for an unknown reason.
 
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Track } from './tracks.ts';
@@ -12,8 +12,8 @@ export interface Absence {
 const LASTS = Number.POSITIVE_INFINITY;
 
 /**
- * An agent knows only between which two answers its server fell silent. The server was away for the longest time between
- * them in which it noted nothing and sent nothing.
+ * An agent knows only that the outage fell between two responses. The outage is taken to be the longest gap between
+ * them in which the server recorded and sent nothing.
  */
 function narrowed(fromMs: number, untilMs: number, signs: readonly number[]): readonly [number, number] {
   const times = [fromMs, ...signs.filter((ms) => ms > fromMs && ms < untilMs).sort((a, b) => a - b), untilMs];
@@ -36,7 +36,7 @@ export function absencesOf({ node, silences, faults, states }: Track, flights: r
     const cause = stops.find((stop) => stop.fromMs < untilMs && fromMs < stop.untilMs);
     return { state: cause?.state ?? 'silent', fromMs, untilMs };
   });
-  // A short pause ends before the agent misses an answer. And an agent sees the end of a fault a moment late.
+  // A short pause can end before the agent misses a response, and the agent notices a fault's end slightly late.
   const short = stops.map((stop): Absence => {
     const [fromMs, untilMs] = narrowed(stop.fromMs, stop.untilMs, signs);
     return { ...stop, fromMs, untilMs };

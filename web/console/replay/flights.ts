@@ -1,19 +1,22 @@
-// Finds for each message the note of its sender and that of its receiver.
+// Reconstructs messages in flight by matching the sender's and the receiver's trace events.
 //
-// Invariants: each flight stands for a message that a server has noted. A flight is lost only if its receiver would have
-// noted its arrival. If only one end has a note, the flight takes as long as the others usually do.
+// Invariants: every flight corresponds to a traced message. A flight is marked lost only if the receiver would have
+// traced its arrival. If only one end traced it, the flight gets the median latency.
 
 import { sayBrief } from '../../shared/raft-labels.ts';
 import type { Flight } from '../../shared/raft-view.ts';
 import { FLIGHT_MS_MIN, keyOf, type Note, notesOf, type Track } from './tracks.ts';
 
-/** After a heartbeat or an entry, a server notes no other of its type for this long (core/server/replica/trace-buffer.ts). */
+/**
+ * After a heartbeat or append, a server traces no other message of that type for this long
+ * (core/server/replica/trace-buffer.ts).
+ */
 const GAP_MS = 40;
-/** If no message has a note at both ends. */
+/** The latency to assume if no message was traced at both ends. */
 const USUAL_MS = 0.5;
-/** What the correction of the clocks may leave. */
+/** The clock skew that may remain after correction. */
 const EARLY_MS_MAX = 2;
-/** A message that was sent this close to the end of its receiver's record may have been on its way then. */
+/** A message sent this close to the end of the receiver's trace may still have been in flight. */
 const UNDER_WAY_MS = 100;
 
 interface Found {
@@ -25,7 +28,7 @@ interface Found {
   readonly isLost: boolean;
 }
 
-/** For each received note, the newest equal one that was sent before it and has no other partner. */
+/** Matches each receive event with the latest unmatched, equal send event before it. */
 function partnersOf(sent: readonly Note[], received: readonly Note[]): Map<Note, Note> {
   const waiting = new Map<string, Note>();
   const partners = new Map<Note, Note>();
@@ -40,7 +43,7 @@ function partnersOf(sent: readonly Note[], received: readonly Note[]): Map<Note,
   return partners;
 }
 
-/** Whether a server's record tells of all that it received at this time. A server that is killed loses its last notes. */
+/** Whether a server's trace is complete at this time. A killed server loses its last trace events. */
 function covers(track: Track | undefined, atMs: number): boolean {
   if (track === undefined || track.states.length === 0 || atMs < track.fromMs) return false;
   const stopped = track.faults.some(
@@ -66,7 +69,7 @@ function foundOn({ from, to, message }: Way, tracks: ReadonlyMap<string, Track>)
   const found: Found[] = received
     .filter((note) => !paired.has(note))
     .map((note) => ({ from, to, note, sentMs: null, receivedMs: note.atMs, isLost: false }));
-  // From the end, to know when the next message arrived.
+  // Iterate backwards, so that the next message's arrival time is known.
   let nextArrivalMs = Number.POSITIVE_INFINITY;
   let before = received.length - 1;
   for (const note of sent.toReversed()) {
@@ -74,7 +77,7 @@ function foundOn({ from, to, message }: Way, tracks: ReadonlyMap<string, Track>)
     nextArrivalMs = receivedMs ?? nextArrivalMs;
     const limitMs = Math.min(nextArrivalMs, note.atMs + 1_000);
     while (before >= 0 && received[before]!.atMs >= limitMs) before--;
-    // The message may have arrived in the gap after another one, which then stands for both.
+    // The message may have arrived in the sampling gap after another one, which then represents both.
     const isInGap = sayBrief(note).kind !== 'vote' && (received[before]?.atMs ?? -1e9) + GAP_MS > note.atMs;
     if (receivedMs === null && isInGap) continue;
     const isLost = receivedMs === null && covers(tracks.get(to), note.atMs);
@@ -83,7 +86,7 @@ function foundOn({ from, to, message }: Way, tracks: ReadonlyMap<string, Track>)
   return found;
 }
 
-/** In the order of their departure. */
+/** Sorted by send time. */
 export function flightsOf(all: readonly Track[]): Flight[] {
   const tracks = new Map(all.map((track) => [track.node, track]));
   const ways = new Map<string, Way>();

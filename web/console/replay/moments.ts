@@ -1,4 +1,4 @@
-// Tells in sentences what the servers' records hold, and finds the elections in them.
+// Describes the state changes in the servers' traces, and finds the elections.
 
 import type { RecordedState } from '../../../agent/api.ts';
 import { faultWords } from '../../../agent/faults/describe.ts';
@@ -14,13 +14,13 @@ export interface Moment {
 export interface Election {
   readonly term: number;
   readonly leader: string;
-  /** When the first server asked for votes. */
+  /** When the first vote request was sent. */
   readonly askedMs: number;
-  /** When the first server knew the winner. */
+  /** When the first server learned the winner. */
   readonly wonMs: number;
 }
 
-/** A server that is cut off asks for votes for as long as that lasts. Only the last of it belongs to an election. */
+/** A partitioned server campaigns for as long as the partition lasts. Only this final part counts as the election. */
 const ELECTION_MS_MAX = 1_500;
 
 function changeOf(node: string, before: RecordedState, now: RecordedState): Omit<Moment, 'atMs'> | null {
@@ -28,25 +28,24 @@ function changeOf(node: string, before: RecordedState, now: RecordedState): Omit
   const isNewTerm = term !== before.term;
   if (role !== before.role || isNewTerm) {
     if (role === 'leader')
-      return { kind: 'leader', words: `${node} has a majority of the votes, and leads term ${term}.` };
+      return { kind: 'leader', words: `${node} wins a majority and becomes leader of term ${term}.` };
     if (role === 'candidate')
-      return { kind: 'vote', words: `${node} begins term ${term}, votes for itself, and asks for votes.` };
+      return { kind: 'vote', words: `${node} starts term ${term}, votes for itself and requests votes.` };
     if (role === 'pre-candidate')
       return {
         kind: 'vote',
-        words: `${node} hears no leader, and asks whether the others would vote for it.`,
+        words: `${node} times out waiting for a leader and starts a pre-vote.`,
       };
   }
   if (votedFor !== '' && (isNewTerm || votedFor !== before.votedFor))
     return { kind: 'vote', words: `${node} votes for ${votedFor} in term ${term}.` };
   if (leader !== '' && (isNewTerm || leader !== before.leader))
     return { kind: 'calm', words: `${node} follows ${leader} in term ${term}.` };
-  if (before.role === 'leader' && role !== 'leader')
-    return { kind: 'vote', words: `${node} no longer leads.` };
-  return isNewTerm ? { kind: 'vote', words: `${node} learns that term ${term} has begun.` } : null;
+  if (before.role === 'leader' && role !== 'leader') return { kind: 'vote', words: `${node} steps down.` };
+  return isNewTerm ? { kind: 'vote', words: `${node} advances to term ${term}.` } : null;
 }
 
-/** The cuts of one split stand in several records, and are told once. */
+/** A two-sided partition appears in several traces, but is reported once. */
 function faultMoments(tracks: readonly Track[]): Moment[] {
   const told = new Map<string, Moment>();
   const spans = tracks.flatMap(({ faults }) => faults).sort((one, other) => one.fromMs - other.fromMs);
@@ -54,12 +53,12 @@ function faultMoments(tracks: readonly Track[]): Moment[] {
     const id = fault.split?.id ?? fault.id;
     if (!told.has(id)) told.set(id, { atMs: fromMs, kind: 'fault', words: `${faultWords(fault)}.` });
     if (untilMs !== null)
-      told.set(`${id} over`, { atMs: untilMs, kind: 'calm', words: `Over: ${faultWords(fault)}.` });
+      told.set(`${id} over`, { atMs: untilMs, kind: 'calm', words: `Ended: ${faultWords(fault)}.` });
   }
   return [...told.values()];
 }
 
-/** The oldest first. */
+/** Oldest first. */
 export function momentsOf(tracks: readonly Track[]): Moment[] {
   const changes = tracks.flatMap(({ node, states }) =>
     states.slice(1).flatMap((state, at) => {
@@ -70,7 +69,7 @@ export function momentsOf(tracks: readonly Track[]): Moment[] {
   return [...faultMoments(tracks), ...changes].sort((one, other) => one.atMs - other.atMs);
 }
 
-/** The elections that a server has won, the oldest first. The winner itself may have no record. */
+/** The elections that produced a leader, oldest first. The winner itself may have no trace. */
 export function electionsOf(tracks: readonly Track[], flights: readonly Flight[]): Election[] {
   const led = tracks
     .flatMap(({ states }) => states.filter(({ leader }) => leader !== ''))
@@ -83,7 +82,7 @@ export function electionsOf(tracks: readonly Track[], flights: readonly Flight[]
     newestTerm = term;
     const previousMs = elections.at(-1)?.wonMs ?? Number.NEGATIVE_INFINITY;
     const since = asks.filter(({ at }) => at > previousMs && at <= wonMs);
-    // With slow disks even the last request may be older.
+    // With slow disks, even the last request may be older than the limit.
     const first = since.find(({ at }) => at > wonMs - ELECTION_MS_MAX) ?? since.at(-1);
     if (first !== undefined) elections.push({ term, leader, askedMs: first.at, wonMs });
   }

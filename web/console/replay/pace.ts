@@ -1,23 +1,23 @@
-// How a person moves through a film: by slow play, by steps and by the slider.
+// Replay timing: slow-motion playback, steps and the slider.
 //
-// A vote takes a thousandth of the time that servers wait before an election. No single speed shows both. So the clock
-// slows down further while a message is on its way, and an election's slider gives each of its steps the same room.
+// A vote takes about a thousandth of the election timeout, so no single speed shows both. Playback therefore slows down
+// further while a message is in flight, and an election's slider spaces its steps evenly.
 
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Election } from './moments.ts';
 import { type Film, flightsWithin } from './recording.ts';
 
-/** The share of the real speed while no message is on its way. */
+/** The playback speed, relative to real time, while no message is in flight. */
 const QUIET_SPEED = 1 / 15;
-/** How long a person sees a message, in milliseconds. */
+/** How long a message stays on screen, in milliseconds. */
 const SEEN_MS = { vote: 1_600, other: 450 };
-/** An election's part begins so much earlier, to show the old leader's last heartbeats, and ends so much later. */
+/** Padding before and after an election. The lead-in shows the old leader's last heartbeats. */
 const BEFORE_MS = 350;
 const AFTER_MS = 120;
-/** A fault that began within this time before an election belongs to its part. Servers wait up to a second for a leader. */
+/** A fault that started this soon before an election is included in its segment. Election timeouts reach one second. */
 const CAUSE_MS_MAX = 1_200;
 
-/** The film's time after a person has watched for `passedMs`. `flights` are those that the person sees. */
+/** The playback position after `elapsedMs` of viewing. `flights` are the visible messages. */
 export function advanced(flights: readonly Flight[], fromMs: number, passedMs: number): number {
   const near = flightsWithin(flights, fromMs, fromMs + passedMs * QUIET_SPEED);
   let ms = fromMs;
@@ -33,12 +33,12 @@ export function advanced(flights: readonly Flight[], fromMs: number, passedMs: n
   }
 }
 
-/** A part of a film, over which the slider goes. */
+/** The part of a recording that the slider covers. */
 export interface Part {
   readonly election: Election | null;
-  /** Where the steps stop, in order: the part's beginning, each moment, each vote on its way, and the part's end. */
+  /** The step positions in order: the segment's start, each event, each vote in flight, and the segment's end. */
   readonly steps: readonly number[];
-  /** The times that stand at equal distances on the slider, from its left end to its right end. */
+  /** The times that are evenly spaced along the slider, from left to right. */
   readonly knots: readonly number[];
 }
 
@@ -46,10 +46,10 @@ function stepsOf({ flights, moments }: Film, fromMs: number, untilMs: number): n
   const steps = moments.map(({ atMs }) => atMs);
   let lastMs = Number.NEGATIVE_INFINITY;
   const votes = flights.filter(({ kind }) => kind === 'vote');
-  // Before the middle of the way, where a lost one vanishes.
+  // Just before the midpoint, where a lost message disappears.
   const seenMs = ({ at, until }: Flight): number => at + 0.45 * (until - at);
   for (const flight of votes.sort((one, other) => seenMs(one) - seenMs(other))) {
-    // Votes that travel together need one step.
+    // Concurrent votes share one step.
     if (lastMs > flight.at + 0.1 * (flight.until - flight.at)) continue;
     lastMs = seenMs(flight);
     steps.push(lastMs);
@@ -58,7 +58,7 @@ function stepsOf({ flights, moments }: Film, fromMs: number, untilMs: number): n
   return [...new Set([fromMs, ...within, untilMs])];
 }
 
-/** Returns the part that shows `election`, or the whole film if `election` is null. */
+/** Returns the segment for `election`, or the whole recording if `election` is null. */
 export function partOf(film: Film, election: Election | null): Part {
   const { fromMs, untilMs } = film;
   if (election === null) return { election, steps: stepsOf(film, fromMs, untilMs), knots: [fromMs, untilMs] };
@@ -72,14 +72,14 @@ export function partOf(film: Film, election: Election | null): Part {
   return { election, steps, knots: steps };
 }
 
-/** The time at a place of the slider, 0 to 1. */
+/** The time at a slider position in [0, 1]. */
 export function timeAt({ knots }: Part, share: number): number {
   const place = share * (knots.length - 1);
   const [low, high] = [knots[Math.floor(place)]!, knots[Math.ceil(place)]!];
   return low + (high - low) * (place % 1);
 }
 
-/** The place of a time on the slider, 0 to 1. */
+/** The slider position of a time, in [0, 1]. */
 export function shareOf({ knots }: Part, ms: number): number {
   const next = knots.findIndex((knot) => knot > ms);
   if (next <= 0) return next === 0 ? 0 : 1;

@@ -1,4 +1,4 @@
-// The last minutes of a cluster, ready to be shown at any moment. Plain data; times are milliseconds from the freeze.
+// The last minutes of a cluster, prepared for playback. Times are milliseconds relative to the freeze.
 
 import type { Recording } from '../../../agent/api.ts';
 import type { Flight, Pictured, PicturedServer } from '../../shared/raft-view.ts';
@@ -11,7 +11,7 @@ import { type Track, tracksOf } from './tracks.ts';
 export interface Film {
   /** Sorted. */
   readonly nodes: readonly string[];
-  /** The servers that have no record of their own. */
+  /** The servers that have no trace. */
   readonly unrecorded: readonly string[];
   readonly fromMs: number;
   readonly untilMs: number;
@@ -23,7 +23,7 @@ export interface Film {
 
 const UNKNOWN: PicturedServer = { state: 'unknown', role: 'follower', term: 0, leader: '', votedFor: '' };
 
-/** `members`: the cluster's servers, with or without a record. Null if no server has one. */
+/** `members`: all servers, with or without a trace. Returns null if none has a trace. */
 export function filmOf(recording: Recording, members: readonly string[]): Film | null {
   const tracks = tracksOf(recording);
   const recorded = tracks.filter(({ states }) => states.length > 0);
@@ -72,7 +72,7 @@ export function picturedAt(film: Film, ms: number): Pictured {
   return { at: ms, servers, clients: new Map(), locks: null, cuts: new Set(cuts) };
 }
 
-/** The flights that are on their way at some time of [fromMs, untilMs]. */
+/** The messages in flight at any time in [fromMs, untilMs]. */
 export function flightsWithin(flights: readonly Flight[], fromMs: number, untilMs = fromMs): Flight[] {
   return flights.filter(({ at, until }) => at <= untilMs && fromMs < until);
 }

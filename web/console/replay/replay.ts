@@ -1,5 +1,5 @@
-// The replay: "Freeze" fetches what the servers have recorded, and shows it over the whole window. The cluster and the
-// live page go on behind it.
+// The replay dialog: "Freeze" fetches the servers' traces and plays them back full screen. The cluster and the live
+// page keep running.
 
 import { byId, html, isShortcut, setText } from '../../shared/dom.ts';
 import { makeLegend } from '../../shared/raft-diagram.ts';
@@ -11,13 +11,13 @@ import { type Film, filmOf } from './recording.ts';
 import { createScreen, type Shown } from './screen.ts';
 
 const KEY = 'f';
-/** After a longer frame, as in a tab that was hidden, the film goes on where it was. */
+/** Caps the time per animation frame, so that playback does not jump after the tab was hidden. */
 const FRAME_MS_MAX = 250;
 const REAL_TIME = 'real';
 
 function noticeOf({ unrecorded, elections }: Film): string {
-  const lacking = `No record of ${unrecorded.join(', ')}: the server or its agent is away, or of an earlier release.`;
-  const calm = 'No server was elected in this time. To see an election, go back and pause the leader.';
+  const lacking = `No trace from ${unrecorded.join(', ')}: the server or its agent is down, or runs an older release.`;
+  const calm = 'No election occurred in this period. To see one, go back and pause the leader.';
   return [...(elections.length === 0 ? [calm] : []), ...(unrecorded.length > 0 ? [lacking] : [])].join(' ');
 }
 
@@ -28,11 +28,11 @@ export class Replay {
   readonly #drawScreen = createScreen();
   readonly #kinds: ReadonlySet<MessageKind>;
   #shown: Shown | null = null;
-  /** The animation frame that is asked for; null while the film stands still. */
+  /** The requested animation frame, or null while paused. */
   #frame: number | null = null;
   #freezes = 0;
 
-  /** `members`: the servers that the cluster has now. */
+  /** `members` returns the cluster's current servers. */
   constructor(members: () => readonly string[]) {
     this.#members = members;
     this.#kinds = makeLegend(byId('legend'), () => this.#choose(this.#shown?.ms), [
@@ -69,18 +69,16 @@ export class Replay {
     const say = (words: string): void => setText(byId('replay-notice'), words);
     this.#dialog.classList.add('empty');
     this.#dialog.showModal();
-    say('Fetching what the servers have recorded …');
+    say('Fetching the servers’ traces …');
     const before = this.#shown?.film ?? null;
     this.#shown = null;
     const recording = await fetchRecording();
     if (number !== this.#freezes) return;
     const film = recording === null ? before : filmOf(recording, this.#members());
-    const lost = 'The agent does not answer.';
+    const lost = 'The agent is not responding.';
     if (film === null)
-      return say(
-        recording === null ? lost : 'No server has a record: they are away, or of an earlier release.',
-      );
-    say(recording === null ? `${lost} This is the record of the last freeze.` : noticeOf(film));
+      return say(recording === null ? lost : 'No server has a trace: all are down, or run an older release.');
+    say(recording === null ? `${lost} Showing the previous recording.` : noticeOf(film));
     const elections = film.elections.map(({ leader, term, wonMs }, at) =>
       html('option', { value: at }, `${leader} wins term ${term}, ${longSpan(-wonMs)} earlier`),
     );
@@ -93,13 +91,13 @@ export class Replay {
     byId('play').focus();
   }
 
-  /** Takes over the part and the kinds of messages that the person has chosen. Without `ms` it goes to the part's start. */
+  /** Applies the selected segment and message kinds. Without `ms`, seeks to the segment's start. */
   #choose(ms?: number): void {
     if (this.#shown === null) return;
     const { film } = this.#shown;
     const part = partOf(film, film.elections[Number(this.#parts.value)] ?? null);
     const flights = film.flights.filter(({ kind }) => this.#kinds.has(kind));
-    // The whole film opens as it was at the freeze.
+    // The whole recording opens at its end.
     this.#shown = { film, part, flights, ms: ms ?? part.steps.at(part.election === null ? -1 : 0)! };
     if (ms === undefined) this.#pause();
     this.#draw();

@@ -1,4 +1,4 @@
-// Draws one moment of a film: the picture, the last sentences, the clock, and the marks above the slider.
+// Renders one instant of a replay: the diagram, the latest events, the clock, and the marks above the slider.
 
 import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
 import { Picture } from '../../shared/raft-diagram.ts';
@@ -8,13 +8,13 @@ import type { Moment } from './moments.ts';
 import { type Part, shareOf } from './pace.ts';
 import { type Film, flightsWithin, picturedAt } from './recording.ts';
 
-/** The picture is at least so large in its own units, whatever its size on the page. */
+/** The diagram's minimum size in SVG units. */
 const LEAST = { width: 460, height: 480 };
-/** A wider ring would be flat. */
+/** A wider ring would look flat. */
 const ASPECT_MAX = 1.7;
 const MOMENTS_SHOWN = 5;
 
-/** The servers stand as in the live picture: the first at the top, the others clockwise. */
+/** Uses the live diagram's order: the first server at the top, the others clockwise. */
 function placesIn(nodes: readonly string[], width: number, height: number): Map<string, Placed> {
   const start = nodes.length === 2 ? Math.PI : -Math.PI / 2;
   const angles = nodes.map((_, at) => start + (2 * Math.PI * at) / nodes.length);
@@ -25,7 +25,7 @@ function placesIn(nodes: readonly string[], width: number, height: number): Map<
     );
   };
   const xs = spread(angles.map(Math.cos), SERVER_RADIUS + 24, width - SERVER_RADIUS - 24);
-  // A server's vote stands below it.
+  // Leave room for the vote label below each server.
   const ys = spread(angles.map(Math.sin), SERVER_RADIUS + 6, height - SERVER_RADIUS - 32);
   return new Map(
     nodes.map((name, at) => [
@@ -44,7 +44,7 @@ function clockWords({ election }: Part, ms: number): string {
 export interface Shown {
   readonly film: Film;
   readonly part: Part;
-  /** The flights of the kinds that the person wants to see. */
+  /** The messages of the kinds that the user has enabled. */
   readonly flights: readonly Flight[];
   readonly ms: number;
 }
@@ -88,7 +88,7 @@ export function createScreen(): (shown: Shown) => void {
     const { film, part, flights, ms } = shown;
     if (marked !== part) drawMarks(shown);
     marked = part;
-    // An election's story begins with the fault that caused it, not with the election before it.
+    // Start an election's event list at the fault that caused it, not at the previous election.
     const oldestMs = part.election === null ? film.fromMs : part.steps[0]! - 1_000;
     showMoments(
       film.moments

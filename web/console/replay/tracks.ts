@@ -1,8 +1,8 @@
-// Puts the servers' records on one clock. Times are milliseconds from the freeze, so they are negative.
+// Aligns the servers' traces on one clock. Times are milliseconds relative to the freeze, so they are negative.
 //
-// Servers of one machine share their clock, and their times stay as they are. Between machines the agent knows the
-// difference of the clocks only to some milliseconds, which is longer than a message takes. There a server's times move
-// forward until no heartbeat or vote arrives before it was sent.
+// Servers on one machine share a clock and need no correction. Across machines the agent knows the clock offset only to
+// a few milliseconds, which exceeds the message latency. A server's times are therefore shifted forward until no
+// heartbeat or vote arrives before it was sent.
 
 import type { RecordedSeries, RecordedSpan, Recording, ServerRecording } from '../../../agent/api.ts';
 import type { Brief } from '../../shared/raft-labels.ts';
@@ -15,14 +15,14 @@ export interface Track extends Omit<ServerRecording, 'clockMs' | 'series'> {
   readonly series: readonly (Omit<RecordedSeries, 'notes'> & { readonly notes: readonly Note[] })[];
 }
 
-/** No message is faster. */
+/** The minimum message latency. */
 export const FLIGHT_MS_MIN = 0.02;
-/** Clocks drift apart, so each stretch of this length gets its own correction. */
+/** Clocks drift, so each interval of this length gets its own correction. */
 const STRETCH_MS = 2_000;
-/** A server sends each of these only once, so that two equal notes mean the same message. */
+/** These messages are never retransmitted, so two equal trace events refer to the same message. */
 const UNIQUE = ['heartbeat', 'heartbeat-reply', 'vote'];
 
-/** What the two notes of one message have in common. */
+/** Identifies a message in both the sender's and the receiver's trace. */
 export const keyOf = ({ term, first, last }: Note): string => `${term} ${first} ${last}`;
 
 export function notesOf(track: Track | undefined, wanted: Omit<RecordedSeries, 'notes'>): readonly Note[] {
@@ -86,7 +86,7 @@ function crossingsOf(tracks: readonly Track[]): Crossing[] {
 
 const stretchOf = (ms: number): number => Math.floor(ms / STRETCH_MS);
 
-/** How far each server's times move, from each stretch on in which a message arrived. The oldest first. */
+/** Each server's clock correction for each interval in which a message arrived, oldest first. */
 function shiftsOf(tracks: readonly Track[]): { stretch: number; shifts: Map<string, number> }[] {
   const byStretch = new Map<number, Crossing[]>();
   for (const crossing of crossingsOf(tracks)) {
@@ -97,7 +97,7 @@ function shiftsOf(tracks: readonly Track[]): { stretch: number; shifts: Map<stri
   return [...byStretch]
     .sort(([one], [other]) => one - other)
     .map(([stretch, crossings]) => {
-      // A correction of one server may need one of the next, but no chain is longer than the servers are many.
+      // Correcting one server may require correcting another, but no chain is longer than the number of servers.
       for (const _ of tracks) {
         for (const { from, to, sentMs, receivedMs } of crossings) {
           const needed = sentMs + (shifts.get(from) ?? 0) + FLIGHT_MS_MIN - receivedMs;

@@ -1,18 +1,18 @@
-/** The part of the page's address behind the #: which run it is, what was done in it, and the moment that is shown. */
+/** The URL fragment, which encodes a run, the user's interventions and the playback position. */
 
 import { formatInterventions, type Intervention, parseInterventions } from '../world/interventions.ts';
 
 export interface Place {
-  /** The version of the program that the run was made with; '' if the address names none. */
+  /** The playground version that produced the run, or '' if the URL has none. */
   readonly version: string;
-  /** A scene's name, or '' for a seed of the simulator. */
+  /** A scene name, or '' for a simulator seed. */
   readonly scene: string;
   readonly seed: number | null;
   readonly faults: readonly number[] | null;
   readonly interventions: readonly Intervention[];
   /** Null: the beginning of the scene, or the end of a failing seed. */
   readonly timeMs: number | null;
-  /** True: the scene runs without its planted mistake. */
+  /** Whether the scene runs without its injected bug. */
   readonly isRepaired: boolean;
 }
 
@@ -38,7 +38,7 @@ function parseFaults(text: string | null): readonly number[] | null {
   return text === 'none' ? [] : text.split('.').map((part) => whole(part) ?? 0);
 }
 
-/** Reads any address; what makes no sense counts as absent. */
+/** Parses any fragment. Invalid parameters are treated as absent. */
 export function parsePlace(hash: string): Place {
   const given = new URLSearchParams(hash.replace(/^#/, ''));
   const time = given.get('t');

@@ -1,4 +1,4 @@
-/** Follows a person through a scene: knows which tasks are done, and stops the run where a task needs a fast hand. */
+/** Tracks the user's progress through a scene, and pauses playback where the next task is time-critical. */
 
 import type { Scene } from '../scenes/scene.ts';
 import { Progress } from '../world/progress.ts';
@@ -18,7 +18,7 @@ export class Guide {
     this.#progress = new Progress(scene.tasks, player.record, scene.beginsAtMs);
   }
 
-  /** Plays one frame of the page. */
+  /** Advances by one animation frame. */
   frame(passedMs: number): void {
     const player = this.#player;
     const before = player.timeMs;
@@ -31,7 +31,7 @@ export class Guide {
     player.seek(stop);
   }
 
-  /** How many tasks are done at the shown moment, and what to tell a person who missed the chance for the next one. */
+  /** The number of tasks done at the playback position, and a hint if the next task can no longer be done. */
   get state(): ReturnType<Progress['at']> {
     const { record, timeMs } = this.#player;
     return this.#follow().at(record.glance(timeMs));

@@ -1,4 +1,4 @@
-/** Each server's log as a row of cells: what an entry does, its term, and how far it has come. */
+/** Draws each server's Raft log as a row of cells that show an entry's command, term and replication state. */
 
 import { html, setAttributes, setText } from '../../shared/dom.ts';
 import type { Choice } from '../world/offers.ts';
@@ -7,7 +7,7 @@ import type { ServerView } from '../world/view.ts';
 
 /** As many as fit the width of a tablet. */
 const CELLS = 10;
-/** Terms have colours in turn, so that two in a row differ. */
+/** Terms cycle through this many colours, so that consecutive terms differ. */
 const COLOURS = 4;
 
 export class Logs {
@@ -75,7 +75,7 @@ export class Logs {
     const isChosen = chosen?.type === 'entry' && chosen.index === index && chosen.term === term;
     const isRefused = entry.refusedAt !== null && entry.refusedAt <= glance.at && isCommitted;
     const isApplied = view.appliedIndex >= index;
-    const state = `${isRefused ? 'refused when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
+    const state = `${isRefused ? 'rejected when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
     setAttributes(cell, {
       class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
       disabled: false,

@@ -1,4 +1,4 @@
-/** The playground's page: one run of a cluster, drawn at one moment of it. */
+/** The playground's entry point: opens a run and renders it at the playback position. */
 
 import { byId, html, keyedList, setText } from '../../shared/dom.ts';
 import { makeLegend, Picture } from '../../shared/raft-diagram.ts';
@@ -19,15 +19,15 @@ import { Transport } from './transport.ts';
 
 const VERSION = document.documentElement.dataset.version ?? '';
 const MOMENTS_SHOWN = 9;
-/** Before a failure of a seed, this much of the run is shown. */
+/** A failing seed opens this long before the failure. */
 const BEFORE_FAILURE_MS = 50;
-/** No run of the simulator takes longer. */
+/** An upper bound on the length of a simulator run. */
 const SEED_MS_MAX = 3_600_000;
 
 type Patched = PlantedLine & { readonly at: number; readonly length: number; readonly text: string };
 
 const program = byId('worker').textContent ?? '';
-const mistakes = JSON.parse(byId('mistakes').textContent ?? '{}') as { readonly [name: string]: Patched };
+const mistakes = JSON.parse(byId('mutations').textContent ?? '{}') as { readonly [name: string]: Patched };
 
 function makeWorker(mistake: Patched | null): WorkerPort {
   const text =
@@ -49,7 +49,7 @@ function tellNotice(words: string): void {
   notice.hidden = words === '';
 }
 
-/** What a run was opened with, and everything that draws it. */
+/** The open run: its parameters and the components that render it. */
 interface Opened {
   readonly scene: Scene | null;
   readonly place: Place;
@@ -152,13 +152,14 @@ function tellStory(scene: Scene, place: Place, mistake: Patched | null): Story {
 }
 
 function tellSeed({ seed, faults }: Place): void {
-  const only = faults === null ? '' : `, with the faults ${faults.join(', ') || 'none'} of its schedule`;
+  const only =
+    faults === null ? '' : `, with only these faults from its schedule: ${faults.join(', ') || 'none'}`;
   byId('story').replaceChildren(
     html('h2', {}, `Seed ${seed} of the simulator`),
     html(
       'p',
       {},
-      `This is the run that npm run sim -- --seed ${seed} makes${only}. It takes no orders. The list below has the faults that struck; choose one to go there.`,
+      `This is the run of npm run sim -- --seed ${seed}${only}. It is read-only. The list below shows the injected faults; select one to jump to it.`,
     ),
   );
 }
@@ -181,20 +182,20 @@ function show(place: Partial<Place>): void {
   open(whole);
 }
 
-/** Opens what the address names. Another version of the program would make another run of it. */
+/** Opens the run that the URL names. A link from another version cannot be replayed, because the run would differ. */
 function openAddress(): void {
   const place = parsePlace(location.hash);
   const isOther = place.version !== '' && place.version !== VERSION;
   const isReplay = place.interventions.length > 0 || place.timeMs !== null;
   tellNotice(
     isOther && isReplay
-      ? `This link was made with version ${place.version} of the program, and this page has version ${VERSION}. It cannot replay what was done there, and shows the beginning.`
+      ? `This link was created with playground version ${place.version}, but this page has version ${VERSION}. It cannot replay the link’s actions, so it starts from the beginning.`
       : '',
   );
   open(isOther ? { ...place, interventions: [], timeMs: null } : place);
 }
 
-// --- the address -------------------------------------------------------------------------------------------------------
+// --- the URL -----------------------------------------------------------------------------------------------------------
 
 function presentPlace(): Place | null {
   if (opened === null) return null;
@@ -245,7 +246,7 @@ function drawState({ locks, clients, at }: Glance): void {
     });
     return [
       `Lock ${lock}`,
-      `${words.join('; ') || 'free'}${queue.length === 0 ? '' : ` · waits: ${queue.join(', ')}`}`,
+      `${words.join('; ') || 'free'}${queue.length === 0 ? '' : ` · waiting: ${queue.join(', ')}`}`,
     ];
   });
   fillState([
@@ -256,7 +257,7 @@ function drawState({ locks, clients, at }: Glance): void {
 }
 
 const fillMoments = keyedList<Record['moments'][number], HTMLLIElement>(
-  byId('happenings'),
+  byId('event-list'),
   ({ at, words }) => `${at} ${words}`,
   ({ at, kind, words }) => {
     const go = html('button', { type: 'button', class: 'quiet' }, transport.clockOf(at));
@@ -288,7 +289,7 @@ function draw(): void {
       .reverse(),
   );
   const { done = 0, missed = null } = opened.guide?.state ?? {};
-  // With the right line the student cannot do what the mistake allows.
+  // With the bug fixed, the scene's tasks cannot be completed, so show no hint.
   story?.draw(done, opened.place.isRepaired ? null : missed);
   transport.draw();
 }
@@ -322,13 +323,13 @@ function fillScenes(): void {
   select.addEventListener('change', () => show({ scene: select.value }));
 }
 
-/** For tests, and for people who open the browser's console: what the page knows of its run. */
+/** Exposes the run to tests and to the browser's developer console. */
 Object.assign(globalThis, {
   playground: {
     get player() {
       return opened?.player;
     },
-    glance: () => opened?.player.record.glance(opened.player.timeMs),
+    state: () => opened?.player.record.glance(opened.player.timeMs),
     seek: (timeMs: number) => {
       opened?.player.seek(timeMs);
       redraw();

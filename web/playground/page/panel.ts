@@ -1,4 +1,4 @@
-/** The panel that shows what can be done with the chosen thing, and the answers to “why?” about it. */
+/** The panel that shows the actions and “why?” explanations for the current selection. */
 
 import { html, setText } from '../../shared/dom.ts';
 import type { Act } from '../world/interventions.ts';
@@ -49,7 +49,7 @@ export class Panel {
     }
   }
 
-  /** Buttons in the same place stay the same elements, so that the keyboard's focus stays. */
+  /** Reuses button elements by position, so that keyboard focus is preserved. */
   #fill(offers: readonly Offer[]): void {
     while (this.#offers.children.length > offers.length) this.#offers.lastChild?.remove();
     for (const [at, { words, acts }] of offers.entries()) {

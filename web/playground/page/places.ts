@@ -1,4 +1,4 @@
-/** Where servers and clients stand in the picture. Its size is fixed; the browser scales it to the page. */
+/** The positions of servers and clients in the diagram. Its size is fixed; the browser scales it to the page. */
 
 import { type Placed, SERVER_RADIUS } from '../../shared/raft-view.ts';
 

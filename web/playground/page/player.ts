@@ -1,8 +1,8 @@
 /**
- * Plays a run: holds the time that the page shows, and keeps the worker's cluster a little ahead of it.
+ * Controls playback: owns the playback position, and keeps the worker's cluster slightly ahead of it.
  *
- * Going back shows the record. A person who then does something else gets another future: the worker replays the
- * run from its seed up to that time, does what was asked for, and goes on from there.
+ * Seeking backwards reads the recording. If the user then acts, the run branches: a new worker replays it from the seed
+ * to that position, applies the action and continues.
  */
 
 import type { FromWorker, Sought, ToWorker } from '../protocol.ts';
@@ -10,13 +10,13 @@ import type { Act, Intervention } from '../world/interventions.ts';
 import { Record } from '../world/record.ts';
 import type { Start } from '../world/setting.ts';
 
-/** How far the cluster is ahead of the page, in milliseconds of the page's time. */
+/** How far the cluster runs ahead of playback, in milliseconds of real time. */
 const AHEAD_MS = 60;
-/** A page in the background gets no frames. After that it must not jump. */
+/** Caps the time per frame, so that playback does not jump after the tab was hidden. */
 const FRAME_MS_MAX = 100;
-/** A page that rests at an earlier moment for so long may be about to change what follows. */
+/** After this long paused at an earlier position, the player prepares to branch there. */
 const REST_MS = 250;
-/** If nothing happens for so long, the search ends there. */
+/** A seek stops after this much simulated time without a matching event. */
 const SOUGHT_MS_MAX: { readonly [sought in Sought]: number } = { step: 1_000, moment: 10_000 };
 
 export interface WorkerPort {
@@ -25,47 +25,47 @@ export interface WorkerPort {
   terminate(): void;
 }
 
-/** A run that a worker of its own plays from the seed up to a time. */
+/** A run that a separate worker replays from the seed to `untilMs`. */
 interface Replay {
   readonly worker: WorkerPort;
   readonly record: Record;
   readonly untilMs: number;
-  /** What the worker told when the time had come; null before that. */
+  /** The worker's report on reaching `untilMs`; null until then. */
   told: FromWorker | null;
-  /** What to do then; null if no caller waits for it yet. */
+  /** Called on reaching `untilMs`; null if no caller is waiting yet. */
   ready: (() => void) | null;
 }
 
 export class Player {
   record = new Record();
-  /** How far the run is known. */
+  /** How far the run has been simulated. */
   knownMs = 0;
   trace = '';
   end: FromWorker['end'] = null;
   interventions: readonly Intervention[] = [];
   isPlaying = false;
-  /** Simulated milliseconds for each millisecond on the page. */
+  /** Simulated milliseconds per real millisecond. */
   speed = 1 / 20;
-  /** How far the replay has come that the page waits for, from 0 to 1; null: it waits for none. */
+  /** The progress of the replay that the page is waiting for, from 0 to 1; null if there is none. */
   replayed: number | null = null;
-  /** Called when the run has changed: it has grown, or it has another future. */
+  /** Called when the run has advanced or branched. */
   onNews: () => void = () => {};
   readonly #makeWorker: () => WorkerPort;
   readonly #start: Start;
   #worker: WorkerPort | null = null;
   #timeMs = 0;
-  /** The latest time that the page has shown of this run, or has offered on its slider. */
+  /** The latest time of this run that the page has shown or offered on its slider. */
   #shownMs = 0;
-  /** How many orders the present worker got, and whether it has yet to carry out one of them. */
+  /** The number of commands sent to the current worker, and whether any is unfinished. */
   #orders = 0;
   #isBusy = false;
-  /** What a person has done while the page waits for a replay. */
+  /** Actions that the user took while a replay was in progress. */
   #waiting: (readonly Act[])[] = [];
   #replay: Replay | null = null;
   #resting: ReturnType<typeof setTimeout> | undefined;
-  /** What the person wants to go on to, while the worker has yet to tell of it; null: nothing. */
+  /** The kind of event that a pending seek is looking for, or null. */
   #sought: Sought | null = null;
-  /** Whether the worker looks for that. If not, it carries out earlier orders. */
+  /** Whether the worker is executing that seek, as opposed to earlier commands. */
   #isSeeking = false;
 
   constructor(makeWorker: () => WorkerPort, start: Start, untilMs: number) {
@@ -76,20 +76,17 @@ export class Player {
     });
   }
 
-  /** The time that the page shows. */
+  /** The playback position. */
   get timeMs(): number {
     return this.#timeMs;
   }
 
-  /**
-   * Whether the person has gone back. The cluster's lead over the page does not tell that: on a busy machine it has any
-   * size.
-   */
+  /** Whether the user has rewound. The worker's lead does not indicate this: on a busy machine it can be any size. */
   get isPast(): boolean {
     return this.#timeMs < this.#shownMs;
   }
 
-  /** Whether the worker has carried out all orders, and the page knows what came of them. */
+  /** Whether the worker has executed all commands and reported their results. */
   get isIdle(): boolean {
     return !this.#isBusy && this.replayed === null;
   }
@@ -107,7 +104,7 @@ export class Player {
 
   // --- replays -------------------------------------------------------------------------------------------------------
 
-  /** Begins to run the cluster anew from its seed, up to a time. The present run stays until the page needs the other. */
+  /** Starts replaying from the seed. The current run stays active until `#switchTo` is called. */
   #begin(interventions: readonly Intervention[], untilMs: number): Replay {
     this.#replay?.worker.terminate();
     const worker = this.#makeWorker();
@@ -131,11 +128,11 @@ export class Player {
     return replay;
   }
 
-  /** Goes on with the replayed run as soon as it is there. */
+  /** Switches to the replayed run as soon as it is ready. */
   #takeOver(replay: Replay, ready: () => void): void {
     replay.ready = ready;
     this.replayed = 0;
-    // What the present worker still tells belongs to a future that is given up.
+    // Further reports from the current worker belong to the abandoned branch.
     if (this.#worker !== null) this.#worker.onmessage = null;
     if (replay.told !== null) this.#finish(replay);
   }
@@ -156,7 +153,7 @@ export class Player {
     this.onNews();
   }
 
-  /** While the page rests at an earlier moment, a second cluster gets ready there. Then a person can act at once. */
+  /** While paused at an earlier position, replays to it in a second worker, so that an action there applies at once. */
   #restSoon(): void {
     clearTimeout(this.#resting);
     if (!this.isPast || this.#start.type === 'seed') return;
@@ -171,14 +168,14 @@ export class Player {
     return this.#begin(before, timeMs);
   }
 
-  // --- the present run -----------------------------------------------------------------------------------------------
+  // --- the current run -----------------------------------------------------------------------------------------------
 
   #hear(told: FromWorker): void {
     this.record.add(told.news);
     this.knownMs = told.nowMs;
     this.trace = told.trace;
     this.end = told.end;
-    // The cluster may have been ahead of the page when a person acted. The person wants to see what came of it.
+    // The cluster may have been ahead of playback when the user acted, so jump to the action.
     if (told.interventions.length > this.interventions.length && !this.isPast)
       this.#show(Math.max(this.timeMs, told.interventions.at(-1)?.nowMs ?? 0));
     this.interventions = told.interventions;
@@ -201,7 +198,7 @@ export class Player {
     this.#worker?.postMessage(message);
   }
 
-  /** Moves the shown time on by the time that has passed on the page. */
+  /** Advances the playback position by the elapsed real time. */
   frame(passedMs: number): void {
     if (!this.isPlaying || this.replayed !== null) return;
     const wanted = this.timeMs + Math.min(passedMs, FRAME_MS_MAX) * this.speed;
@@ -215,16 +212,16 @@ export class Player {
     this.#send({ type: 'play', untilMs: rounded(untilMs) });
   }
 
-  /** Shows another moment of what is known. */
+  /** Moves the playback position within the recording. */
   seek(timeMs: number): void {
     this.#endSearch();
-    // The person has chosen this moment. What the person does next happens here, however little the cluster is ahead.
+    // The user chose this position, so the next action applies here, however small the worker's lead.
     this.#shownMs = this.knownMs;
     this.#show(Math.max(0, Math.min(timeMs, this.knownMs)));
     this.#restSoon();
   }
 
-  /** Goes on to the next thing that happens, or to the next one that is worth a line. */
+  /** Seeks to the next step or the next entry in the event list. */
   seekNext(sought: Sought): void {
     this.isPlaying = false;
     const { record, timeMs } = this;
@@ -232,7 +229,7 @@ export class Player {
     if (next !== null) return this.seek(next);
     if (this.replayed !== null || this.end !== null) return;
     this.#sought = sought;
-    // The answer to an earlier order may have what is sought.
+    // The report for an earlier command may already contain a match.
     if (this.#isBusy) return;
     this.#isSeeking = true;
     this.#send({
@@ -247,7 +244,7 @@ export class Player {
     this.seek(this.record.stepBefore(this.timeMs) ?? 0);
   }
 
-  /** Does something at the shown time. If that is in the past, the run gets another future. */
+  /** Applies actions at the playback position. If that is in the past, the run branches. */
   act(...acts: readonly Act[]): void {
     if (this.#start.type === 'seed') return;
     if (this.replayed === null && !this.isPast) return this.#send({ type: 'act', acts });
@@ -256,7 +253,7 @@ export class Player {
   }
 }
 
-/** An address holds no more digits, and a replay must stop at the same time. It must not stop before the shown event. */
+/** Rounds up to the URL's precision, so that a replay stops at the same time and never before the displayed event. */
 export function rounded(timeMs: number): number {
   const nearest = Math.round(timeMs * 1_000);
   return (nearest / 1_000 < timeMs ? nearest + 1 : nearest) / 1_000;

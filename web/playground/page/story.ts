@@ -1,4 +1,4 @@
-/** The scene's words: what it is about, what to do, what is done, and what it showed. */
+/** Renders a scene's text: the introduction, the tasks with their progress, and the conclusion. */
 
 import { html, setText } from '../../shared/dom.ts';
 import type { Scene } from '../scenes/scene.ts';
@@ -11,12 +11,11 @@ export interface PlantedLine {
 
 export interface StoryOptions {
   readonly scene: Scene;
-  /** The line that is put wrong, in a scene that has one. */
+  /** The mutated source line, if the scene has one. */
   readonly planted: PlantedLine | null;
   readonly isRepaired: boolean;
-  /** Runs the scene again, with the line right or wrong. */
+  /** Restarts the scene with or without the bug. */
   readonly repair: (isRepaired: boolean) => void;
-  /** Begins the scene again. */
   readonly again: () => void;
   readonly next: (() => void) | null;
 }
@@ -31,7 +30,7 @@ export class Story {
   constructor(parent: Element, { scene, planted, isRepaired, repair, again, next }: StoryOptions) {
     this.#items = scene.tasks.map(({ words }) => html('li', {}, words));
     this.#end = html('div', { class: 'end', hidden: true }, html('p', {}, scene.end));
-    const begin = html('button', { type: 'button' }, 'Begin again');
+    const begin = html('button', { type: 'button' }, 'Restart scene');
     begin.addEventListener('click', again);
     this.#again = html('div', { class: 'missed', hidden: true }, this.#missed, begin);
     if (next !== null) {
@@ -51,7 +50,7 @@ export class Story {
     );
   }
 
-  /** `done`: how many tasks are done at the shown moment. `missed`: why the next one cannot be done any more. */
+  /** `done`: the number of completed tasks. `missed`: why the next task can no longer be done. */
   draw(done: number, missed: string | null): void {
     this.#again.hidden = missed === null;
     if (missed !== null) setText(this.#missed, missed);
@@ -70,18 +69,18 @@ function plantedLine(
   words: string,
   { planted, isRepaired, repair }: Pick<StoryOptions, 'isRepaired' | 'repair'> & { planted: PlantedLine },
 ): HTMLElement {
-  const button = html(
-    'button',
-    { type: 'button' },
-    isRepaired ? 'Run it with the wrong line' : 'Run it with the right line',
-  );
+  const button = html('button', { type: 'button' }, isRepaired ? 'Run with the bug' : 'Run without the bug');
   button.addEventListener('click', () => repair(!isRepaired));
   const right = html('ins', {}, planted.from.trim());
   const wrong = html('del', {}, planted.to.trim());
   return html(
     'div',
-    { class: 'planted' },
-    html('p', {}, isRepaired ? 'This run has the right line.' : `One line of the program is wrong. ${words}`),
+    { class: 'mutation' },
+    html(
+      'p',
+      {},
+      isRepaired ? 'This run uses the correct code.' : `One line of the server has a bug. ${words}`,
+    ),
     html('pre', {}, html('small', {}, planted.file), ...(isRepaired ? [right] : [right, wrong])),
     button,
   );

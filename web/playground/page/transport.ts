@@ -1,4 +1,4 @@
-/** The bar at the page's foot: play, steps, speed, and the slider over the whole run. */
+/** The playback controls: play, step, speed and the slider. */
 
 import { byId, html, setAttributes, setText } from '../../shared/dom.ts';
 import type { Player } from './player.ts';
@@ -12,15 +12,15 @@ const SPEEDS: readonly (readonly [number, string])[] = [
   [1, 'real time'],
 ];
 const USUAL = 1 / 20;
-/** The slider covers at least this much, so that its handle does not race at the beginning. */
+/** The slider's minimum range, so that its thumb does not race at the start of a run. */
 const RANGE_MS_MIN = 1_000;
 const MARKED = new Set(['leader', 'fault', 'bad']);
 
 export interface TransportOptions {
   readonly player: () => Player | null;
-  /** Called when the shown moment may have changed. */
+  /** Called when the playback position may have changed. */
   readonly changed: () => void;
-  /** Called when the page rests at a moment that is worth an address. */
+  /** Called when playback stops, so that the URL can be updated. */
   readonly settled: () => void;
 }
 
@@ -64,7 +64,7 @@ export class Transport {
   #toggle(): void {
     this.#with((player) => {
       player.isPlaying = !player.isPlaying;
-      // At once: a person may press it again before the next frame.
+      // Update the label now: the user may click again before the next frame.
       this.#nameButton(player);
     });
   }
@@ -84,7 +84,7 @@ export class Transport {
     event.preventDefault();
   }
 
-  /** A new run was opened, whose scene begins at this time. */
+  /** Resets the controls for a new run whose scene starts at this time. */
   begin(beginMs: number): void {
     this.#beginMs = beginMs;
     this.#marks = '';
@@ -105,7 +105,7 @@ export class Transport {
     this.#nameButton(player);
     const note =
       replayed !== null
-        ? `replays … ${Math.round(100 * replayed)} %`
+        ? `replaying … ${Math.round(100 * replayed)} %`
         : player.isPast
           ? `${this.clockOf(timeMs)} of ${this.clockOf(knownMs)}`
           : this.clockOf(timeMs);
@@ -115,7 +115,7 @@ export class Transport {
     this.#wasPlaying = isPlaying;
   }
 
-  /** Marks on the slider's way where something happened. SVG, since the page's policy allows no style in elements. */
+  /** Marks events along the slider. Uses SVG, because the Content Security Policy forbids style attributes. */
   #drawMarks({ record }: Player, until: number): void {
     const moments = record.moments.filter(({ kind, at }) => MARKED.has(kind) && at >= this.#beginMs);
     const key = `${moments.length} ${until.toFixed(0)}`;

@@ -1,4 +1,4 @@
-/** All scenes, in the order in which the page offers them. */
+/** All scenes, in menu order. */
 
 import { BROKEN } from './broken.ts';
 import type { Scene } from './scene.ts';

@@ -1,4 +1,4 @@
-/** The scenes that show how the cluster works when all is right with the program. */
+/** The scenes that show how a correct cluster works. */
 
 import { BEGINS_AT_MS, countOf, isAlone, isTold, isWriting, leaderOf, type Scene } from './scene.ts';
 
@@ -10,20 +10,20 @@ const ELECTION: Scene = {
   setting: { seed: 11, servers: 3, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'Three servers keep one log together. One leads, the others follow it.',
-    'The ring around a follower is its patience. It runs down, and each heartbeat of the leader fills it again.',
+    'Three servers replicate one log. One is the leader, and the others are followers.',
+    'The ring around a follower is its election timeout. It counts down, and each heartbeat from the leader resets it.',
   ],
   tasks: [
     {
-      words: 'Choose the leader in the picture, and kill it.',
+      words: 'Select the leader in the diagram, and kill it.',
       isDone: (now) => leaderOf(now) === null && countOf(now, ({ state }) => state === 'down') > 0,
     },
     {
-      words: 'Press play and wait: a ring runs out, and that server asks for votes.',
+      words: 'Press Play and wait: a timeout expires, and that server requests votes.',
       isDone: (now) => leaderOf(now) !== null,
     },
     {
-      words: 'Start the dead server again.',
+      words: 'Restart the killed server.',
       isDone: (now) => {
         const leader = leaderOf(now);
         return (
@@ -32,25 +32,25 @@ const ELECTION: Scene = {
       },
     },
   ],
-  end: 'Two of three votes made a new leader, in a new term. The old one comes back as a follower. Chance decides whose patience ends first, so that two rarely ask at once.',
+  end: 'Two of three votes elected a leader for a new term. The old leader rejoins as a follower. Election timeouts are randomized, so two servers rarely campaign at once.',
 };
 
 const PARTITION: Scene = {
   name: 'partition',
-  title: 'A partition, and its healing',
+  title: 'A network partition',
   setting: { seed: 2, servers: 5, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'The network breaks, and each side may think that the other is dead. Only a side with a majority, three of five here, may go on.',
+    'When the network is partitioned, each side may think that the other has failed. Only a side with a majority, here three of five, can make progress.',
   ],
   tasks: [
     {
-      words: 'Choose the leader, and isolate it from the other servers.',
+      words: 'Select the leader, and isolate it from the other servers.',
       isDone: (now) => [...now.servers].some(([node, { role }]) => role === 'leader' && isAlone(now, node)),
     },
     {
       words:
-        'Play on until the others have a new leader. The old one gives up by itself when it hears no majority.',
+        'Play until the others elect a new leader. The old one steps down when it cannot reach a majority.',
       isDone: (now, before) => {
         const leader = leaderOf(now);
         return (
@@ -61,11 +61,11 @@ const PARTITION: Scene = {
       },
     },
     {
-      words: 'Choose client A, and let it write a value.',
+      words: 'Select client A, and let it write a value.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
     },
     {
-      words: 'Mend all links. The isolated server lacks an entry, and gets it.',
+      words: 'Heal all links. The isolated server is missing an entry, and catches up.',
       isDone: (now) => {
         const leader = leaderOf(now);
         return (
@@ -76,27 +76,27 @@ const PARTITION: Scene = {
       },
     },
   ],
-  end: 'There was never more than one leader that could commit. The lonely server could neither win an election nor harm the others when it came back: before it asks for real votes, it asks whether it would get them.',
+  end: 'At no time could two leaders commit. The isolated server could neither win an election nor disrupt the others when it rejoined: it holds a pre-vote before it starts a real election.',
 };
 
 const LATE_HOLDER: Scene = {
   name: 'late-holder',
-  title: 'The holder that comes too late',
+  title: 'A stale lock holder',
   setting: { seed: 3, servers: 3, clients: ['A', 'B'] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'The lock “files” guards a log. Its holder has a lease, and renews it. But a machine can sleep, and then it does not notice that its lease ends.',
-    'So each grant has a token, a number that only grows. A client that appends shows its token.',
+    'The lock “files” guards a log. Its holder has a lease and renews it. But a machine can be suspended, and then it does not notice that its lease expires.',
+    'So each grant has a fencing token, a number that only increases. A client sends its token with each append.',
   ],
   tasks: [
-    { words: 'Let client A take the lock.', isDone: (now) => now.clients.get('A')?.held?.isHeld === true },
+    { words: 'Let client A acquire the lock.', isDone: (now) => now.clients.get('A')?.held?.isHeld === true },
     {
       words: 'Let A append a record.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
     },
-    { words: 'Let A fall asleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
+    { words: 'Put A to sleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
     {
-      words: 'Let client B take the lock. B waits until A’s lease is over: play faster.',
+      words: 'Let client B acquire the lock. B waits until A’s lease expires: play faster.',
       isDone: (now) => now.clients.get('B')?.held?.isHeld === true,
     },
     {
@@ -104,51 +104,51 @@ const LATE_HOLDER: Scene = {
       isDone: (now, before) => isTold({ now, before, name: 'A' }, false, /no longer the holder/),
     },
   ],
-  end: 'A came with token 1, and the lock’s token is 2 by now. The servers refused the record, whatever A believed. No clock could have promised that.',
+  end: 'A sent token 1, but the lock’s token is now 2. The servers rejected the record, whatever A believed. No clock could guarantee that.',
 };
 
 const LOST_REPLY: Scene = {
   name: 'lost-reply',
-  title: 'The answer that is lost',
+  title: 'A lost response',
   setting: { seed: 4, servers: 3, clients: ['A'], script: [{ atMs: 700, verb: 'write', at: 'A', to: '' }] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'A client asks, and hears nothing. Was the request lost, or only the answer? The client cannot know, so it asks again.',
+    'A client sends a request and gets no response. Was the request lost, or only the response? The client cannot know, so it retries.',
   ],
   tasks: [
     {
-      words: 'Choose the link between the leader and A. Cut only the way to A.',
+      words: 'Select the link between the leader and A. Cut only the direction towards A.',
       isDone: (now) => now.cuts.has(`${leaderOf(now)?.node}>A`) && !now.cuts.has(`A>${leaderOf(now)?.node}`),
     },
     {
-      words: 'Let A write a value, and watch the log: the entry is there, but A does not hear of it.',
+      words: 'Let A write a value, and watch the log: the entry is there, but A gets no response.',
       isDone: (now, before) => now.locks?.value !== before.locks?.value && isWriting(now, 'A'),
     },
     {
-      words: 'Watch A ask again. Then mend the link.',
+      words: 'Watch A retry. Then heal the link.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
     },
   ],
-  end: 'A asked several times, and the log has its entry once. The request has a number: the servers know it again, and give the answer that they gave before.',
+  end: 'A sent its request several times, but the log has one entry for it. Each request has a sequence number, so the servers detect the duplicate and return the cached result.',
 };
 
 const MAJORITY: Scene = {
   name: 'majority',
-  title: 'Two of five are gone',
+  title: 'Two of five servers fail',
   setting: { seed: 5, servers: 5, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'Five servers can do without any two. Each entry is on the disks of at least three before anybody is told “done”.',
+    'Five servers tolerate any two failures. Each entry is on at least three disks before it is acknowledged.',
   ],
   tasks: [
     { words: 'Kill two servers.', isDone: (now) => countOf(now, ({ state }) => state === 'down') >= 2 },
     {
-      words: 'Let A write a value. It is answered: three are left.',
+      words: 'Let A write a value. It succeeds: three servers are left.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
     },
     { words: 'Kill a third one.', isDone: (now) => countOf(now, ({ state }) => state === 'down') >= 3 },
     {
-      words: 'Let A write again. No server can answer.',
+      words: 'Let A write again. No server can commit it.',
       isDone: (now) => isWriting(now, 'A'),
     },
     {
@@ -156,7 +156,7 @@ const MAJORITY: Scene = {
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
     },
   ],
-  end: 'With two servers the cluster waited, and promised nothing. Any majority shares a server with any other one. So the next leader has a voter that knows each entry that was promised.',
+  end: 'With two servers, the cluster waited and acknowledged nothing. Any two majorities overlap, so every election includes a voter that has each committed entry.',
 };
 
 const FULL_DISK: Scene = {
@@ -165,22 +165,22 @@ const FULL_DISK: Scene = {
   setting: { seed: 6, servers: 3, clients: ['A'], script: [{ atMs: 800, verb: 'lock', at: 'A', to: '' }] },
   beginsAtMs: BEGINS_AT_MS,
   words: [
-    'Disks fill up. A server whose disk is full cannot promise anything, so it should not lead. Client A holds the lock.',
+    'A server whose disk is full cannot make entries durable, so it should not be the leader. Client A holds the lock.',
   ],
   tasks: [
     {
-      words: 'Fill the leader’s disk. It hands the lead over.',
+      words: 'Fill the leader’s disk. It transfers leadership.',
       isDone: (now) => {
         const leader = leaderOf(now);
         return leader !== null && !leader.isDiskFull && countOf(now, ({ isDiskFull }) => isDiskFull) >= 1;
       },
     },
     {
-      words: 'Let A append a record: two disks have room.',
+      words: 'Let A append a record: two disks have free space.',
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
     },
     {
-      words: 'Fill a second disk. Play on until the leader hears of it.',
+      words: 'Fill a second disk. Play until the leader learns of it.',
       isDone: (now) => (leaderOf(now)?.fullFollowers ?? 0) >= 2,
     },
     {
@@ -192,7 +192,7 @@ const FULL_DISK: Scene = {
       isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /released/),
     },
   ],
-  end: 'Without room on a majority, nothing new is taken. But locks can still be released: the servers keep a reserve for what makes room and for what others wait for.',
+  end: 'Without free space on a majority, the cluster rejects new data. Locks can still be released: the servers reserve space for operations that free space or unblock other clients.',
 };
 
 export const STORIES: readonly Scene[] = [ELECTION, PARTITION, LATE_HOLDER, LOST_REPLY, MAJORITY, FULL_DISK];

@@ -1,8 +1,8 @@
 /**
- * A client of the playground: a process of its own with the shipped library, which does what a person tells it.
+ * A playground client: a simulated process that runs the real client library under the user's control.
  *
- * It appends with the newest token that it has, also after it has lost the lock. So a late append reaches the servers,
- * and they have to refuse it.
+ * It appends with its latest fencing token even after losing the lock, so a stale append reaches the servers and they
+ * must reject it.
  */
 
 import { BrambleError } from '#core/base/errors.ts';
@@ -24,7 +24,7 @@ export const LOCK = 'files';
 export const LOG = 'file_0';
 export const KEY = 'x';
 const TTL_MS = 2_000;
-/** A client asks for as long as a person looks. Had it given up, no later fault or repair would bring its answer. */
+/** Effectively unlimited: a client that timed out would show no result after the user heals a fault. */
 const TIMEOUT_MS = 86_400_000;
 
 export interface PersonOptions {
@@ -38,7 +38,7 @@ export interface PersonOptions {
 export class Person {
   readonly name: string;
   readonly life: Life;
-  /** The numbers of the sessions that its requests named. */
+  /** The session ids seen in this client's requests. */
   readonly sessions = new Set<number>();
   readonly #events: World['events'];
   readonly #clock: DriftingClock;
@@ -69,7 +69,7 @@ export class Person {
     this.#client = new Client({ endpoint, clock, entropy: prng, servers, timeoutMs: TIMEOUT_MS });
   }
 
-  /** Learns the client's sessions from what it sends. */
+  /** Records the client's session ids from its outgoing requests. */
   #listen(endpoint: Endpoint): void {
     const send = endpoint.send.bind(endpoint);
     endpoint.send = (to, message, onOver) => {
@@ -155,7 +155,7 @@ export class Person {
     this.#told = { number: (this.#told?.number ?? 0) + 1, words, isGood };
   }
 
-  /** Asks as an event of the client's own process. */
+  /** Runs a request as an event of the client's own process. */
   #ask(words: string, ask: () => Promise<string>): void {
     const asked = { words };
     this.#asks.add(asked);

@@ -1,8 +1,8 @@
 /**
- * What a person does to the cluster, and its short form in an address.
+ * User actions on the cluster, and their encoding in a URL.
  *
- * An intervention happens between two events. Its place in the run is the number of events that were taken off the
- * queue before it, and the time. So a replay puts it between the same two events.
+ * An intervention happens between two simulator events. It records the time and the number of events dequeued before
+ * it, so a replay applies it between the same two events.
  */
 
 export const SERVER_VERBS = [
@@ -17,30 +17,30 @@ export const SERVER_VERBS = [
   'fast-disk',
 ] as const;
 export const CLIENT_VERBS = ['lock', 'release', 'append', 'write', 'read', 'sleep', 'wake'] as const;
-export const LINK_VERBS = ['cut', 'mend'] as const;
+export const LINK_VERBS = ['cut', 'heal'] as const;
 export const VERBS = [...SERVER_VERBS, ...CLIENT_VERBS, ...LINK_VERBS] as const;
 
 export type Verb = (typeof VERBS)[number];
 
 export interface Act {
   readonly verb: Verb;
-  /** A server or a client. For a link, the host that its datagrams come from. */
+  /** A server or client. For a link, the sending host. */
   readonly at: string;
-  /** The host that a link leads to; '' for all other verbs. */
+  /** For a link, the receiving host; otherwise ''. */
   readonly to: string;
 }
 
 export interface Intervention extends Act {
-  /** How many events were taken off the queue before. */
+  /** The number of events dequeued before this intervention. */
   readonly taken: number;
   readonly nowMs: number;
 }
 
 const HOST = /^[A-Za-z0-9]{1,8}$/;
-/** More than anybody does in a lecture. */
+/** Far more than an interactive session needs. */
 const INTERVENTIONS_MAX = 1_000;
 
-/** For example `812~1500.25~cut~n1~n2`. Each character may stand in an address as it is. */
+/** For example `812~1500.25~cut~n1~n2`. No character needs URL encoding. */
 function format({ taken, nowMs, verb, at, to }: Intervention): string {
   return [taken, nowMs, verb, at, ...(to === '' ? [] : [to])].join('~');
 }
@@ -58,7 +58,7 @@ function parse(text: string): Intervention | null {
   return { taken: Number(taken), nowMs: Number(nowMs), verb: verb as Verb, at, to };
 }
 
-/** Returns null if the text is no list of interventions in the order of their times. */
+/** Returns null unless the string is a valid list of interventions in time order. */
 export function parseInterventions(text: string): readonly Intervention[] | null {
   if (text === '') return [];
   const parsed = text.split('!', INTERVENTIONS_MAX + 1).map(parse);

@@ -1,4 +1,4 @@
-/** Says in a few words what a datagram or a log entry contains. */
+/** Short descriptions of datagrams and log entries. */
 
 import { decodeConfiguration } from '#core/raft/configuration.ts';
 import type { LogEntry } from '#core/raft/types.ts';
@@ -41,15 +41,15 @@ function sayOperation(operation: Operation): string {
     case 'fenced':
       return sayOperation(operation.operation);
     case 'close-session':
-      return 'goodbye';
+      return 'close session';
     default:
       return operation.type.replaceAll('-', ' ');
   }
 }
 
-/** What an entry of the replicated log does, in a sentence and in a word or two. */
+/** A log entry's description and its short label. */
 export function sayEntry({ type, data }: LogEntry): { readonly words: string; readonly short: string } {
-  if (type === 'no-op') return { words: 'a new leader’s first entry', short: 'leader' };
+  if (type === 'no-op') return { words: 'a new leader’s no-op entry', short: 'leader' };
   if (type === 'configuration') {
     const decoded = decodeConfiguration(data);
     const names = decoded.ok ? decoded.value.members.map(({ node }) => node).join(', ') : '';
@@ -62,14 +62,14 @@ export function sayEntry({ type, data }: LogEntry): { readonly words: string; re
 function sayCommand(command: Command): { readonly words: string; readonly short: string } {
   switch (command.type) {
     case 'bootstrap':
-      return { words: 'the cluster is founded', short: 'start' };
+      return { words: 'the cluster is bootstrapped', short: 'start' };
     case 'open-session':
-      return { words: 'a client comes', short: 'hello' };
+      return { words: 'a client opens a session', short: 'open' };
     case 'end-session':
-      return { words: 'the session of a silent client ends', short: 'gone' };
+      return { words: 'an unresponsive client’s session ends', short: 'end' };
     case 'expire': {
       const ended = command.grants.map(({ lock, token }) => `${lock}, token ${token}`).join('; ');
-      return { words: `a lease is over: ${ended}`, short: 'expired' };
+      return { words: `lease expired: ${ended}`, short: 'expired' };
     }
     case 'request':
       return { words: sayOperation(command.operation), short: shortOf(command.operation) };
@@ -91,7 +91,7 @@ function shortOf(operation: Operation): string {
     case 'fenced':
       return shortOf(operation.operation);
     case 'close-session':
-      return 'bye';
+      return 'close';
     default:
       return operation.type.replaceAll('-', ' ');
   }
@@ -114,17 +114,17 @@ function sayResponse(body: ResponseBody): Said {
   const said = (words: string): Said => ({ kind: 'client', isReply: true, words });
   switch (body.type) {
     case 'answer':
-      return said(body.answer.code === 0 ? 'done' : `no: ${body.answer.reason.replaceAll('-', ' ')}`);
+      return said(body.answer.code === 0 ? 'ok' : `error: ${body.answer.reason.replaceAll('-', ' ')}`);
     case 'refused':
-      return said(`no: ${body.reason.replaceAll('-', ' ')}`);
+      return said(`error: ${body.reason.replaceAll('-', ' ')}`);
     case 'ack':
-      return said('wait');
+      return said('pending');
     case 'renewed':
       return said('renewed');
     case 'opened':
-      return said('welcome');
+      return said('session opened');
     case 'kv-value':
-      return said(body.entry === null ? 'no value' : `it is ${shown(body.entry.value)}`);
+      return said(body.entry === null ? 'no value' : `value ${shown(body.entry.value)}`);
     case 'pong':
     case 'kept-alive':
     case 'status':
@@ -158,10 +158,10 @@ function sayMessage(message: Uint8Array): Said | null {
   }
 }
 
-/** The most telling kind comes last. A datagram with several messages has the colour of the most telling one. */
+/** In ascending priority. A datagram with several messages is coloured by the one with the highest priority. */
 const KINDS: readonly MessageKind[] = ['hello', 'heartbeat', 'snapshot', 'client', 'entries', 'vote'];
 
-/** Reads a datagram of the simulator, whose cryptography hides nothing. */
+/** Describes a simulated datagram. The simulator's cipher leaves the payload readable. */
 export function sayDatagram(datagram: Uint8Array): Said {
   const quiet: Said = { kind: 'hello', isReply: false, words: 'hello' };
   const header = decodeHeader(datagram);
@@ -170,14 +170,13 @@ export function sayDatagram(datagram: Uint8Array): Said {
   const frames = decodeFrames(datagram.subarray(HEADER_BYTES, datagram.length - TAG_BYTES));
   if (!frames.ok) return quiet;
   const all = frames.value.flatMap((frame): Said[] => {
-    if (frame.type === 'fragment')
-      return [{ kind: 'snapshot', isReply: false, words: 'a part of a long message' }];
+    if (frame.type === 'fragment') return [{ kind: 'snapshot', isReply: false, words: 'message fragment' }];
     const said = frame.type === 'message' ? sayMessage(frame.message) : null;
     return said === null ? [] : [said];
   });
   all.sort((a, b) => KINDS.indexOf(b.kind) - KINDS.indexOf(a.kind));
   const [most] = all;
-  if (most === undefined) return { ...quiet, isReply: true, words: 'received' };
+  if (most === undefined) return { ...quiet, isReply: true, words: 'ack' };
   const telling = all.filter(({ kind }) => kind === most.kind);
   return { ...most, words: [...new Set(telling.map(({ words }) => words))].join(' · ') };
 }

@@ -1,6 +1,6 @@
 /**
- * Looks at a simulated cluster after each event and reports what has changed, as the page draws it. It changes nothing:
- * a run has the same trace with and without it.
+ * Samples a simulated cluster after each event and reports the changes that the page draws. It has no effect on the
+ * run: the trace is the same with and without it.
  */
 
 import type { Raft } from '#core/raft/raft.ts';
@@ -17,7 +17,7 @@ import type { ClientView, LocksView, LogView, MomentKind, News, ServerView } fro
 
 /** The page shows the newest entries only. */
 const ENTRIES_SHOWN = 60;
-/** A disk that takes so long for a sync is a slow one. */
+/** A disk whose fsync takes at least this long is shown as slow. */
 const SLOW_MS = 100;
 const FILE = `${DATA}/files/${LOG}`;
 const text = new TextDecoder();
@@ -47,7 +47,7 @@ export interface Observed {
   readonly servers: readonly ServerProcess[];
   readonly people: readonly Person[];
   readonly cuts: ReadonlySet<string>;
-  /** The names of the hosts that are neither servers nor people, by address without the port. */
+  /** The names of hosts that are neither servers nor playground clients, by IP address. */
   readonly hostNames?: ReadonlyMap<string, string>;
 }
 
@@ -64,7 +64,7 @@ interface Known {
 type Untimed = News extends infer One ? (One extends News ? Omit<One, 'at' | 'isQuiet'> : never) : never;
 
 export class Observer {
-  /** Whether the news has something that does not happen all the time, and whether it has a moment. */
+  /** Whether the pending updates include a non-routine change, and whether they include an entry for the event list. */
   hasStep = false;
   hasMoment = false;
   readonly #observed: Observed;
@@ -109,7 +109,7 @@ export class Observer {
     return name;
   }
 
-  /** Everything that has happened since the last call. */
+  /** Returns the updates since the last call. */
   take(): readonly News[] {
     const news = this.#news;
     this.#news = [];
@@ -130,7 +130,7 @@ export class Observer {
     this.hasMoment = true;
   }
 
-  /** Looks at the process whose event was just taken. Nothing else can have changed. */
+  /** Samples only the process that ran the last event, because nothing else can have changed. */
   lookAtLatest(): void {
     const { latest } = this.#observed.events;
     if (latest === null) return;
@@ -143,7 +143,7 @@ export class Observer {
     if (person !== undefined) this.#lookAtClient(person);
   }
 
-  /** Looks at everything, after an intervention. */
+  /** Samples everything, after an intervention. */
   look(): void {
     for (const server of this.#observed.servers) this.#lookAt(server);
     for (const person of this.#observed.people) this.#lookAtClient(person);
@@ -173,7 +173,7 @@ export class Observer {
     this.#add({ type: 'server', node: process.node, view }, isQuiet);
   }
 
-  /** Raft keeps the vote to itself. The disk gets it before anybody hears of it. */
+  /** Raft does not expose its vote, so intercept it on its way to disk. A vote is persisted before it is sent. */
   #watchVotes(storage: Storage, known: Known): void {
     const nameOf = (vote: string | null): string => vote?.split('/')[0] ?? '';
     known.storage = storage;
@@ -210,7 +210,7 @@ export class Observer {
       leader: raft.leader ?? '',
       votedFor: known.votedFor,
       timerFrom: known.timerFrom,
-      // The server's clock runs as fast as the world's, or nearly so. Only what is left of the time counts here.
+      // The server's clock runs at nearly the simulator's rate, so only the remaining time needs converting.
       timerUntil: isLeader
         ? 0
         : known.timerFrom === now
@@ -231,7 +231,7 @@ export class Observer {
     return this.#observed.servers.filter(({ node }) => raft.progress(node)?.disk.roomy === false).length;
   }
 
-  /** A server's clock began at 1,000 for each of its starts (ServerProcess), and stands still while it sleeps. */
+  /** A server's clock is offset by 1,000 ms per start (ServerProcess), and stops while the server is suspended. */
   #leftMs(process: ServerProcess, at: number): number {
     return Math.max(0, at - 1_000 * process.starts - this.#observed.events.now);
   }
@@ -251,18 +251,18 @@ export class Observer {
 
   #compare(node: string, before: ServerView, view: ServerView): void {
     if (view.role === 'leader' && (before.role !== 'leader' || before.term !== view.term))
-      this.tell('leader', `${node} leads term ${view.term}`);
+      this.tell('leader', `${node} becomes leader of term ${view.term}`);
     if (view.role === 'candidate' && (before.role !== 'candidate' || before.term !== view.term))
-      this.tell('fault', `${node} asks for votes in term ${view.term}`);
+      this.tell('fault', `${node} requests votes in term ${view.term}`);
     if (view.fullFollowers > before.fullFollowers)
       this.tell(
         'fault',
-        `${node} hears of ${view.fullFollowers === 1 ? 'a full disk' : `${view.fullFollowers} full disks`}`,
+        `${node} learns of ${view.fullFollowers === 1 ? 'a full disk' : `${view.fullFollowers} full disks`}`,
       );
     if (view.state === 'down' && before.state !== 'down') this.tell('fault', `${node} is down`);
-    if (view.state === 'paused' && before.state !== 'paused') this.tell('fault', `${node} stands still`);
+    if (view.state === 'paused' && before.state !== 'paused') this.tell('fault', `${node} is paused`);
     if (view.state === 'up' && before.state !== 'up' && before.term > 0)
-      this.tell('mended', `${node} is back`);
+      this.tell('recovered', `${node} is up again`);
   }
 
   // --- clients and locks ---------------------------------------------------------------------------------------------
@@ -280,7 +280,7 @@ export class Observer {
   #compareClient(name: string, before: ClientView, view: ClientView): void {
     if (view.isAsleep !== before.isAsleep) {
       if (view.isAsleep) this.tell('fault', `${name} falls asleep`);
-      else this.tell('mended', `${name} wakes up`);
+      else this.tell('recovered', `${name} wakes up`);
     }
     if (view.told === null || view.told.number === before.told?.number) return;
     const { words, isGood } = view.told;
@@ -308,7 +308,9 @@ export class Observer {
     this.#add({ type: 'locks', view });
   }
 
-  /** Marks the entries that the state machine has refused. Only the playground's own cluster keeps its whole log. */
+  /**
+   * Marks the entries that the state machine rejected. This needs the whole log, which only a scene's cluster retains.
+   */
   #judge({ log, commitIndex }: Raft): void {
     if (this.#observed.people.length === 0) return;
     for (const index of this.#outcomes.follow(log, commitIndex)) {

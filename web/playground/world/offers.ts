@@ -1,4 +1,4 @@
-/** What a person can do with the chosen server, client, link or entry, in words and in interventions. */
+/** The actions available for the selected server, client, link or log entry. */
 
 import type { Act, Verb } from './interventions.ts';
 import type { Glance, Record } from './record.ts';
@@ -24,7 +24,7 @@ export interface Content {
 const on = (at: string, verb: Verb): Act => ({ verb, at, to: '' });
 
 /** Both directions of all links between one server and the others. */
-function around(glance: Glance, node: string, verb: 'cut' | 'mend'): Act[] {
+function around(glance: Glance, node: string, verb: 'cut' | 'heal'): Act[] {
   return [...glance.servers.keys()]
     .filter((other) => other !== node)
     .flatMap((other) => [
@@ -44,12 +44,12 @@ function offersOfServer(glance: Glance, node: string): Offer[] {
       : [
           { words: 'Kill', acts: [on(node, 'kill')] },
           view.state === 'paused'
-            ? { words: 'Go on', acts: [on(node, 'resume')] }
+            ? { words: 'Resume', acts: [on(node, 'resume')] }
             : { words: 'Pause', acts: [on(node, 'pause')] },
           { words: 'Power off', acts: [on(node, 'cut-power')] },
         ]),
     isCutOff
-      ? { words: 'Reconnect', acts: around(glance, node, 'mend') }
+      ? { words: 'Reconnect', acts: around(glance, node, 'heal') }
       : { words: 'Isolate', acts: around(glance, node, 'cut') },
     view.isDiskFull
       ? { words: 'Empty disk', acts: [on(node, 'empty-disk')] }
@@ -78,19 +78,22 @@ function offersOfLink(glance: Glance, from: string, to: string): Offer[] {
   const isCut = (one: string, other: string): boolean => glance.cuts.has(`${one}>${other}`);
   const way = (one: string, other: string): Offer =>
     isCut(one, other)
-      ? { words: `Mend ${one} → ${other}`, acts: [{ verb: 'mend', at: one, to: other }] }
+      ? { words: `Heal ${one} → ${other}`, acts: [{ verb: 'heal', at: one, to: other }] }
       : { words: `Cut ${one} → ${other}`, acts: [{ verb: 'cut', at: one, to: other }] };
   return [
-    { words: isCut(from, to) && isCut(to, from) ? 'Mend it' : 'Cut it', acts: pullLink(glance, from, to) },
+    {
+      words: isCut(from, to) && isCut(to, from) ? 'Heal link' : 'Cut link',
+      acts: pullLink(glance, from, to),
+    },
     way(from, to),
     way(to, from),
   ];
 }
 
-/** Cuts a link both ways, or mends it if it is cut both ways. */
+/** Cuts a link in both directions, or heals it if both are already cut. */
 export function pullLink(glance: Glance, from: string, to: string): readonly Act[] {
   const isCut = glance.cuts.has(`${from}>${to}`) && glance.cuts.has(`${to}>${from}`);
-  const verb = isCut ? 'mend' : 'cut';
+  const verb = isCut ? 'heal' : 'cut';
   return [
     { verb, at: from, to },
     { verb, at: to, to: from },
@@ -101,16 +104,16 @@ function offersOfCluster(glance: Glance): Offer[] {
   const nodes = [...glance.servers.keys()];
   const cuts = Array.from(glance.cuts, (way): Act => {
     const [at, to] = way.split('>') as [string, string];
-    return { verb: 'mend', at, to };
+    return { verb: 'heal', at, to };
   });
   return [
     { words: 'Cut all power', acts: nodes.map((node) => on(node, 'cut-power')) },
     { words: 'Start all', acts: nodes.flatMap((node) => [on(node, 'start'), on(node, 'resume')]) },
-    ...(cuts.length === 0 ? [] : [{ words: 'Mend all links', acts: cuts }]),
+    ...(cuts.length === 0 ? [] : [{ words: 'Heal all links', acts: cuts }]),
   ];
 }
 
-/** What is known and offered about the chosen thing. */
+/** The panel's content for a selection. */
 export function contentOf(glance: Glance, record: Record, choice: Choice | null): Content {
   switch (choice?.type) {
     case 'host': {
@@ -151,7 +154,7 @@ export function contentOf(glance: Glance, record: Record, choice: Choice | null)
     default:
       return {
         title: 'The whole cluster',
-        note: 'Choose a server, a client, a link or an entry. Pull a link aside to cut it.',
+        note: 'Select a server, client, link or entry. Drag a link sideways to cut it.',
         offers: offersOfCluster(glance),
         answers: [],
       };

@@ -1,4 +1,4 @@
-/** Finds out which committed entries the state machine refuses: it runs one of its own over the leader's log. */
+/** Finds the committed entries that the state machine rejects, by applying the leader's log to a private copy. */
 
 import type { RaftLog } from '#core/raft/log.ts';
 import { Machine } from '#core/state-machine/machine.ts';
@@ -6,14 +6,14 @@ import { decodeCommand } from '#core/wire/command-codec.ts';
 
 export class Outcomes {
   #machine = new Machine();
-  /** The terms of the entries that were applied, from entry 1 on. */
+  /** The terms of the applied entries, starting at index 1. */
   #terms: number[] = [];
 
-  /** Applies what is committed by now, and returns the indexes of the entries that were refused. */
+  /** Applies newly committed entries, and returns the indexes of those that were rejected. */
   follow(log: RaftLog, commitIndex: number): readonly number[] {
     if (log.snapshotIndex > 0) return [];
     const last = Math.min(this.#terms.length, commitIndex);
-    // With a planted mistake, even a committed entry can be lost.
+    // With an injected bug, even a committed entry can be lost.
     if (last > 0 && log.term(last) !== this.#terms[last - 1]) {
       this.#machine = new Machine();
       this.#terms = [];

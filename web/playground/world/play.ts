@@ -1,6 +1,6 @@
 /**
- * Plays a run up to any time and puts interventions between its events. The caller takes it step by step, since a
- * browser runs microtasks only between two callbacks of its own.
+ * Advances a run and applies interventions between its events. The caller drives it one step at a time, because a
+ * browser runs microtasks only between its own callbacks.
  */
 
 import type { Run } from '#sim/run.ts';
@@ -14,33 +14,32 @@ import type { News } from './view.ts';
 export interface Play {
   readonly nowMs: number;
   readonly trace: string;
-  /** Null while the run goes on. `failure` is null if nothing was wrong. */
+  /** Null until the run ends. `failure` is null if the run passed. */
   readonly end: { readonly failure: string | null } | null;
-  /** What was done so far, and what is still to be repeated. */
+  /** The interventions applied so far, followed by those still to be replayed. */
   readonly interventions: readonly Intervention[];
-  /** Takes the next step. Returns false if nothing is due by `untilMs`: that time has come then. */
+  /** Runs one step. Returns false if no event is due by `untilMs`, in which case that time has been reached. */
   step(untilMs: number): boolean;
-  /** Does all of this now, and leaves out what makes no sense now. */
+  /** Applies the actions now, skipping any that are not applicable. */
   act(acts: readonly Act[]): void;
   take(): readonly News[];
-  /** Whether what `take` will return has something that does not happen all the time, and whether it has a moment. */
+  /** Whether the pending updates include a non-routine change, and whether they include an entry for the event list. */
   readonly has: { readonly step: boolean; readonly moment: boolean };
 }
 
-/** The playground's own cluster. */
+/** An interactive run of a scene. */
 export class StagePlay implements Play {
   readonly #stage: Stage;
   readonly #observer: Observer;
   readonly #interventions: Intervention[];
-  /** How many of the interventions are done. */
+  /** The number of interventions applied. */
   #done = 0;
 
-  /** `repeated`: what a person did in an earlier play of the same setting. */
+  /** `replayed`: the user's interventions from an earlier run with the same settings. */
   constructor(setting: Setting, repeated: readonly Intervention[], settle: (() => void) | null) {
     this.#stage = new Stage(setting, settle);
     this.#observer = new Observer(this.#stage);
-    this.#stage.onDeath = (node, error) =>
-      this.#observer.tell('bad', `${node} ends itself: ${error.message}`);
+    this.#stage.onDeath = (node, error) => this.#observer.tell('bad', `${node} crashed: ${error.message}`);
     this.#stage.onScript = () => this.#observer.look();
     this.#interventions = [...repeated];
     this.#observer.look();
@@ -62,7 +61,7 @@ export class StagePlay implements Play {
     return { step: this.#observer.hasStep, moment: this.#observer.hasMoment };
   }
 
-  /** It has none: a person may go on as long as the address has room. */
+  /** A scene never ends; only the number of interventions in a URL is limited. */
   get end(): null {
     return null;
   }
@@ -101,14 +100,14 @@ export class StagePlay implements Play {
       events.finish();
       this.#observer.lookAtLatest();
     }
-    // The record keeps one state for each time. So each press of a button gets a microsecond of its own, also while the
-    // run stands still. An address holds no more digits of the time.
+    // The recording holds one state per timestamp, so each action gets its own microsecond, even while paused. That is
+    // also the URL's precision.
     const nowMs = (Math.round(events.now * 1_000) + 1) / 1_000;
     events.now = nowMs;
     for (const { verb, at, to } of acts) {
       const intervention = { verb, at, to, taken: events.taken, nowMs };
       if (!this.#do(intervention)) continue;
-      // What an earlier play had in store for later is void.
+      // Discard the remaining interventions of the earlier run.
       this.#interventions.length = this.#done;
       this.#interventions.push(intervention);
       this.#done += 1;
@@ -122,7 +121,7 @@ export class StagePlay implements Play {
   }
 }
 
-/** A run of `npm run sim`, which takes no interventions. */
+/** A run of `npm run sim`, which accepts no interventions. */
 export class SeedPlay implements Play {
   readonly interventions = [];
   readonly #simulation: Simulation;
@@ -173,7 +172,7 @@ export class SeedPlay implements Play {
     if (done !== true) return true;
     this.#run = value;
     const { failure } = value;
-    this.#observer.tell(failure === null ? 'good' : 'bad', failure?.split('\n')[0] ?? 'nothing was violated');
+    this.#observer.tell(failure === null ? 'good' : 'bad', failure?.split('\n')[0] ?? 'no violations');
     return false;
   }
 

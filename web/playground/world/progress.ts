@@ -1,10 +1,10 @@
-/** Finds out when each task of a scene was done. */
+/** Determines when each task of a scene was completed. */
 
 import type { Task } from '../scenes/scene.ts';
 import { countUpTo, type Glance, type Record } from './record.ts';
 
 export class Progress {
-  /** When each task was done, in their order. The tasks after the last one are still to be done. */
+  /** The completion times of the tasks done so far, in order. */
   readonly doneAt: number[] = [];
   readonly #tasks: readonly Task[];
   readonly #record: Record;
@@ -15,31 +15,31 @@ export class Progress {
   constructor(tasks: readonly Task[], record: Record, beginsAtMs: number) {
     this.#tasks = tasks;
     this.#record = record;
-    // What is done at the very beginning counts as a change, too.
+    // An action at the scene's exact start must also count as a change.
     this.#begin = beginsAtMs - 0.001;
     this.#since = this.#begin;
   }
 
-  /** How many tasks were done by the shown moment, and what to tell a person who missed the chance for the next one. */
+  /** The number of tasks done at `now`, and a hint if the next task can no longer be done. */
   at(now: Glance): { readonly done: number; readonly missed: string | null } {
     const done = countUpTo(this.doneAt, (at) => at, now.at);
     const before = this.#record.glance(this.doneAt[done - 1] ?? this.#begin);
     return { done, missed: this.#tasks[done]?.missed?.(now, before) ?? null };
   }
 
-  /** Looks at what has come since the last call. */
+  /** Processes the steps recorded since the last call. */
   follow(): void {
     const { steps } = this.#record;
     for (; this.#seen < steps.length; this.#seen++) {
       const at = steps[this.#seen] as number;
       if (at < this.#since) continue;
-      // A person may have done the next task already.
+      // The user may already have done the next task too.
       while (this.#isNextDone(at)) {
         this.doneAt.push(at);
         this.#since = at;
       }
     }
-    // More may come of the last moment.
+    // Revisit the last step next time, because more updates may arrive for it.
     this.#seen = Math.max(0, steps.length - 1);
   }
 

@@ -1,11 +1,11 @@
 /**
- * Everything that was seen of a run, by time. The page draws any moment from it at once, also an earlier one. The
- * worker's cluster itself stands at the end of the record.
+ * The recording of a run, indexed by time, so that the page can draw any past instant without simulating. The worker's
+ * cluster is at the end of the recording.
  */
 
 import type { ClientView, EntryView, Flight, LocksView, Moment, News, ServerView } from './view.ts';
 
-/** Returns how many of the items, which are in order, are not above the limit. */
+/** Binary search: the number of sorted items whose key is at most `limit`. */
 export function countUpTo<Item>(
   items: readonly Item[],
   placeOf: (item: Item) => number,
@@ -21,7 +21,7 @@ export function countUpTo<Item>(
   return low;
 }
 
-/** One thing's states over time. */
+/** A value over time. */
 class Track<View> {
   readonly #all: { readonly at: number; readonly view: View }[] = [];
 
@@ -42,13 +42,13 @@ export interface Glance {
   readonly servers: ReadonlyMap<string, ServerView>;
   readonly clients: ReadonlyMap<string, ClientView>;
   readonly locks: LocksView | null;
-  /** The cut ways as `from>to`. */
+  /** The cut link directions, as `from>to`. */
   readonly cuts: ReadonlySet<string>;
 }
 
 export class Record {
   readonly moments: Moment[] = [];
-  /** The times at which something changed that a person would want to see, in order. */
+  /** The times of non-routine changes, in order. */
   readonly steps: number[] = [];
   readonly #servers = new Map<string, Track<ServerView>>();
   readonly #clients = new Map<string, Track<ClientView>>();
@@ -103,7 +103,7 @@ export class Record {
     };
   }
 
-  /** The datagrams that are on their way at a time. */
+  /** The datagrams in flight at a time. */
   underWay(time: number): readonly Flight[] {
     const found: Flight[] = [];
     for (let at = countUpTo(this.#flights, (flight) => flight.at, time) - 1; at >= 0; at--) {
@@ -118,7 +118,7 @@ export class Record {
     return this.#entries.get(`${index}.${term}`) ?? null;
   }
 
-  /** The next time at which something changes, or null if the record ends before that. */
+  /** The time of the next step, or null if the recording has none. */
   stepAfter(time: number): number | null {
     return this.steps[countUpTo(this.steps, (at) => at, time)] ?? null;
   }

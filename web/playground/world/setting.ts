@@ -1,4 +1,4 @@
-/** What a run begins with: a scene's cluster and what was done in it, or a seed of `npm run sim`. */
+/** The parameters of a run: a scene's cluster and interventions, or a seed of `npm run sim`. */
 
 import type { Act, Intervention } from './interventions.ts';
 
@@ -7,13 +7,13 @@ export interface Setting {
   readonly servers: number;
   /** The names of the clients. */
   readonly clients: readonly string[];
-  /** True: all datagrams take the same time, and so do all writes to a disk. */
+  /** Makes network and disk latency constant. */
   readonly isEven?: true;
-  /** What happens by itself, at these times. `leader` and `followers` name those servers, whichever they are then. */
+  /** Scheduled actions. The targets `leader` and `followers` are resolved when the action runs. */
   readonly script?: readonly (Act & { readonly atMs: number })[];
 }
 
 export type Start =
   | { readonly type: 'stage'; readonly setting: Setting; readonly interventions: readonly Intervention[] }
-  /** `faults`: the indices of those that strike; null: all. */
+  /** `faults`: the indexes of the faults to inject, or null for all. */
   | { readonly type: 'seed'; readonly seed: number; readonly faults: readonly number[] | null };

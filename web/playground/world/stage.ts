@@ -1,8 +1,8 @@
 /**
- * The playground's cluster: the shipped servers and clients on the simulator's network, disks and clocks. One seed and
- * the same interventions give the same run, event by event.
+ * A scene's cluster: the real servers and clients on the simulator's network, disks and clocks. The same seed and
+ * interventions produce the same run, event by event.
  *
- * The network is slower than a real one, so that a message takes a while on the screen.
+ * The network is slower than a real one, so that messages are visible on screen.
  */
 
 import { SEGMENT_BYTES } from '#core/base/limits.ts';
@@ -19,9 +19,9 @@ const LATENCY_MS = [8, 14] as const;
 const SYNC_MS = [4, 9] as const;
 const EVEN_LATENCY_MS = [11, 11] as const;
 const EVEN_SYNC_MS = [6, 6] as const;
-/** As on a memory card that is busy with itself. */
+/** Like an SD card during garbage collection. */
 const SLOW_SYNC_MS = [280, 320] as const;
-/** Room for a few small writes, but not for the reserve that a server keeps. */
+/** Enough for a few small writes, but not for the server's reserve file. */
 const FULL_DISK_BYTES = 512;
 
 export class Stage {
@@ -29,11 +29,11 @@ export class Stage {
   readonly network: Network;
   readonly servers: readonly ServerProcess[];
   readonly people: readonly Person[];
-  /** The cut ways as `from>to`. */
+  /** The cut link directions, as `from>to`. */
   readonly cuts = new Set<string>();
-  /** Called when a server has died of an error of its own. */
+  /** Called when a server crashes with an internal error. */
   onDeath: (node: string, error: Error) => void = () => {};
-  /** Called when the setting's script has done something. */
+  /** Called after a scripted action. */
   onScript: () => void = () => {};
   readonly #syncMs: readonly [number, number];
 
@@ -114,14 +114,14 @@ export class Stage {
     return server;
   }
 
-  /** A failed assertion ends a server's process, as it does for real. */
+  /** A failed assertion terminates the server's process, as in production. */
   #die(server: ServerProcess, error: Error): void {
     if (!server.isUp) return;
     server.kill();
     this.onDeath(server.node, error);
   }
 
-  /** Takes the next event. Returns false if none is due by `untilMs`. */
+  /** Runs the next event. Returns false if none is due by `untilMs`. */
   step(untilMs: number): boolean {
     try {
       return this.events.step(untilMs);
@@ -133,9 +133,9 @@ export class Stage {
     }
   }
 
-  /** Does what a person asks for. Returns false if it makes no sense now, such as to kill a dead server. */
+  /** Applies a user action. Returns false if it is not applicable, such as killing a server that is down. */
   act({ verb, at, to }: Act): boolean {
-    if (verb === 'cut' || verb === 'mend') return this.#link(`${at}>${to}`, verb === 'cut');
+    if (verb === 'cut' || verb === 'heal') return this.#link(`${at}>${to}`, verb === 'cut');
     const person = this.people.find(({ name }) => name === at);
     if (person !== undefined) return actOnClient(person, verb);
     const server = this.servers.find(({ node }) => node === at);

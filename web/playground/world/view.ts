@@ -1,4 +1,4 @@
-/** What the page draws: the state of each server and client over time, and what is on its way between them. */
+/** The data that the page draws: server and client state over time, and the messages in flight. */
 
 import type { Flight } from '../../shared/raft-view.ts';
 
@@ -14,11 +14,11 @@ export interface ServerView {
   readonly state: 'down' | 'starting' | 'up' | 'paused';
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
   readonly term: number;
-  /** The node that this server takes for the leader of its term; '' if it knows none. */
+  /** The current term's leader as known to this server, or ''. */
   readonly leader: string;
-  /** The node that has this server's vote in this term; '' if none has. */
+  /** The node that this server voted for in this term, or ''. */
   readonly votedFor: string;
-  /** When the election timer was last set, and when it rings, in simulated time. A leader has none: both are 0. */
+  /** When the election timer was last reset, and when it fires, in simulated time. Both are 0 for a leader. */
   readonly timerFrom: number;
   readonly timerUntil: number;
   readonly log: LogView;
@@ -28,25 +28,25 @@ export interface ServerView {
   readonly appliedIndex: number;
   readonly isDiskFull: boolean;
   readonly isDiskSlow: boolean;
-  /** How many followers have told this leader that their disks are full. */
+  /** The number of followers that have reported a full disk to this leader. */
   readonly fullFollowers: number;
 }
 
 export interface HeldView {
   readonly lock: string;
   readonly token: number;
-  /** Until when the client relies on the lock, in simulated time. */
+  /** The lease deadline as the client sees it, in simulated time. */
   readonly until: number;
   readonly isHeld: boolean;
 }
 
 export interface ClientView {
   readonly isAsleep: boolean;
-  /** The newest lock that the client got, also after it has lost or released it. */
+  /** The client's most recent lock, even after it was lost or released. */
   readonly held: HeldView | null;
-  /** What the client has asked for and has no answer to, for example `append A1`. */
+  /** The client's pending requests, for example `append A1`. */
   readonly asks: readonly string[];
-  /** The newest answer, which is the client's `number`th. `isGood` null: the outcome is unknown. */
+  /** The latest result and its sequence number. `isOk` is null if the outcome is indefinite. */
   readonly told: { readonly number: number; readonly words: string; readonly isGood: boolean | null } | null;
 }
 
@@ -56,7 +56,7 @@ export interface LockView {
   readonly queue: readonly string[];
 }
 
-/** The locks as the newest leader's state machine has them. */
+/** The state machine's contents on the leader with the highest term. */
 export interface LocksView {
   readonly leader: string;
   readonly locks: readonly LockView[];
@@ -65,9 +65,9 @@ export interface LocksView {
   readonly value: string;
 }
 
-export type MomentKind = 'leader' | 'fault' | 'mended' | 'lock' | 'good' | 'bad';
+export type MomentKind = 'leader' | 'fault' | 'recovered' | 'lock' | 'good' | 'bad';
 
-/** Something that is worth a line in the list of what happened. */
+/** An entry in the event list. */
 export interface Moment {
   readonly at: number;
   readonly kind: MomentKind;
@@ -78,15 +78,15 @@ export interface EntryView {
   readonly index: number;
   readonly term: number;
   readonly words: string;
-  /** A word or two, for a small place. */
+  /** A label of one or two words. */
   readonly short: string;
-  /** When the state machine refused it; null: it did not. */
+  /** When the state machine rejected the entry, or null. */
   readonly refusedAt: number | null;
 }
 
 export type News = {
   readonly at: number;
-  /** True for what happens all the time: heartbeats, hellos and timers. */
+  /** True for routine updates: heartbeats, handshakes and timer resets. */
   readonly isQuiet?: true;
 } & (
   | { readonly type: 'server'; readonly node: string; readonly view: ServerView }

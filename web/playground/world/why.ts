@@ -1,4 +1,4 @@
-/** Answers “why?” about a server, an entry or a client, from what can be seen of the cluster at one moment. */
+/** Explains the state of a server, log entry or client from the cluster state at one instant. */
 
 import { leaderOf } from '../scenes/scene.ts';
 import type { Glance } from './record.ts';
@@ -30,7 +30,7 @@ function isAhead(one: ServerView, other: ServerView): boolean {
 
 // --- entries -----------------------------------------------------------------------------------------------------------
 
-/** Why a server lacks an entry on its disk. */
+/** Why a server does not have an entry on disk. */
 function lack(
   glance: Glance,
   node: string,
@@ -39,10 +39,10 @@ function lack(
   const view = glance.servers.get(node) as ServerView;
   const leader = leaderOf(glance)?.node;
   if (view.state === 'down') return `${node} is down`;
-  if (view.state === 'paused') return `${node} stands still`;
+  if (view.state === 'paused') return `${node} is paused`;
   if (termAt(view, entry.index) === entry.term) return `${node} is still writing it to its disk`;
-  if (glance.cuts.has(`${leader}>${node}`)) return `${node} cannot hear ${leader}`;
-  return `it is on its way to ${node}`;
+  if (glance.cuts.has(`${leader}>${node}`)) return `${node} is cut off from ${leader}`;
+  return `it is in flight to ${node}`;
 }
 
 export function whyEntry(glance: Glance, entry: { readonly index: number; readonly term: number }): Answer {
@@ -58,21 +58,22 @@ export function whyEntry(glance: Glance, entry: { readonly index: number; readon
     if (onDisk.length >= needed || glance.servers.get(committed[0]!)!.state === 'down')
       return {
         question,
-        answer: `It is on ${disks}. ${needed} of ${names.length} are a majority, so no later leader can lack it.`,
+        answer: `It is on ${disks}. ${needed} of ${names.length} are a majority, so every later leader will have it.`,
       };
     return {
       question,
-      answer: `It should not be! It is on ${disks}${onDisk.length === 0 ? '' : ' only'}, and ${needed} of ${names.length} are needed. A power cut now would lose what a client was promised.`,
+      answer: `It should not be! It is on ${disks}${onDisk.length === 0 ? '' : ' only'}, and ${needed} of ${names.length} are needed. A power cut now would lose an acknowledged write.`,
     };
   }
   const question = 'Why is it not committed yet?';
   const leader = leaderOf(glance);
-  if (leader === null) return { question, answer: 'No server leads. The next leader decides about it.' };
+  if (leader === null)
+    return { question, answer: 'There is no leader. The next leader will commit or overwrite it.' };
   const replaced = termAt(leader, index);
   if (replaced !== null && replaced !== term)
     return {
       question,
-      answer: `It never will be: ${leader.node} leads and has another entry at ${index}. No client was promised this one.`,
+      answer: `It never will be: the leader, ${leader.node}, has a different entry at index ${index}. This one was never acknowledged.`,
     };
   if (onDisk.length < needed) {
     const reasons = names.filter((node) => !onDisk.includes(node)).map((node) => lack(glance, node, entry));
@@ -84,9 +85,9 @@ export function whyEntry(glance: Glance, entry: { readonly index: number; readon
   if (term < leader.term)
     return {
       question,
-      answer: `It is of term ${term}. A leader commits an older term’s entry only together with one of its own, term ${leader.term}.`,
+      answer: `It is from term ${term}. A leader commits an older term’s entry only together with one from its own term, ${leader.term}.`,
     };
-  return { question, answer: `A majority has it on disk. ${leader.node} learns that with the next answer.` };
+  return { question, answer: `A majority has it on disk. ${leader.node} learns that from the next reply.` };
 }
 
 // --- servers -----------------------------------------------------------------------------------------------------------
@@ -98,20 +99,20 @@ function whyVote(glance: Glance, node: string, candidate: string): Answer {
   const isFor = voter.term === asker.term && voter.votedFor === candidate;
   const question = `Why does it ${isFor ? '' : 'not '}vote for ${candidate}?`;
   const since = (answer: string): Answer => ({ question, answer });
-  if (isFor) return since(`${candidate} asked first in term ${voter.term}, and its log lacks nothing.`);
-  if (glance.cuts.has(`${candidate}>${node}`))
-    return since(`It does not hear ${candidate}: the link is cut.`);
+  if (isFor)
+    return since(`${candidate} sent the first request in term ${voter.term}, and its log is up to date.`);
+  if (glance.cuts.has(`${candidate}>${node}`)) return since(`The link from ${candidate} is cut.`);
   if (voter.leader !== '' && voter.leader !== candidate)
     return since(
-      `It still counts on leader ${voter.leader}, and helps no server to depose it before its ring is empty.`,
+      `It still follows ${voter.leader}, and rejects vote requests until its election timeout expires.`,
     );
   if (isAhead(voter, asker))
-    return since(`Its log is ahead of ${candidate}’s. It votes only for those who lack nothing that it has.`);
+    return since(
+      `Its log is ahead of ${candidate}’s. It votes only for a candidate whose log is at least as up to date.`,
+    );
   if (voter.term === asker.term && voter.votedFor !== '')
-    return since(`It has given its vote of term ${voter.term} to ${voter.votedFor}, and has only one.`);
-  return since(
-    'Nothing speaks against it. The question is on its way, or the vote is being written to the disk.',
-  );
+    return since(`It has already voted for ${voter.votedFor} in term ${voter.term}.`);
+  return since('Nothing prevents it. The request is in flight, or the vote is being written to disk.');
 }
 
 export function whyServer(glance: Glance, node: string): readonly Answer[] {
@@ -119,16 +120,20 @@ export function whyServer(glance: Glance, node: string): readonly Answer[] {
   if (view === undefined) return [];
   if (view.state === 'down')
     return [
-      { question: 'Why does it do nothing?', answer: 'Its process is dead. What is on its disk stays.' },
+      {
+        question: 'Why does it do nothing?',
+        answer: 'Its process is down. The data on its disk is preserved.',
+      },
     ];
   if (view.state === 'paused')
     return [
       {
         question: 'Why does it do nothing?',
-        answer: 'Its process stands still, and does not know it. It will go on as if no time had passed.',
+        answer: 'Its process is paused and cannot notice that. It will resume as if no time had passed.',
       },
     ];
-  if (view.state === 'starting') return [{ question: 'What is it doing?', answer: 'It reads its disk.' }];
+  if (view.state === 'starting')
+    return [{ question: 'What is it doing?', answer: 'It is recovering its state from disk.' }];
   const voters = [...glance.servers]
     .filter(([, one]) => one.votedFor === node && one.term === view.term)
     .map(([name]) => name);
@@ -137,15 +142,15 @@ export function whyServer(glance: Glance, node: string): readonly Answer[] {
       ([name, one]) => name !== node && one.role === 'leader' && one.term > view.term,
     );
     const led = {
-      question: 'Why does it lead?',
+      question: 'Why is it the leader?',
       answer: `In term ${view.term} it got the votes of ${voters.length < majorityOf(glance) ? 'a majority' : list(voters)}.`,
     };
     if (others === undefined) return [led];
     return [
       led,
       {
-        question: `But ${others[0]} leads, too?`,
-        answer: `${others[0]} leads term ${others[1].term}, which is newer. ${node} has not heard of it yet, and cannot commit anything: no majority listens to it.`,
+        question: `Why is ${others[0]} also a leader?`,
+        answer: `${others[0]} leads the newer term ${others[1].term}. ${node} has not learned of it yet, and cannot commit anything: no majority accepts its entries.`,
       },
     ];
   }
@@ -157,14 +162,14 @@ export function whyServer(glance: Glance, node: string): readonly Answer[] {
   if (view.role !== 'follower')
     return [
       {
-        question: 'Why does it ask for votes?',
-        answer: `It has heard no leader for too long. It has ${voters.length} of the ${majorityOf(glance)} votes that it needs.`,
+        question: 'Why is it requesting votes?',
+        answer: `Its election timeout expired. It has ${voters.length} of the ${majorityOf(glance)} votes that it needs.`,
       },
     ];
   return [
     {
-      question: 'Why does it not lead?',
-      answer: `${view.leader === '' ? 'It knows no leader' : `It hears ${view.leader}`}. If it hears none for another ${leftMs.toFixed(0)} ms, it asks for votes.`,
+      question: 'Why is it not the leader?',
+      answer: `${view.leader === '' ? 'It knows no leader' : `It follows ${view.leader}`}. Without a heartbeat in the next ${leftMs.toFixed(0)} ms, it starts an election.`,
     },
   ];
 }
@@ -188,14 +193,14 @@ export function whyClient(glance: Glance, name: string): readonly Answer[] {
     const current = locks.find(({ lock }) => lock === view.held?.lock)?.holders[0];
     if (/holder|token/.test(view.told.words))
       answers.push({
-        question: 'Why was it refused?',
-        answer: `It came with token ${view.held.token}. ${current === undefined ? 'That lock is free now' : `The lock’s token is ${current.token}, and ${current.client} has it`}.`,
+        question: 'Why was it rejected?',
+        answer: `It sent fencing token ${view.held.token}. ${current === undefined ? 'That lock is free now' : `The lock’s token is ${current.token}, and ${current.client} has it`}.`,
       });
   }
   if (view.asks.length > 0 && leaderOf(glance) === null)
     answers.push({
-      question: 'Why does it get no answer?',
-      answer: 'No server leads, so none may promise anything. It asks again and again.',
+      question: 'Why does it get no response?',
+      answer: 'There is no leader, so nothing can be committed. The client keeps retrying.',
     });
   return answers;
 }

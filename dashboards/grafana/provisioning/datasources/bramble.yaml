@@ -1,4 +1,4 @@
-# Grafana's way to Prometheus. BRAMBLE_PROMETHEUS_URL stands in Grafana's environment: /etc/default/grafana-server.
+# Grafana's Prometheus datasource. BRAMBLE_PROMETHEUS_URL is set in Grafana's environment: /etc/default/grafana-server.
 apiVersion: 1
 
 datasources:

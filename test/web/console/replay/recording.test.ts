@@ -1,4 +1,4 @@
-// The replay shows only what the servers have noted, in the order in which it happened, and slowly enough to follow.
+// The replay shows only traced events, in causal order, and slowly enough to follow.
 
 import test from 'ava';
 import type { Recording } from '../../../../agent/api.ts';
@@ -15,22 +15,22 @@ import {
 } from '../../../support/recorded-election.ts';
 
 const film = (recording: Recording = recordedElection()): Film => filmOf(recording, SERVERS)!;
-/** Converts a time on the servers' clock to a time in the film. */
+/** Converts a time on the servers' clock to a playback time. */
 const filmed = (ms: number): number => ms - TIMES.frozenMs;
 const ASKED_MS = filmed(TIMES.askedMs);
 
 const STORY = [
   'n2 killed.',
-  'n1 hears no leader, and asks whether the others would vote for it.',
-  'n1 begins term 3, votes for itself, and asks for votes.',
+  'n1 times out waiting for a leader and starts a pre-vote.',
+  'n1 starts term 3, votes for itself and requests votes.',
   'n3 votes for n1 in term 3.',
   'n4 votes for n1 in term 3.',
-  'n5 learns that term 3 has begun.',
-  'n1 has a majority of the votes, and leads term 3.',
+  'n5 advances to term 3.',
+  'n1 wins a majority and becomes leader of term 3.',
   ...['n3', 'n4', 'n5'].map((node) => `${node} follows n1 in term 3.`),
 ];
 
-test('filmOf: finds the election, tells it in order, and knows each server’s term and vote at any moment', (t) => {
+test('filmOf: finds the election, lists its events in order, and knows each server’s term and vote at any moment', (t) => {
   const shown = film();
   t.like(shown.elections, [{ term: 3, leader: 'n1', askedMs: ASKED_MS }]);
   t.deepEqual(
@@ -46,20 +46,20 @@ test('filmOf: finds the election, tells it in order, and knows each server’s t
   t.is(
     servers(filmed(TIMES.killedMs - 100))[1],
     'up 2 n2',
-    'its last notes are lost, but the others still heard it',
+    'its last trace events are lost, but its peers still received its messages',
   );
   const flying = flightsWithin(shown.flights, ASKED_MS + 2.1).map(
     ({ to, words, isLost }) => `${to} ${words} ${isLost}`,
   );
   t.deepEqual(
     flying.sort(),
-    ['n2', 'n3', 'n4', 'n5'].map((to) => `${to} vote for me in term 3! ${to === 'n2'}`),
+    ['n2', 'n3', 'n4', 'n5'].map((to) => `${to} RequestVote, term 3 ${to === 'n2'}`),
   );
   t.true(shown.flights.every(({ at, until }) => Math.abs(until - at - FLIGHT_MS) < 0.01));
   t.true(shown.flights.every(({ isLost, at }) => !isLost || at > filmed(TIMES.killedMs)));
 });
 
-test('filmOf: if clocks differ by more than a message takes, an answer still follows its question', (t) => {
+test('filmOf: a reply follows its request even if the clock skew exceeds the latency', (t) => {
   const errorsMs = [0, 14, -9, 3, -20];
   const servers = recordedElection().servers.map((server, at) => ({
     ...server,
@@ -87,10 +87,10 @@ test('filmOf: a server of an earlier release has no state, but its messages and 
   t.is(filmOf({ servers: [] }, SERVERS), null);
 });
 
-test('filmOf: a message is lost only if its receiver would have noted it', (t) => {
+test('filmOf: a message is lost only if its receiver would have traced it', (t) => {
   const script = new Script();
   script.send(100, 'n2>n1', 2, heartbeat(1), 45);
-  // The next heartbeat arrives during the gap in the notes that follows the first one.
+  // The next heartbeat arrives in the sampling gap after the first one.
   script.send(150, 'n2>n1', 2, heartbeat(2));
   script.tape('n1').observe([faultView({ direction: 'in' })], 190);
   script.send(200, 'n2>n1', 2, heartbeat(3), null);
