@@ -12,20 +12,20 @@ export interface Alert {
   readonly summary: string;
 }
 
-const ask = expressions(ALERT_SCOPE);
+const expr = expressions(ALERT_SCOPE);
 
 export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleNoLeader',
     severity: 'critical',
-    expression: `(${ask.knowsLeader}) == 0`,
+    expression: `(${expr.knowsLeader}) == 0`,
     forSeconds: 30,
     summary: 'Cluster {{ $labels.cluster }} has no leader: it cannot grant locks or accept writes',
   },
   {
     name: 'BrambleTwoLeaders',
     severity: 'critical',
-    expression: `${ask.leadersInTerm} > 1`,
+    expression: `${expr.leadersInTerm} > 1`,
     forSeconds: 0,
     summary:
       'Cluster {{ $labels.cluster }} has {{ $value }} leaders in term {{ $labels.term }}, which violates election safety',
@@ -33,28 +33,28 @@ export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleMajorityLost',
     severity: 'critical',
-    expression: ask.majorityMissing,
+    expression: expr.majorityMissing,
     forSeconds: 30,
     summary: 'Cluster {{ $labels.cluster }} needs {{ $value }} more of its servers for a quorum',
   },
   {
     name: 'BrambleNoToleranceLeft',
     severity: 'warning',
-    expression: `(${ask.tolerance}) == 0 and on (cluster) (${ask.voters} > 2)`,
+    expression: `(${expr.tolerance}) == 0 and on (cluster) (${expr.voters} > 2)`,
     forSeconds: 60,
     summary: 'Cluster {{ $labels.cluster }} will lose quorum if one more server fails',
   },
   {
     name: 'BrambleNodeDown',
     severity: 'warning',
-    expression: `${ask.nodeUp} == 0`,
+    expression: `${expr.nodeUp} == 0`,
     forSeconds: 60,
     summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} is unresponsive',
   },
   {
     name: 'BrambleLeaderFlapping',
     severity: 'warning',
-    expression: `${ask.leaderChanges} >= 4`,
+    expression: `${expr.leaderChanges} >= 4`,
     forSeconds: 0,
     summary:
       'Cluster {{ $labels.cluster }} changed its leader {{ printf "%.0f" $value }} times in 15 minutes',
@@ -62,7 +62,7 @@ export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleFollowerLagging',
     severity: 'warning',
-    expression: `${ask.lag} > 0`,
+    expression: `${expr.lag} > 0`,
     forSeconds: 60,
     summary:
       'Node {{ $labels.node }} of {{ $labels.cluster }} is more than ten seconds behind, by {{ $value }} entries',
@@ -70,14 +70,14 @@ export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleFsyncSlow',
     severity: 'warning',
-    expression: `(${ask.fsyncP99}) > 0.5 and on (cluster, node) (${ask.fsyncsSlow} > 2) or ${ask.diskStalled} > 5`,
+    expression: `(${expr.fsyncP99}) > 0.5 and on (cluster, node) (${expr.fsyncsSlow} > 2) or ${expr.diskStalled} > 5`,
     forSeconds: 120,
     summary: 'The disk of node {{ $labels.node }} takes {{ $value | humanizeDuration }} per fsync',
   },
   {
     name: 'BrambleUdpDrops',
     severity: 'warning',
-    expression: `${ask.socketDrops} > 1`,
+    expression: `${expr.socketDrops} > 1`,
     forSeconds: 120,
     summary:
       'Node {{ $labels.node }} drops {{ $value | humanize }} datagrams per second because its socket buffer is full',
@@ -85,35 +85,35 @@ export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleUnderVoltage',
     severity: 'warning',
-    expression: `${ask.underVoltage} > 0 or ${ask.underVoltageTimes} > 0`,
+    expression: `${expr.underVoltage} > 0 or ${expr.underVoltageTimes} > 0`,
     forSeconds: 0,
     summary: 'Node {{ $labels.node }} reports under-voltage',
   },
   {
     name: 'BrambleTooHot',
     severity: 'warning',
-    expression: `${ask.boardTemperature} > 80`,
+    expression: `${expr.boardTemperature} > 80`,
     forSeconds: 120,
     summary: 'Node {{ $labels.node }} is at {{ $value | humanize }} °C and is throttling',
   },
   {
     name: 'BrambleClockUnsynchronised',
     severity: 'warning',
-    expression: `${ask.clockSynchronised} == 0`,
+    expression: `${expr.clockSynchronised} == 0`,
     forSeconds: 900,
     summary: 'The clock of node {{ $labels.node }} is not synchronised',
   },
   {
     name: 'BrambleStorageNearlyFull',
     severity: 'warning',
-    expression: `${ask.diskFull} > 0 or ${ask.storageFree} < 0.1`,
+    expression: `${expr.diskFull} > 0 or ${expr.storageFree} < 0.1`,
     forSeconds: 60,
     summary: 'A disk of node {{ $labels.node }} is nearly full',
   },
   {
     name: 'BrambleTableNearlyFull',
     severity: 'warning',
-    expression: `${ask.tableUse} > 0.8`,
+    expression: `${expr.tableUse} > 0.8`,
     forSeconds: 30,
     summary:
       'Table {{ $labels.table }} of cluster {{ $labels.cluster }} is at {{ $value | humanizePercentage }} of its limit',
@@ -121,21 +121,21 @@ export const ALERTS: readonly Alert[] = [
   {
     name: 'BrambleInternalErrors',
     severity: 'warning',
-    expression: `${ask.internalErrors} > 0`,
+    expression: `${expr.internalErrors} > 0`,
     forSeconds: 0,
     summary: 'Node {{ $labels.node }} of {{ $labels.cluster }} failed a request with an internal error',
   },
   {
     name: 'BrambleGatewayDown',
     severity: 'warning',
-    expression: `${ask.gatewayUp} == 0`,
+    expression: `${expr.gatewayUp} == 0`,
     forSeconds: 60,
     summary: 'The gateway of node {{ $labels.node }} is unresponsive',
   },
   {
     name: 'BrambleFaultOverdue',
     severity: 'warning',
-    expression: `${ask.faultExpires} < -10`,
+    expression: `${expr.faultExpires} < -10`,
     forSeconds: 0,
     summary:
       'An injected fault ({{ $labels.kind }}) on node {{ $labels.node }} is still active after its deadline',

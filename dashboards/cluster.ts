@@ -1,12 +1,12 @@
 // The "Cluster" dashboard: availability, failure tolerance and latency.
 
-import { CLUSTER_SCOPE, expressions, ofEveryNode } from './expressions.ts';
+import { CLUSTER_SCOPE, expressions, withMissingNodes } from './expressions.ts';
 import { ALERT, ROLES } from './labels.ts';
 import { CLUSTER_VARIABLES, dashboard } from './layout.ts';
-import { lines, matrix, stat, states } from './panels.ts';
+import { matrix, stat, stateTimeline, timeSeries } from './panels.ts';
 
-const ask = expressions(CLUSTER_SCOPE);
-const all = (expression: string): string => ofEveryNode(CLUSTER_SCOPE, expression);
+const expr = expressions(CLUSTER_SCOPE);
+const perNode = (expression: string): string => withMissingNodes(CLUSTER_SCOPE, expression);
 
 export const cluster = dashboard({
   uid: 'bramble-cluster',
@@ -24,8 +24,8 @@ export const cluster = dashboard({
           unit: 'none',
           width: 3,
           show: 'name',
-          queries: [{ expression: ask.leader, legend: '{{node}}' }],
-          nothing: ['no data', 'red'],
+          queries: [{ expression: expr.leader, legend: '{{node}}' }],
+          noData: ['no data', 'red'],
           thresholds: ['red', [1, 'green']],
         }),
         stat({
@@ -34,18 +34,18 @@ export const cluster = dashboard({
             'How many more servers can fail before the cluster loses quorum. 0: the next failure stops it. "stopped": it has no quorum.',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.tolerance, legend: 'may fail' }],
+          queries: [{ expression: expr.tolerance, legend: 'may fail' }],
           thresholds: ['red', [0, 'orange'], [1, 'green']],
-          words: { [-1]: ['stopped', 'red'] },
-          nothing: ['no data', 'red'],
+          valueLabels: { [-1]: ['stopped', 'red'] },
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'Nodes down',
           description: 'Unresponsive servers or agents. Any value above 0 is bad; "Roles" below shows which.',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.nodesDown, legend: 'down' }],
-          nothing: ['no data', 'red'],
+          queries: [{ expression: expr.nodesDown, legend: 'down' }],
+          noData: ['no data', 'red'],
           thresholds: ['green', [1, 'red']],
         }),
         stat({
@@ -54,10 +54,10 @@ export const cluster = dashboard({
             'The worst disk state of any server. "full" is bad: that server rejects appends. "slow" is bad: its p99 fsync latency exceeds 500 ms.',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.disks, legend: 'disks' }],
+          queries: [{ expression: expr.disks, legend: 'disks' }],
           thresholds: ['green', [1, 'orange'], [2, 'red']],
-          words: { 0: ['ok', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
-          nothing: ['no data', 'red'],
+          valueLabels: { 0: ['ok', 'green'], 1: ['slow', 'orange'], 2: ['full', 'red'] },
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'Commit rate',
@@ -65,8 +65,8 @@ export const cluster = dashboard({
           unit: 'ops',
           width: 3,
           decimals: 0,
-          queries: [{ expression: ask.commitRate, legend: 'entries' }],
-          nothing: ['no data', 'red'],
+          queries: [{ expression: expr.commitRate, legend: 'entries' }],
+          noData: ['no data', 'red'],
           thresholds: ['blue'],
         }),
         stat({
@@ -75,10 +75,10 @@ export const cluster = dashboard({
             'The 99th percentile of request latency, excluding lock waits. Above 100 ms, look at disks and links; above 1 s, something is failing.',
           unit: 's',
           width: 4,
-          queries: [{ expression: ask.requestP99Now, legend: 'p99' }],
+          queries: [{ expression: expr.requestP99Now, legend: 'p99' }],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
-          words: { [-1]: ['no leader', 'red'], [-2]: ['idle', 'transparent'] },
-          nothing: ['no data', 'red'],
+          valueLabels: { [-1]: ['no leader', 'red'], [-2]: ['idle', 'transparent'] },
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'Alerts now',
@@ -86,9 +86,9 @@ export const cluster = dashboard({
             'Alerts that are currently firing. Any value above 0 is bad; "Alerts" below lists them.',
           unit: 'none',
           width: 2,
-          queries: [{ expression: ask.alertsNow, legend: 'alerts' }],
+          queries: [{ expression: expr.alertsNow, legend: 'alerts' }],
           thresholds: ['green', [1, 'red']],
-          nothing: ['no data', 'red'],
+          noData: ['no data', 'red'],
         }),
         stat({
           title: 'Injected faults',
@@ -96,11 +96,11 @@ export const cluster = dashboard({
             'Active injected faults. Any value above 0 is bad outside a test: remove them with "bramble fault clear".',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.faults, legend: 'faults' }],
-          nothing: ['no data', 'red'],
+          queries: [{ expression: expr.faults, legend: 'faults' }],
+          noData: ['no data', 'red'],
           thresholds: ['green', [1, 'orange']],
         }),
-        states({
+        stateTimeline({
           title: 'Alerts',
           description:
             'Which alerts fired, when, and on which node. Red at the right edge is bad: look up the alert in dashboards/RUNBOOK.md.',
@@ -109,45 +109,45 @@ export const cluster = dashboard({
           axisWidth: 200,
           height: 6,
           rowsMax: 6,
-          queries: [{ expression: ask.alertRows, legend: '{{alertname}} {{node}}' }],
-          words: ALERT,
+          queries: [{ expression: expr.alertRows, legend: '{{alertname}} {{node}}' }],
+          valueLabels: ALERT,
         }),
-        states({
+        stateTimeline({
           title: 'Roles',
           description:
             'Each server’s Raft role over time. Exactly one row should be green. Red (unresponsive) is bad, as is prolonged orange (elections that fail).',
           unit: 'none',
           width: 12,
-          queries: [{ expression: ask.role, legend: '{{node}}' }],
-          words: ROLES,
+          queries: [{ expression: expr.role, legend: '{{node}}' }],
+          valueLabels: ROLES,
         }),
       ],
     },
     {
       title: 'Consensus',
       panels: [
-        lines({
+        timeSeries({
           title: 'Term',
           description:
             'Increases by one with each election. Increases without a server failure are bad: leadership is unstable.',
           unit: 'none',
           width: 8,
           decimals: 0,
-          look: 'steps',
-          queries: [{ expression: all(ask.term), legend: '{{node}}' }],
+          style: 'steps',
+          queries: [{ expression: perNode(expr.term), legend: '{{node}}' }],
         }),
-        lines({
+        timeSeries({
           title: 'Proposals by outcome',
           description: 'Raft proposals by outcome. A sustained rate of anything but "committed" is bad.',
           unit: 'ops',
           width: 8,
           min: 0,
           softMax: 10,
-          look: 'stacked',
+          style: 'stacked',
           colors: { committed: 'green', refused: 'orange', lost: 'red' },
-          queries: [{ expression: ask.proposals, legend: '{{outcome}}' }],
+          queries: [{ expression: expr.proposals, legend: '{{outcome}}' }],
         }),
-        lines({
+        timeSeries({
           title: 'Replication lag',
           description:
             'Entries that were committed ten seconds ago and that this node has not applied. 0 is normal; a rising line is bad: the node cannot keep up.',
@@ -155,14 +155,14 @@ export const cluster = dashboard({
           width: 8,
           min: 0,
           softMax: 100,
-          queries: [{ expression: all(ask.lag), legend: '{{node}}' }],
+          queries: [{ expression: perNode(expr.lag), legend: '{{node}}' }],
         }),
       ],
     },
     {
       title: 'Latency',
       panels: [
-        lines({
+        timeSeries({
           title: 'Request latency',
           description:
             'Time from request to response at the leader, excluding lock waits. Values above the dashed lines, or a p99 far above the median, are bad.',
@@ -171,12 +171,12 @@ export const cluster = dashboard({
           min: 0,
           softMax: 0.02,
           queries: [
-            { expression: ask.requestMedian, legend: 'median' },
-            { expression: ask.requestP99, legend: 'p99' },
+            { expression: expr.requestMedian, legend: 'median' },
+            { expression: expr.requestP99, legend: 'p99' },
           ],
           thresholds: ['green', [0.1, 'orange'], [1, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'fsync latency (p99)',
           description:
             'Time to make a write durable. Above 100 ms the disk is slow; above 500 ms it is failing or worn out and should be replaced.',
@@ -184,7 +184,7 @@ export const cluster = dashboard({
           width: 12,
           min: 0,
           softMax: 0.02,
-          queries: [{ expression: all(ask.fsyncP99), legend: '{{node}}' }],
+          queries: [{ expression: perNode(expr.fsyncP99), legend: '{{node}}' }],
           thresholds: ['green', [0.1, 'orange'], [0.5, 'red']],
         }),
       ],
@@ -192,7 +192,7 @@ export const cluster = dashboard({
     {
       title: 'Locks',
       panels: [
-        lines({
+        timeSeries({
           title: 'Locks and clients',
           description:
             'Held locks, waiters and open sessions. A steadily growing number of waiters is bad: a client is not releasing a lock.',
@@ -201,12 +201,12 @@ export const cluster = dashboard({
           min: 0,
           softMax: 5,
           queries: [
-            { expression: ask.locksHeld, legend: 'held' },
-            { expression: ask.lockWaiters, legend: 'waiting' },
-            { expression: ask.sessions, legend: 'sessions' },
+            { expression: expr.locksHeld, legend: 'held' },
+            { expression: expr.lockWaiters, legend: 'waiting' },
+            { expression: expr.sessions, legend: 'sessions' },
           ],
         }),
-        lines({
+        timeSeries({
           title: 'Expired leases and fenced writes',
           description:
             'Leases of unresponsive holders that expired, and rejected appends from former holders. A few are expected after a failure; a steady rate is bad: clients are stalled or partitioned.',
@@ -215,8 +215,8 @@ export const cluster = dashboard({
           min: 0,
           softMax: 1,
           queries: [
-            { expression: ask.leaseExpiries, legend: 'expired leases' },
-            { expression: ask.lateAppendsRefused, legend: 'fenced writes' },
+            { expression: expr.leaseExpiries, legend: 'expired leases' },
+            { expression: expr.lateAppendsRefused, legend: 'fenced writes' },
           ],
         }),
       ],
@@ -224,7 +224,7 @@ export const cluster = dashboard({
     {
       title: 'Limits and errors',
       panels: [
-        lines({
+        timeSeries({
           title: 'Table usage',
           description:
             'Each state machine table’s usage relative to its limit. Above 80 % is bad: at 100 % the table rejects new entries.',
@@ -232,10 +232,10 @@ export const cluster = dashboard({
           width: 12,
           min: 0,
           softMax: 1,
-          queries: [{ expression: ask.tableUse, legend: '{{table}}' }],
+          queries: [{ expression: expr.tableUse, legend: '{{table}}' }],
           thresholds: ['green', [0.8, 'orange'], [1, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'Internal errors',
           description:
             'Client requests that failed because of a bug in the server. Anything but 0 is bad: the server’s journal has the stack trace.',
@@ -243,7 +243,7 @@ export const cluster = dashboard({
           width: 12,
           min: 0,
           softMax: 5,
-          queries: [{ expression: all(ask.internalErrors), legend: '{{node}}' }],
+          queries: [{ expression: perNode(expr.internalErrors), legend: '{{node}}' }],
         }),
       ],
     },
@@ -259,11 +259,11 @@ export const cluster = dashboard({
           height: 11,
           row: 'node',
           column: 'peer',
-          queries: [{ expression: ask.roundTrip, legend: '' }],
-          words: { [-1]: ['unreachable', 'red'] },
+          queries: [{ expression: expr.roundTrip, legend: '' }],
+          valueLabels: { [-1]: ['unreachable', 'red'] },
           thresholds: ['green', [0.05, 'orange'], [0.2, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'Packet loss',
           description:
             'The share of a node’s datagrams that never arrived, averaged over its links. At 100 % the node is partitioned or down. Above 1 % indicates a bad cable, switch or Wi-Fi link.',
@@ -272,7 +272,7 @@ export const cluster = dashboard({
           height: 11,
           min: 0,
           softMax: 0.05,
-          queries: [{ expression: all(ask.lossOfSender), legend: 'from {{node}}' }],
+          queries: [{ expression: perNode(expr.lossOfSender), legend: 'from {{node}}' }],
           thresholds: ['green', [0.01, 'orange'], [0.2, 'red']],
         }),
       ],

@@ -37,16 +37,17 @@ const ROLE_CODES = { leader: 4, follower: 3, candidate: 2, learner: 1 } as const
  * Adds an empty series for each missing node. Grafana assigns colours by position, so this keeps the other nodes'
  * colours stable.
  */
-export function ofEveryNode({ matchers }: Scope, expression: string): string {
+export function withMissingNodes({ matchers }: Scope, expression: string): string {
   const nodes = `max by (cluster, node) (up{${[matchers, 'job="bramble"'].filter(Boolean).join(',')}})`;
   return `${expression} or on (cluster, node) 0 * ${nodes} / 0`;
 }
 
 /** The building blocks of expressions within one scope. */
 function promqlFor({ matchers, window, period, interval }: Scope) {
-  const series = (name: SeriesName, more = ''): string =>
-    `${name}{${[matchers, more].filter((part) => part !== '').join(',')}}`;
-  const rate = (name: SeriesName, more = ''): string => `rate(${series(name, more)}[${window}])`;
+  const series = (name: SeriesName, extraMatchers = ''): string =>
+    `${name}{${[matchers, extraMatchers].filter((part) => part !== '').join(',')}}`;
+  const rate = (name: SeriesName, extraMatchers = ''): string =>
+    `rate(${series(name, extraMatchers)}[${window}])`;
   const byCluster = (aggregate: string, inner: string): string => `${aggregate} by (cluster) (${inner})`;
   const byNode = (aggregate: string, inner: string): string => `${aggregate} by (cluster, node) (${inner})`;
   const quantile = (share: number, labels: string, histogram: SeriesName): string =>
@@ -56,7 +57,7 @@ function promqlFor({ matchers, window, period, interval }: Scope) {
    * The maximum since the previous point, so that a one-day graph still shows a short spike. If a late scrape leaves
    * the interval empty, the latest value is used.
    */
-  const highest = (one: string): string => `(max_over_time(${one}[${interval}]) or ${one})`;
+  const highest = (selector: string): string => `(max_over_time(${selector}[${interval}]) or ${selector})`;
   const median = (inner: string): string => `quantile by (cluster) (0.5, ${inner})`;
   /** 0 for each configured cluster, so that missing data does not look healthy. */
   const zero = byCluster('max', `0 * ${series('up', 'job="bramble"')}`);
@@ -66,7 +67,7 @@ function promqlFor({ matchers, window, period, interval }: Scope) {
 type Promql = ReturnType<typeof promqlFor>;
 
 /** The alerts that fire. */
-function ofAlerts(promql: Promql) {
+function alertExpressions(promql: Promql) {
   const { series, byCluster, highest, zero } = promql;
   const alerts = `max by (cluster, alertname, node) (${highest(series('ALERTS', 'alertstate="firing"'))})`;
   return {
@@ -79,7 +80,7 @@ function ofAlerts(promql: Promql) {
 }
 
 /** The number of voters, and how many of them are up. */
-function ofQuorum(promql: Promql) {
+function quorumExpressions(promql: Promql) {
   const { series, byCluster, byNode, zero } = promql;
   /**
    * The number of voters according to servers that have a leader, because a removed server that is still running has a
@@ -112,7 +113,7 @@ function ofQuorum(promql: Promql) {
 }
 
 /** Leaders, roles and terms. */
-function ofRoles(promql: Promql) {
+function roleExpressions(promql: Promql) {
   const { series, byNode, median, zero, period, interval } = promql;
   const leader = `${byNode('max', series('bramble_server_role', 'role="leader"'))} == 1`;
   /** 4 leader, 3 follower, 2 candidate, 1 learner, 0 unresponsive. */
@@ -140,7 +141,7 @@ function ofRoles(promql: Promql) {
 }
 
 /** The log's progress, and the clients' requests and locks. */
-function ofRequests(promql: Promql) {
+function requestExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, quantile, highest, median, zero } = promql;
   const knowsLeader = `(${byCluster('max', series('bramble_has_leader'))} or ${zero})`;
   const requestP99 = quantile(0.99, 'cluster', 'bramble_request_duration_seconds_bucket');
@@ -167,7 +168,7 @@ function ofRequests(promql: Promql) {
 }
 
 /** Errors that a client cannot avoid: full tables and server bugs. */
-function ofLimits(promql: Promql) {
+function limitExpressions(promql: Promql) {
   const { series, byNode, window } = promql;
   const share = `${series('bramble_table_used')} / ${series('bramble_table_limit')}`;
   return {
@@ -178,7 +179,7 @@ function ofLimits(promql: Promql) {
 }
 
 /** The links between the nodes. */
-function ofNetwork(promql: Promql) {
+function networkExpressions(promql: Promql) {
   const { series, rate, byNode, highest, zero } = promql;
   const lost = rate('bramble_peer_datagrams_lost_total');
   const received = rate('bramble_peer_datagrams_received_total');
@@ -192,7 +193,7 @@ function ofNetwork(promql: Promql) {
     /** Includes a cell that is -1 if no server reports a round trip. */
     roundTrip: `${roundTrip} or label_replace(label_replace(${zero} unless on (cluster) (${roundTrip}), "node", "no server", "", ""), "peer", "responds", "", "") - 1`,
     /** The round-trip time to the slowest peer. */
-    roundTripMost: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
+    roundTripMax: byNode('max', highest(series('bramble_peer_round_trip_seconds'))),
     loss: lossOfLinks,
     /** The mean over a sender's links. A partitioned node stands out, although its peers also lose datagrams to it. */
     lossOfSender: byNode('max', `label_join(avg by (cluster, peer) (${lossOfLinks}), "node", "", "peer")`),
@@ -204,7 +205,7 @@ function ofNetwork(promql: Promql) {
 }
 
 /** fsync latency, free space and wear. */
-function ofDisks(promql: Promql) {
+function diskExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, quantile, window, period } = promql;
   const fsyncP99 = quantile(0.99, 'cluster, node', 'bramble_fsync_duration_seconds_bucket');
   const diskState = byCluster('max', series('bramble_disk_space_state'));
@@ -230,7 +231,7 @@ function ofDisks(promql: Promql) {
 }
 
 /** Boards, their power, processors, memory and clocks. */
-function ofMachines(promql: Promql) {
+function machineExpressions(promql: Promql) {
   const { series, rate, byNode, highest, window, period } = promql;
   return {
     /**
@@ -241,8 +242,8 @@ function ofMachines(promql: Promql) {
       ['== 0', 'unresponsive'],
     ]
       .map(
-        ([is, words]) =>
-          `label_replace(${byNode('max', series('up', 'job="bramble"'))} ${is}, "board", "${words}", "", "")`,
+        ([is, valueLabels]) =>
+          `label_replace(${byNode('max', series('up', 'job="bramble"'))} ${is}, "board", "${valueLabels}", "", "")`,
       )
       .join(' or ')}`,
     uptime: `time() - ${byNode('max', series('node_boot_time_seconds'))}`,
@@ -276,7 +277,7 @@ function ofMachines(promql: Promql) {
 }
 
 /** The HTTP gateways. */
-function ofGateways(promql: Promql) {
+function gatewayExpressions(promql: Promql) {
   const { series, rate, byNode } = promql;
   return {
     gatewayUp: byNode('max', series('bramble_gateway_up')),
@@ -287,7 +288,7 @@ function ofGateways(promql: Promql) {
 }
 
 /** Injected faults, and the scenarios that inject them. */
-function ofFaults(promql: Promql) {
+function faultExpressions(promql: Promql) {
   const { series, rate, byCluster, byNode, highest, median, zero, window, period } = promql;
   const faultsWith = (peer: string): string =>
     `max by (cluster, node, kind, peer, direction, hand) (${highest(series('bramble_fault_active', peer))}) == 1`;
@@ -316,7 +317,7 @@ function ofFaults(promql: Promql) {
     clientSuccess: `${byCluster('sum', rate('bramble_scenario_operations_total', 'outcome="ok"'))} / (${byCluster('sum', rate('bramble_scenario_operations_total'))} > 0)`,
     recovery: byCluster('max', series('bramble_scenario_recovery_seconds')),
     leaderless: meanElection(window),
-    leaderlessOfPeriod: meanElection(period),
+    leaderlessOverPeriod: meanElection(period),
     violations: byCluster('max', series('bramble_scenario_violations')),
   };
 }
@@ -325,15 +326,15 @@ function ofFaults(promql: Promql) {
 export function expressions(scope: Scope) {
   const promql = promqlFor(scope);
   return {
-    ...ofAlerts(promql),
-    ...ofQuorum(promql),
-    ...ofRoles(promql),
-    ...ofRequests(promql),
-    ...ofLimits(promql),
-    ...ofNetwork(promql),
-    ...ofDisks(promql),
-    ...ofMachines(promql),
-    ...ofGateways(promql),
-    ...ofFaults(promql),
+    ...alertExpressions(promql),
+    ...quorumExpressions(promql),
+    ...roleExpressions(promql),
+    ...requestExpressions(promql),
+    ...limitExpressions(promql),
+    ...networkExpressions(promql),
+    ...diskExpressions(promql),
+    ...machineExpressions(promql),
+    ...gatewayExpressions(promql),
+    ...faultExpressions(promql),
   };
 }

@@ -2,10 +2,10 @@
 
 import type { PanelSpec } from './panels.ts';
 
-type Words = NonNullable<PanelSpec['words']>;
+type ValueLabels = NonNullable<PanelSpec['valueLabels']>;
 
 /** Labels for the values of the `role` expression. */
-export const ROLES: Words = {
+export const ROLES: ValueLabels = {
   4: ['leader', 'green'],
   3: ['follower', 'blue'],
   2: ['candidate', 'orange'],
@@ -13,9 +13,9 @@ export const ROLES: Words = {
   0: ['unresponsive', 'red'],
 };
 
-export const OFF_ON_BAD: Words = { 0: ['no', 'green'], 1: ['yes', 'red'] };
+export const YES_IS_BAD: ValueLabels = { 0: ['no', 'green'], 1: ['yes', 'red'] };
 
-export const ALERT: Words = { 0: ['none', 'green'], 1: ['firing', 'red'] };
+export const ALERT: ValueLabels = { 0: ['none', 'green'], 1: ['firing', 'red'] };
 
 /** Injected faults are intentional, so they are not red. */
-export const FAULT: Words = { 0: ['none', 'green'], 1: ['active', 'orange'] };
+export const FAULT: ValueLabels = { 0: ['none', 'green'], 1: ['active', 'orange'] };

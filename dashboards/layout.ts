@@ -32,7 +32,7 @@ export interface DashboardSpec {
 }
 
 /** Assigns grid positions. A row is as tall as its tallest panel. */
-function placed(sections: readonly Section[]): Panel[] {
+function layoutPanels(sections: readonly Section[]): Panel[] {
   const panels: Panel[] = [];
   let y = 0;
   const add = (panel: Panel, gridPos: { x: number; y: number; w: number; h: number }): void => {
@@ -144,6 +144,6 @@ export function dashboard({ uid, title, description, variables, sections }: Dash
     links: [link as never],
     templating: { list: [...variables] },
     annotations: { list: [FAULT_ANNOTATION] },
-    panels: placed(sections),
+    panels: layoutPanels(sections),
   } as Dashboard;
 }

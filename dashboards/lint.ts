@@ -10,7 +10,7 @@ const COLUMNS = 24;
 const TITLE_PER_COLUMN = 5;
 const UNITS: ReadonlySet<unknown> = new Set(Object.values(grafanaUnits));
 /** Panel types whose colours signal health, so they need thresholds or value mappings. */
-const JUDGING = ['state-timeline', 'table'];
+const HEALTH_PANELS = ['state-timeline', 'table'];
 /** Grafana's built-in ranges, which adapt to the selected time range. */
 const RANGES: ReadonlySet<string | undefined> = new Set(['$__interval', '$__rate_interval', '$__range']);
 const KEYWORDS = /^(?:and|or|unless|by|without|on|ignoring|group_left|group_right|offset|bool)$/;
@@ -31,125 +31,125 @@ export function seriesIn(expression: string): string[] {
     .filter((name) => !KEYWORDS.test(name));
 }
 
-function expressionFaults(expression: string, variables: ReadonlySet<string>): string[] {
-  const faults = seriesIn(expression)
+function lintExpression(expression: string, variables: ReadonlySet<string>): string[] {
+  const problems = seriesIn(expression)
     .filter((name) => !SERIES_NAMES.has(name))
     .map((name) => `unknown metric ${name}`);
   for (const [, range] of expression.replace(STRINGS, '""').matchAll(/\[([^\]]+)\]/g)) {
-    if (!RANGES.has(range)) faults.push(`the fixed range [${range}]`);
+    if (!RANGES.has(range)) problems.push(`the fixed range [${range}]`);
   }
   for (const [, name = ''] of expression.matchAll(/\$(\w+)/g)) {
-    if (!name.startsWith('__') && !variables.has(name)) faults.push(`undefined variable $${name}`);
+    if (!name.startsWith('__') && !variables.has(name)) problems.push(`undefined variable $${name}`);
   }
-  if (!expression.includes('cluster="$cluster"')) faults.push('no cluster selector');
-  return faults;
+  if (!expression.includes('cluster="$cluster"')) problems.push('no cluster selector');
+  return problems;
 }
 
-function panelFaults(panel: PanelJson, variables: ReadonlySet<string>): string[] {
+function lintPanel(panel: PanelJson, variables: ReadonlySet<string>): string[] {
   const { targets = [], fieldConfig, description = '', type } = panel;
-  const faults: string[] = [];
-  const need = (condition: boolean, fault: string): void => {
-    if (!condition) faults.push(fault);
+  const problems: string[] = [];
+  const check = (condition: boolean, problem: string): void => {
+    if (!condition) problems.push(problem);
   };
-  need((panel.title ?? '') !== '', 'no title');
+  check((panel.title ?? '') !== '', 'no title');
   const { w = COLUMNS } = panel.gridPos ?? {};
-  need((panel.title ?? '').length <= w * TITLE_PER_COLUMN, 'a title that is cut off on a small screen');
-  need(
+  check((panel.title ?? '').length <= w * TITLE_PER_COLUMN, 'a title that is cut off on a small screen');
+  check(
     description.length > 30 && BAD.test(description),
     'a description that does not say what bad looks like',
   );
-  need(panel.datasource?.uid === '$datasource', 'a datasource that is not the variable');
-  need(targets.length > 0, 'no query');
-  need(new Set(targets.map((target) => target.refId)).size === targets.length, 'a refId that occurs twice');
+  check(panel.datasource?.uid === '$datasource', 'a datasource that is not the variable');
+  check(targets.length > 0, 'no query');
+  check(new Set(targets.map((target) => target.refId)).size === targets.length, 'a refId that occurs twice');
   const { unit, mappings = [], thresholds } = fieldConfig?.defaults ?? {};
-  need(UNITS.has(unit), `the unit ${unit}, which Grafana does not have`);
+  check(UNITS.has(unit), `the unit ${unit}, which Grafana does not have`);
   const steps = thresholds?.steps ?? [];
-  need(steps[0]?.value === null, 'no colour for the lowest values');
-  need(
+  check(steps[0]?.value === null, 'no colour for the lowest values');
+  check(
     steps.every(
       ({ value }, index) =>
         index === 0 || (value ?? 0) > (steps[index - 1]?.value ?? Number.NEGATIVE_INFINITY),
     ),
     'thresholds that do not rise',
   );
-  if (JUDGING.includes(type))
-    need(steps.length > 1 || mappings.length > 0, 'neither thresholds nor value mappings');
+  if (HEALTH_PANELS.includes(type))
+    check(steps.length > 1 || mappings.length > 0, 'neither thresholds nor value mappings');
   // Grafana would merge all states between two thresholds, even those with different labels.
   if (type === 'state-timeline')
-    need(fieldConfig?.defaults.color?.mode !== 'thresholds', 'thresholds that hide the value mappings');
+    check(fieldConfig?.defaults.color?.mode !== 'thresholds', 'thresholds that hide the value mappings');
   if (type === 'table')
-    need(
-      mappings.some((one) => one.type === 'special'),
+    check(
+      mappings.some((mapping) => mapping.type === 'special'),
       'empty cells that look good',
     );
   // Blue marks an informational value.
-  if (type === 'stat') need(steps.length > 1 || steps[0]?.color === 'blue', 'one colour for good and bad');
+  if (type === 'stat') check(steps.length > 1 || steps[0]?.color === 'blue', 'one colour for good and bad');
   if (type === 'stat')
-    need(
-      mappings.some((one) => one.type === 'special'),
+    check(
+      mappings.some((mapping) => mapping.type === 'special'),
       'no mapping for missing data, which would get the first threshold’s colour',
     );
-  if (type === 'timeseries') need(panel.options?.legend?.showLegend === true, 'no legend');
+  if (type === 'timeseries') check(panel.options?.legend?.showLegend === true, 'no legend');
   const { min, max, custom } = fieldConfig?.defaults ?? {};
   const { stacking, lineWidth, axisSoftMax } = custom ?? {};
   if (type === 'timeseries')
-    need(
+    check(
       min !== 0 || max !== undefined || axisSoftMax !== undefined,
       'an axis up to 100 for a line of zeros',
     );
-  need(
+  check(
     stacking?.mode !== 'normal' || lineWidth === 0,
     'lines on a stacked graph, where the last hides the others',
   );
   for (const { refId, expr = '', legendFormat, datasource } of targets) {
-    need(/^[A-Z]$/.test(refId ?? ''), 'a query without a refId');
-    need(datasource?.uid === '$datasource', `query ${refId}: a datasource that is not the variable`);
-    need(type === 'table' || (legendFormat ?? '') !== '', `query ${refId}: no legend`);
-    faults.push(...expressionFaults(expr, variables).map((fault) => `query ${refId}: ${fault}`));
+    check(/^[A-Z]$/.test(refId ?? ''), 'a query without a refId');
+    check(datasource?.uid === '$datasource', `query ${refId}: a datasource that is not the variable`);
+    check(type === 'table' || (legendFormat ?? '') !== '', `query ${refId}: no legend`);
+    problems.push(...lintExpression(expr, variables).map((problem) => `query ${refId}: ${problem}`));
   }
-  return faults;
+  return problems;
 }
 
-function gridFaults(panels: readonly PanelJson[]): string[] {
-  const taken = new Map<string, string>();
-  const faults: string[] = [];
+function lintGrid(panels: readonly PanelJson[]): string[] {
+  const occupied = new Map<string, string>();
+  const problems: string[] = [];
   for (const { title = '', gridPos } of panels) {
     if (gridPos === undefined) {
-      faults.push(`"${title}" has no grid position`);
+      problems.push(`"${title}" has no grid position`);
       continue;
     }
     const { x, y, w, h } = gridPos;
     if (x < 0 || w < 1 || h < 1 || x + w > COLUMNS)
-      faults.push(`"${title}" leaves the grid's ${COLUMNS} columns`);
+      problems.push(`"${title}" leaves the grid's ${COLUMNS} columns`);
     const overlapped = new Set<string>();
     for (let column = x; column < x + w; column += 1) {
       for (let line = y; line < y + h; line += 1) {
-        const other = taken.get(`${column} ${line}`);
+        const other = occupied.get(`${column} ${line}`);
         if (other !== undefined) overlapped.add(other);
-        taken.set(`${column} ${line}`, title);
+        occupied.set(`${column} ${line}`, title);
       }
     }
-    for (const other of overlapped) faults.push(`"${title}" covers "${other}"`);
+    for (const other of overlapped) problems.push(`"${title}" covers "${other}"`);
   }
-  return faults;
+  return problems;
 }
 
 /** Returns one line per problem. */
-export function dashboardFaults(dashboard: DashboardJson): string[] {
+export function lintDashboard(dashboard: DashboardJson): string[] {
   const { panels, templating, annotations } = dashboard;
   const variables = new Set(templating.list.map(({ name }) => name));
-  const faults = [...gridFaults(panels)];
+  const problems = [...lintGrid(panels)];
   const ids = panels.map(({ id }) => id);
-  if (ids.includes(undefined)) faults.push('a panel has no id');
-  if (new Set(ids).size !== ids.length) faults.push('an id occurs twice');
-  if ((dashboard.uid ?? '') === '') faults.push('no uid');
-  if (!variables.has('datasource')) faults.push('no variable for the datasource');
+  if (ids.includes(undefined)) problems.push('a panel has no id');
+  if (new Set(ids).size !== ids.length) problems.push('an id occurs twice');
+  if ((dashboard.uid ?? '') === '') problems.push('no uid');
+  if (!variables.has('datasource')) problems.push('no variable for the datasource');
   for (const { expr = '', datasource } of annotations.list) {
-    if (datasource?.uid !== '$datasource') faults.push('annotation: a datasource that is not the variable');
-    faults.push(...expressionFaults(expr, variables).map((fault) => `annotation: ${fault}`));
+    if (datasource?.uid !== '$datasource') problems.push('annotation: a datasource that is not the variable');
+    problems.push(...lintExpression(expr, variables).map((problem) => `annotation: ${problem}`));
   }
   for (const panel of panels.filter(({ type }) => type !== 'row')) {
-    faults.push(...panelFaults(panel, variables).map((fault) => `"${panel.title}": ${fault}`));
+    problems.push(...lintPanel(panel, variables).map((problem) => `"${panel.title}": ${problem}`));
   }
-  return faults;
+  return problems;
 }

@@ -2,11 +2,11 @@
 
 import { VariableHide, type VariableModel } from '@grafana/grafana-foundation-sdk/dashboard';
 import { expressions, NODE_SCOPE } from './expressions.ts';
-import { OFF_ON_BAD } from './labels.ts';
+import { YES_IS_BAD } from './labels.ts';
 import { dashboard, NODE_VARIABLES } from './layout.ts';
-import { heat, lines, stat, states } from './panels.ts';
+import { heatmap, stat, stateTimeline, timeSeries } from './panels.ts';
 
-const ask = expressions(NODE_SCOPE);
+const expr = expressions(NODE_SCOPE);
 
 /** The SD card's rated endurance. High-endurance cards have more, the cheapest less. */
 const ENDURANCE: VariableModel = {
@@ -35,8 +35,8 @@ export const node = dashboard({
           unit: 'none',
           width: 7,
           show: 'name',
-          queries: [{ expression: ask.board, legend: '{{board}}' }],
-          nothing: ['no data', 'red'],
+          queries: [{ expression: expr.board, legend: '{{board}}' }],
+          noData: ['no data', 'red'],
           thresholds: ['blue'],
         }),
         stat({
@@ -44,9 +44,9 @@ export const node = dashboard({
           description: 'An uptime shorter than the time since the last upgrade is bad: the server restarted.',
           unit: 's',
           width: 4,
-          queries: [{ expression: ask.serverUptime, legend: 'uptime' }],
+          queries: [{ expression: expr.serverUptime, legend: 'uptime' }],
           thresholds: ['orange', [60, 'green']],
-          nothing: ['unresponsive', 'red'],
+          noData: ['unresponsive', 'red'],
         }),
         stat({
           title: 'Restarts',
@@ -54,8 +54,8 @@ export const node = dashboard({
             'Server restarts in the selected range. An unplanned restart is bad: check the server’s journal.',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.restarts, legend: 'restarts' }],
-          nothing: ['unresponsive', 'red'],
+          queries: [{ expression: expr.restarts, legend: 'restarts' }],
+          noData: ['unresponsive', 'red'],
           thresholds: ['green', [1, 'orange']],
         }),
         stat({
@@ -64,19 +64,19 @@ export const node = dashboard({
             '"yes" is bad: the supply drops below 4.63 V, which can corrupt writes. Use the official power supply.',
           unit: 'none',
           width: 3,
-          queries: [{ expression: ask.underVoltage, legend: 'under-voltage' }],
-          words: OFF_ON_BAD,
+          queries: [{ expression: expr.underVoltage, legend: 'under-voltage' }],
+          valueLabels: YES_IS_BAD,
           thresholds: ['green', [1, 'red']],
-          nothing: ['unknown', 'transparent'],
+          noData: ['unknown', 'transparent'],
         }),
         stat({
           title: 'Free disk space',
           description: 'Below 1 GB is bad: appends will soon be rejected. Trim logs or use a larger disk.',
           unit: 'bytes',
           width: 3,
-          queries: [{ expression: ask.diskFree, legend: 'free' }],
+          queries: [{ expression: expr.diskFree, legend: 'free' }],
           thresholds: ['red', [1e9, 'orange'], [4e9, 'green']],
-          nothing: ['unresponsive', 'red'],
+          noData: ['unresponsive', 'red'],
         }),
         stat({
           title: 'Disk life (years)',
@@ -85,16 +85,16 @@ export const node = dashboard({
           unit: 'none',
           width: 4,
           decimals: 1,
-          queries: [{ expression: ask.cardLifeYears, legend: 'years' }],
+          queries: [{ expression: expr.cardLifeYears, legend: 'years' }],
           thresholds: ['red', [2, 'orange'], [5, 'green']],
-          nothing: ['unlimited', 'green'],
+          noData: ['unlimited', 'green'],
         }),
       ],
     },
     {
       title: 'Server',
       panels: [
-        lines({
+        timeSeries({
           title: 'Event loop lag (p99)',
           description:
             'How late the server runs its timers. Above 50 ms is bad: heartbeats are late and elections may follow.',
@@ -102,32 +102,32 @@ export const node = dashboard({
           width: 12,
           min: 0,
           softMax: 0.02,
-          queries: [{ expression: ask.loopLag, legend: 'lag' }],
+          queries: [{ expression: expr.loopLag, legend: 'lag' }],
           thresholds: ['green', [0.05, 'orange'], [0.15, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'Server memory',
           description: 'A few hundred MB is normal. Growth over several days is bad.',
           unit: 'bytes',
           width: 12,
           min: 0,
           softMax: 200_000_000,
-          queries: [{ expression: ask.serverMemory, legend: 'resident' }],
+          queries: [{ expression: expr.serverMemory, legend: 'resident' }],
         }),
       ],
     },
     {
       title: 'Disk',
       panels: [
-        heat({
+        heatmap({
           title: 'fsync latency',
           description:
             'The distribution of fsync latency. One band near the bottom is normal. High cells are bad: the disk stalls, and stalls above 1 s can trigger elections.',
           unit: 's',
           width: 12,
-          queries: [{ expression: ask.fsyncBuckets, legend: '{{le}}' }],
+          queries: [{ expression: expr.fsyncBuckets, legend: '{{le}}' }],
         }),
-        lines({
+        timeSeries({
           title: 'Bytes written per day',
           description:
             'All processes together, extrapolated from the current rate. Above 50 GB per day is bad for an SD card.',
@@ -135,7 +135,7 @@ export const node = dashboard({
           width: 12,
           min: 0,
           softMax: 1_000_000_000,
-          queries: [{ expression: ask.writtenPerDay, legend: '{{device}}' }],
+          queries: [{ expression: expr.writtenPerDay, legend: '{{device}}' }],
           thresholds: ['green', [5e10, 'orange']],
         }),
       ],
@@ -143,7 +143,7 @@ export const node = dashboard({
     {
       title: 'Machine',
       panels: [
-        lines({
+        timeSeries({
           title: 'Pressure stall (PSI)',
           description:
             'The share of time in which at least one process was stalled. A sustained value above 20 % is bad. A Raspberry Pi reports it only with psi=1 on the kernel command line.',
@@ -152,13 +152,13 @@ export const node = dashboard({
           min: 0,
           softMax: 0.25,
           queries: [
-            { expression: ask.pressureCpu, legend: 'CPU' },
-            { expression: ask.pressureIo, legend: 'disk' },
-            { expression: ask.pressureMemory, legend: 'memory' },
+            { expression: expr.pressureCpu, legend: 'CPU' },
+            { expression: expr.pressureIo, legend: 'disk' },
+            { expression: expr.pressureMemory, legend: 'memory' },
           ],
           thresholds: ['green', [0.2, 'orange']],
         }),
-        lines({
+        timeSeries({
           title: 'CPU and memory usage',
           description:
             'Memory above 90 % is bad: the kernel may kill processes. CPU at 100 % delays elections.',
@@ -167,12 +167,12 @@ export const node = dashboard({
           min: 0,
           max: 1,
           queries: [
-            { expression: ask.cpuUsed, legend: 'CPU' },
-            { expression: ask.memoryUsed, legend: 'memory' },
+            { expression: expr.cpuUsed, legend: 'CPU' },
+            { expression: expr.memoryUsed, legend: 'memory' },
           ],
           thresholds: ['green', [0.9, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'UDP receive buffer drops',
           description:
             'The kernel drops datagrams when a socket’s buffer is full. Any value above 0 is bad: raise net.core.rmem_max, or find out what blocks the server.',
@@ -181,12 +181,12 @@ export const node = dashboard({
           min: 0,
           softMax: 2,
           queries: [
-            { expression: ask.socketDrops, legend: 'bramble' },
-            { expression: ask.udpDrops, legend: 'all processes' },
+            { expression: expr.socketDrops, legend: 'bramble' },
+            { expression: expr.udpDrops, legend: 'all processes' },
           ],
           thresholds: ['green', [1, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'Maximum clock error',
           description:
             'Locks do not depend on the clock, but log timestamps and these graphs do. A steady increase is bad: no time server is reachable.',
@@ -194,7 +194,7 @@ export const node = dashboard({
           width: 12,
           min: 0,
           softMax: 0.1,
-          queries: [{ expression: ask.clockError, legend: 'maximum error' }],
+          queries: [{ expression: expr.clockError, legend: 'maximum error' }],
           thresholds: ['green', [1, 'orange']],
         }),
       ],
@@ -202,7 +202,7 @@ export const node = dashboard({
     {
       title: 'Gateway (empty on nodes without one)',
       panels: [
-        lines({
+        timeSeries({
           title: 'Requests by outcome',
           description:
             'Refusals are normal, for example for a held lock or a missing key. Many "unknown" outcomes are bad: requests to the servers time out.',
@@ -210,9 +210,9 @@ export const node = dashboard({
           width: 12,
           min: 0,
           softMax: 1,
-          queries: [{ expression: ask.gatewayRequests, legend: '{{outcome}}' }],
+          queries: [{ expression: expr.gatewayRequests, legend: '{{outcome}}' }],
         }),
-        lines({
+        timeSeries({
           title: 'Connections to the gateway',
           description:
             'Streams are held locks and following readers. Reaching 2,048 connections is bad: the gateway then closes some.',
@@ -221,8 +221,8 @@ export const node = dashboard({
           min: 0,
           softMax: 10,
           queries: [
-            { expression: ask.gatewayConnections, legend: 'connections' },
-            { expression: ask.gatewayStreams, legend: 'streams' },
+            { expression: expr.gatewayConnections, legend: 'connections' },
+            { expression: expr.gatewayStreams, legend: 'streams' },
           ],
           thresholds: ['green', [2_000, 'red']],
         }),
@@ -231,7 +231,7 @@ export const node = dashboard({
     {
       title: 'Raspberry Pi: power and heat (empty on other machines)',
       panels: [
-        lines({
+        timeSeries({
           title: 'Temperature',
           description:
             'CPU temperature. The CPU slows down at 80 °C, and sharply at 85 °C: improve airflow or add a heat sink.',
@@ -239,10 +239,10 @@ export const node = dashboard({
           width: 12,
           min: 20,
           max: 100,
-          queries: [{ expression: ask.temperature, legend: 'CPU' }],
+          queries: [{ expression: expr.temperature, legend: 'CPU' }],
           thresholds: ['green', [70, 'orange'], [80, 'red']],
         }),
-        lines({
+        timeSeries({
           title: 'CPU frequency',
           description:
             'A low frequency is normal while idle. Under load it is bad: the board is too hot or under-powered.',
@@ -250,16 +250,16 @@ export const node = dashboard({
           width: 12,
           min: 0,
           softMax: 1_000_000_000,
-          queries: [{ expression: ask.frequency, legend: 'mean of the cores' }],
+          queries: [{ expression: expr.frequency, legend: 'mean of the cores' }],
         }),
-        states({
+        stateTimeline({
           title: 'Firmware throttling flags',
           description: 'Red is bad: the voltage is too low, or the CPU is throttled by low voltage or heat.',
           unit: 'none',
           width: 24,
           axisWidth: 130,
-          queries: [{ expression: ask.throttled, legend: '{{condition}}' }],
-          words: OFF_ON_BAD,
+          queries: [{ expression: expr.throttled, legend: '{{condition}}' }],
+          valueLabels: YES_IS_BAD,
         }),
       ],
     },

@@ -54,9 +54,9 @@ export interface PanelSpec {
   readonly softMax?: number;
   readonly decimals?: number;
   /** Labels and colours that replace specific values. */
-  readonly words?: Readonly<Record<number, readonly [string, Color]>>;
+  readonly valueLabels?: Readonly<Record<number, readonly [string, Color]>>;
   /** The text and colour if the query returns nothing. */
-  readonly nothing?: readonly [string, Color];
+  readonly noData?: readonly [string, Color];
   /** The axis label width in pixels. Panels with the same width have aligned time axes. */
   readonly axisWidth?: number;
   /** For a state timeline: the number of rows per page. */
@@ -69,16 +69,16 @@ export interface SizedPanel {
   readonly height: number;
 }
 
-function mappings({ words, nothing }: PanelSpec): ValueMapping[] {
+function mappings({ valueLabels, noData }: PanelSpec): ValueMapping[] {
   const all: ValueMapping[] = [];
-  if (words !== undefined) {
+  if (valueLabels !== undefined) {
     const options = Object.fromEntries(
-      Object.entries(words).map(([value, [text, color]], index) => [value, { text, color, index }]),
+      Object.entries(valueLabels).map(([value, [text, color]], index) => [value, { text, color, index }]),
     );
     all.push({ type: MappingType.ValueToText, options });
   }
-  if (nothing !== undefined) {
-    const [text, color] = nothing;
+  if (noData !== undefined) {
+    const [text, color] = noData;
     all.push({
       type: MappingType.SpecialValue,
       options: { match: SpecialValueMatch.NullAndNan, result: { text, color, index: all.length } },
@@ -94,7 +94,7 @@ function fieldConfig(spec: PanelSpec, custom: FieldConfig['custom'], colorMode: 
     ...(spec.min === undefined ? {} : { min: spec.min }),
     ...(spec.max === undefined ? {} : { max: spec.max }),
     ...(spec.decimals === undefined ? {} : { decimals: spec.decimals }),
-    ...(spec.nothing === undefined ? {} : { noValue: spec.nothing[0] }),
+    ...(spec.noData === undefined ? {} : { noValue: spec.noData[0] }),
     mappings: mappings(spec),
     color: { mode: colorMode as never },
     thresholds: {
@@ -107,7 +107,7 @@ function fieldConfig(spec: PanelSpec, custom: FieldConfig['custom'], colorMode: 
 
 type Override = FieldConfigSource['overrides'][number];
 
-interface Look {
+interface PanelStyle {
   readonly options: object;
   readonly custom?: object;
   readonly colorMode: 'thresholds' | 'palette-classic' | 'fixed';
@@ -119,11 +119,11 @@ interface Look {
   readonly overrides?: readonly Override[];
 }
 
-function query({ expression, legend }: Query, look: Look): Dataquery {
+function query({ expression, legend }: Query, style: PanelStyle): Dataquery {
   const builder = new DataqueryBuilder().datasource(DATASOURCE).expr(expression).legendFormat(legend);
-  if (look.instant) builder.instant();
+  if (style.instant) builder.instant();
   else builder.range();
-  return builder.format(look.format ?? PromQueryFormat.TimeSeries).build();
+  return builder.format(style.format ?? PromQueryFormat.TimeSeries).build();
 }
 
 /** Sets one property of the fields that match. */
@@ -131,25 +131,25 @@ function override(matcher: string, options: string, property: string, value: obj
   return { matcher: { id: matcher, options }, properties: [{ id: property, value }] };
 }
 
-function complete(panel: Panel, spec: PanelSpec, look: Look): SizedPanel {
+function complete(panel: Panel, spec: PanelSpec, style: PanelStyle): SizedPanel {
   const defaults = fieldConfig(
     spec,
-    { ...panel.fieldConfig?.defaults.custom, ...look.custom },
-    look.colorMode,
+    { ...panel.fieldConfig?.defaults.custom, ...style.custom },
+    style.colorMode,
   );
   return {
     width: spec.width,
-    height: spec.height ?? look.height,
+    height: spec.height ?? style.height,
     panel: {
       ...panel,
       title: spec.title,
       description: spec.description,
       datasource: DATASOURCE,
-      ...(look.instant ? { maxDataPoints: POINTS_OF_NOW } : {}),
-      targets: spec.queries.map((each) => query(each, look)),
-      ...(look.transformations === undefined ? {} : { transformations: look.transformations }),
-      fieldConfig: { defaults, overrides: [...(look.overrides ?? [])] },
-      options: { ...panel.options, ...look.options },
+      ...(style.instant ? { maxDataPoints: INSTANT_DATA_POINTS } : {}),
+      targets: spec.queries.map((each) => query(each, style)),
+      ...(style.transformations === undefined ? {} : { transformations: style.transformations }),
+      fieldConfig: { defaults, overrides: [...(style.overrides ?? [])] },
+      options: { ...panel.options, ...style.options },
     },
   };
 }
@@ -158,33 +158,33 @@ function complete(panel: Panel, spec: PanelSpec, look: Look): SizedPanel {
  * Grafana computes rates over the step between two points. For an instant value the step must be short even on a
  * one-day dashboard, so use Prometheus's maximum number of points.
  */
-const POINTS_OF_NOW = 11_000;
+const INSTANT_DATA_POINTS = 11_000;
 
 const AXIS_WIDTH = 72;
 const LEGEND = { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] };
 
 /** Lines over time. Thresholds are drawn as dashed lines. */
-export function lines(
+export function timeSeries(
   spec: PanelSpec & {
-    readonly look?: 'line' | 'steps' | 'stacked';
+    readonly style?: 'line' | 'steps' | 'stacked';
     /** Lines whose legend begins with this are dashed. */
     readonly dashed?: string;
     /** Fixed colours, by legend. */
     readonly colors?: Readonly<Record<string, Color>>;
   },
 ): SizedPanel {
-  const { look = 'line', dashed, colors = {} } = spec;
+  const { style = 'line', dashed, colors = {} } = spec;
   const dashes = { fill: 'dash', dash: [8, 6] };
   const custom = {
     drawStyle: 'line',
-    lineInterpolation: look === 'steps' ? 'stepAfter' : 'linear',
+    lineInterpolation: style === 'steps' ? 'stepAfter' : 'linear',
     // In a stack, the line of an outcome that did not occur would cover the line of one that did.
-    lineWidth: look === 'stacked' ? 0 : 1,
-    fillOpacity: look === 'stacked' ? 60 : 8,
+    lineWidth: style === 'stacked' ? 0 : 1,
+    fillOpacity: style === 'stacked' ? 60 : 8,
     showPoints: 'never',
     // An unresponsive node leaves a gap in the line.
     spanNulls: false,
-    stacking: { mode: look === 'stacked' ? 'normal' : 'none', group: 'A' },
+    stacking: { mode: style === 'stacked' ? 'normal' : 'none', group: 'A' },
     thresholdsStyle: { mode: spec.thresholds === undefined ? 'off' : 'dashed' },
     axisWidth: spec.axisWidth ?? AXIS_WIDTH,
     ...(spec.softMax === undefined ? {} : { axisSoftMax: spec.softMax }),
@@ -205,7 +205,7 @@ export function lines(
 
 /** A single value or name, coloured by health. */
 export function stat(
-  spec: PanelSpec & Required<Pick<PanelSpec, 'nothing'>> & { readonly show?: 'value' | 'name' },
+  spec: PanelSpec & Required<Pick<PanelSpec, 'noData'>> & { readonly show?: 'value' | 'name' },
 ): SizedPanel {
   return complete(new Stat().build(), spec, {
     options: {
@@ -223,7 +223,7 @@ export function stat(
 }
 
 /** A row for each series, coloured by its state over time. */
-export function states(spec: PanelSpec): SizedPanel {
+export function stateTimeline(spec: PanelSpec): SizedPanel {
   return complete(new StateTimeline().build(), spec, {
     options: {
       legend: { ...LEGEND, showLegend: false },
@@ -240,7 +240,7 @@ export function states(spec: PanelSpec): SizedPanel {
 }
 
 /** A heatmap of a histogram's buckets. */
-export function heat(spec: PanelSpec): SizedPanel {
+export function heatmap(spec: PanelSpec): SizedPanel {
   return complete(new Heatmap().build(), spec, {
     options: {
       yAxis: { unit: spec.unit, axisWidth: spec.axisWidth ?? AXIS_WIDTH },
@@ -262,7 +262,7 @@ export function matrix(spec: PanelSpec & { readonly row: string; readonly column
   // A missing pair gets an empty, uncoloured cell.
   return complete(
     new Table().build(),
-    { nothing: ['', 'transparent'], ...spec },
+    { noData: ['', 'transparent'], ...spec },
     {
       options: {},
       custom: { align: 'center', cellOptions: { type: 'color-background', mode: 'basic' } },

@@ -9,7 +9,10 @@ export interface AlertCase {
   /** The time at which the alert is checked, counted from the first scrape. */
   readonly at: string;
   /** The labels and summary of each alert that must fire. If this is empty, the alert must stay quiet. */
-  readonly tells: readonly { readonly labels: Readonly<Record<string, string>>; readonly summary: string }[];
+  readonly expectedAlerts: readonly {
+    readonly labels: Readonly<Record<string, string>>;
+    readonly summary: string;
+  }[];
 }
 
 export const SECONDS_BETWEEN_SCRAPES = 5;
@@ -57,28 +60,32 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'all servers are up and none knows a leader',
     series: { ...up, ...each('bramble_has_leader', Array(3).fill(always(0))) },
     at: '40s',
-    tells: [{ labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' }],
+    expectedAlerts: [
+      { labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' },
+    ],
   },
   {
     alert: 'BrambleNoLeader',
     when: 'all agents are down',
     series: each('up', Array(3).fill(always(0))),
     at: '40s',
-    tells: [{ labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' }],
+    expectedAlerts: [
+      { labels: cluster, summary: 'Cluster c has no leader: it cannot grant locks or accept writes' },
+    ],
   },
   {
     alert: 'BrambleNoLeader',
     when: 'one node is cut off and the others have a leader',
     series: { ...up, ...each('bramble_has_leader', [always(0), always(1), always(1)]) },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleNoLeader',
     when: 'an election takes 20 seconds',
     series: { ...up, ...each('bramble_has_leader', Array(3).fill('1+0x4 0+0x3 1+0x100')) },
     at: '45s',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleTwoLeaders',
@@ -88,7 +95,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_server_role', [always(1), always(1), always(0)], ',role="leader"'),
     },
     at: '10s',
-    tells: [
+    expectedAlerts: [
       {
         labels: { ...cluster, term: '5' },
         summary: 'Cluster c has 2 leaders in term 5, which violates election safety',
@@ -103,7 +110,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_server_role', [always(1), always(1), always(0)], ',role="leader"'),
     },
     at: '5m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -114,7 +121,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters', [always(3)]),
     },
     at: '40s',
-    tells: [{ labels: cluster, summary: 'Cluster c needs 1 more of its servers for a quorum' }],
+    expectedAlerts: [{ labels: cluster, summary: 'Cluster c needs 1 more of its servers for a quorum' }],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -125,7 +132,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters', Array(3).fill('3+0x3 stale')),
     },
     at: '1m',
-    tells: [{ labels: cluster, summary: 'Cluster c needs 2 more of its servers for a quorum' }],
+    expectedAlerts: [{ labels: cluster, summary: 'Cluster c needs 2 more of its servers for a quorum' }],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -137,7 +144,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters_reachable', [always(2)]),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleMajorityLost',
@@ -149,21 +156,21 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters_reachable', [always(3)]),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleNoToleranceLeft',
     when: 'the leader reaches two of three voters',
     series: { ...up, ...voters, ...each('bramble_voters_reachable', [always(2)]) },
     at: '70s',
-    tells: [{ labels: cluster, summary: 'Cluster c will lose quorum if one more server fails' }],
+    expectedAlerts: [{ labels: cluster, summary: 'Cluster c will lose quorum if one more server fails' }],
   },
   {
     alert: 'BrambleNoToleranceLeft',
     when: 'the leader reaches all voters',
     series: { ...up, ...voters, ...each('bramble_voters_reachable', [always(3)]) },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleNoToleranceLeft',
@@ -175,7 +182,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_voters_reachable', [always(3)]),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleNoToleranceLeft',
@@ -186,14 +193,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`bramble_voters_reachable${node('n1')}`]: always(1),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleNodeDown',
     when: 'the agent is up and its server is down',
     series: { ...up, ...each('bramble_server_up', [always(0), always(1), always(1)]) },
     at: '70s',
-    tells: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
   },
   {
     alert: 'BrambleNodeDown',
@@ -203,14 +210,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_server_up', ['1+0x3 stale', always(1), always(1)]),
     },
     at: '90s',
-    tells: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c is unresponsive' }],
   },
   {
     alert: 'BrambleNodeDown',
     when: 'a node restarts within 40 seconds',
     series: { ...up, ...each('bramble_server_up', ['1+0x3 0+0x7 1+0x100', always(1), always(1)]) },
     at: '55s',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleLeaderFlapping',
@@ -220,21 +227,21 @@ export const ALERT_CASES: readonly AlertCase[] = [
       Array(3).fill('0+0x23 1+0x23 2+0x23 3+0x23 4+0x23 5+0x23 6+0x60'),
     ),
     at: '15m',
-    tells: [{ labels: cluster, summary: 'Cluster c changed its leader 6 times in 15 minutes' }],
+    expectedAlerts: [{ labels: cluster, summary: 'Cluster c changed its leader 6 times in 15 minutes' }],
   },
   {
     alert: 'BrambleLeaderFlapping',
     when: 'one server restarts every minute and finds the same leader',
     series: each('bramble_leader_changes_total', [always(2), '0 1+0x10 '.repeat(15), always(2)]),
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleLeaderFlapping',
     when: 'an upgrade moves leadership three times',
     series: each('bramble_leader_changes_total', Array(3).fill('0+0x23 1+0x23 2+0x23 3+0x200')),
     at: '15m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleFollowerLagging',
@@ -244,7 +251,9 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_applied_index', ['100+0x400', '100+50x400', '100+50x400']),
     },
     at: '2m',
-    tells: [{ labels: n1, summary: 'Node n1 of c is more than ten seconds behind, by 1100 entries' }],
+    expectedAlerts: [
+      { labels: n1, summary: 'Node n1 of c is more than ten seconds behind, by 1100 entries' },
+    ],
   },
   {
     alert: 'BrambleFollowerLagging',
@@ -254,28 +263,28 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...each('bramble_applied_index', ['0 0 0+10000x400', '0+10000x400', '0+10000x400']),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleFsyncSlow',
     when: 'a tenth of all writes takes up to a second',
     series: fsyncs(9, 1),
     at: '5m',
-    tells: [{ labels: n1, summary: 'The disk of node n1 takes 930ms per fsync' }],
+    expectedAlerts: [{ labels: n1, summary: 'The disk of node n1 takes 930ms per fsync' }],
   },
   {
     alert: 'BrambleFsyncSlow',
     when: 'one write hangs',
     series: { [`bramble_disk_stalled_seconds${node('n1')}`]: '0+5x400' },
     at: '4m',
-    tells: [{ labels: n1, summary: 'The disk of node n1 takes 4m 0s per fsync' }],
+    expectedAlerts: [{ labels: n1, summary: 'The disk of node n1 takes 4m 0s per fsync' }],
   },
   {
     alert: 'BrambleFsyncSlow',
     when: 'one write in a thousand is slow',
     series: fsyncs(999, 1),
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleFsyncSlow',
@@ -286,14 +295,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`bramble_fsync_duration_seconds_bucket${node('n1', ',le="+Inf"')}`]: '5+0x20 6+0x380',
     },
     at: '5m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleUdpDrops',
     when: 'the kernel drops ten datagrams a second',
     series: { [`bramble_socket_drops_total${node('n1')}`]: '0+50x400' },
     at: '5m',
-    tells: [
+    expectedAlerts: [
       { labels: n1, summary: 'Node n1 drops 10 datagrams per second because its socket buffer is full' },
     ],
   },
@@ -302,14 +311,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
     when: 'one burst cost a hundred datagrams',
     series: { [`bramble_socket_drops_total${node('n1')}`]: '0+0x20 100+0x400' },
     at: '5m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleUnderVoltage',
     when: 'the firmware reports it',
     series: { [`bramble_pi_throttled${node('n1', ',condition="under-voltage"')}`]: always(1) },
     at: '10s',
-    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -318,7 +327,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_hwmon_in_lcrit_alarm_volts${exporter('n1', ',chip="rpi",sensor="in0"')}`]: always(0.001),
     },
     at: '10s',
-    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -328,7 +337,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`bramble_pi_throttled_total${node('n1', ',condition="under-voltage"')}`]: '0+0x4 1+0x400',
     },
     at: '2m',
-    tells: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 reports under-voltage' }],
   },
   {
     alert: 'BrambleUnderVoltage',
@@ -340,14 +349,14 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_hwmon_in_lcrit_alarm_volts${exporter('n1', ',chip="rpi",sensor="in0"')}`]: always(0),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleTooHot',
     when: 'the processor is at 83 °C',
     series: { [`node_thermal_zone_temp${exporter('n1', ',type="cpu-thermal",zone="0"')}`]: always(83) },
     at: '130s',
-    tells: [{ labels: n1, summary: 'Node n1 is at 83 °C and is throttling' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 is at 83 °C and is throttling' }],
   },
   {
     alert: 'BrambleTooHot',
@@ -356,35 +365,35 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_thermal_zone_temp${exporter('n1', ',type="cpu-thermal",zone="0"')}`]: '83+0x12 75+0x400',
     },
     at: '130s',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleTooHot',
     when: 'a laptop among the nodes is at 86 °C, as laptops are',
     series: { [`node_thermal_zone_temp${exporter('n1', ',type="x86_pkg_temp",zone="0"')}`]: always(86) },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleClockUnsynchronised',
     when: 'no time server is found for 16 minutes',
     series: { [`node_timex_sync_status${exporter('n1')}`]: always(0) },
     at: '16m',
-    tells: [{ labels: n1, summary: 'The clock of node n1 is not synchronised' }],
+    expectedAlerts: [{ labels: n1, summary: 'The clock of node n1 is not synchronised' }],
   },
   {
     alert: 'BrambleClockUnsynchronised',
     when: 'a Pi without a clock finds the time ten minutes after its start',
     series: { [`node_timex_sync_status${exporter('n1')}`]: '0+0x120 1+0x300' },
     at: '16m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleStorageNearlyFull',
     when: 'bramble refuses appends',
     series: { [`bramble_disk_space_state${node('n1')}`]: always(1) },
     at: '70s',
-    tells: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
+    expectedAlerts: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
   },
   {
     alert: 'BrambleStorageNearlyFull',
@@ -394,7 +403,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_filesystem_size_bytes${exporter('n1', ',fstype="ext4",mountpoint="/"')}`]: always(1e10),
     },
     at: '70s',
-    tells: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
+    expectedAlerts: [{ labels: n1, summary: 'A disk of node n1 is nearly full' }],
   },
   {
     alert: 'BrambleStorageNearlyFull',
@@ -404,7 +413,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`node_filesystem_size_bytes${exporter('n1', ',fstype="ext4",mountpoint="/srv/media"')}`]: always(1e10),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleStorageNearlyFull',
@@ -415,7 +424,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       [`bramble_disk_space_state${node('n1')}`]: always(0),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleTableNearlyFull',
@@ -426,7 +435,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...table('keys', [always(80), always(80)]),
     },
     at: '60s',
-    tells: [
+    expectedAlerts: [
       {
         labels: { ...cluster, table: 'idempotency-keys' },
         summary: 'Table idempotency-keys of cluster c is at 99% of its limit',
@@ -441,35 +450,35 @@ export const ALERT_CASES: readonly AlertCase[] = [
       ...table('sessions', [always(5), always(100)]),
     },
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleInternalErrors',
     when: 'one request fails on one node',
     series: each('bramble_internal_errors_total', ['0+0x4 1+0x100', always(0)]),
     at: '40s',
-    tells: [{ labels: n1, summary: 'Node n1 of c failed a request with an internal error' }],
+    expectedAlerts: [{ labels: n1, summary: 'Node n1 of c failed a request with an internal error' }],
   },
   {
     alert: 'BrambleInternalErrors',
     when: 'the last error was long ago, and the server has restarted since',
     series: each('bramble_internal_errors_total', ['0+0x4 3+0x100 0+0x100']),
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleGatewayDown',
     when: 'one of two gateways is unresponsive',
     series: each('bramble_gateway_up', [always(0), always(1)]),
     at: '70s',
-    tells: [{ labels: n1, summary: 'The gateway of node n1 is unresponsive' }],
+    expectedAlerts: [{ labels: n1, summary: 'The gateway of node n1 is unresponsive' }],
   },
   {
     alert: 'BrambleGatewayDown',
     when: 'a node has no gateway',
     series: up,
     at: '10m',
-    tells: [],
+    expectedAlerts: [],
   },
   {
     alert: 'BrambleFaultOverdue',
@@ -479,7 +488,7 @@ export const ALERT_CASES: readonly AlertCase[] = [
         '0-5x6',
     },
     at: '30s',
-    tells: [
+    expectedAlerts: [
       {
         labels: { ...n1, kind: 'delay', peer: 'n2' },
         summary: 'An injected fault (delay) on node n1 is still active after its deadline',
@@ -494,6 +503,6 @@ export const ALERT_CASES: readonly AlertCase[] = [
         '20-5x4 stale',
     },
     at: '60s',
-    tells: [],
+    expectedAlerts: [],
   },
 ];

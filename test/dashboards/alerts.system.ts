@@ -13,7 +13,7 @@ import { ALERT_CASES, type AlertCase, SECONDS_BETWEEN_SCRAPES } from './alert-ca
 const rules = join(import.meta.dirname, '..', '..', 'dashboards', 'prometheus', 'rules', 'bramble.yml');
 const interval = `${SECONDS_BETWEEN_SCRAPES}s`;
 
-function promtoolTest({ alert, when, series, at, tells }: AlertCase): object {
+function promtoolTest({ alert, when, series, at, expectedAlerts }: AlertCase): object {
   const severity = ALERTS.find(({ name }) => name === alert)?.severity;
   return {
     name: `${alert}: ${when}`,
@@ -23,7 +23,7 @@ function promtoolTest({ alert, when, series, at, tells }: AlertCase): object {
       {
         eval_time: at,
         alertname: alert,
-        exp_alerts: tells.map(({ labels, summary }) => ({
+        exp_alerts: expectedAlerts.map(({ labels, summary }) => ({
           exp_labels: { ...labels, severity },
           exp_annotations: { summary, runbook: `dashboards/RUNBOOK.md#${alert.toLowerCase()}` },
         })),
@@ -33,7 +33,7 @@ function promtoolTest({ alert, when, series, at, tells }: AlertCase): object {
 }
 
 /** promtool's error output for the cases, or an empty string. */
-async function complaints(cases: readonly AlertCase[]): Promise<string> {
+async function promtoolErrors(cases: readonly AlertCase[]): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'bramble-alerts-'));
   try {
     const file = join(folder, 'alerts.yml');
@@ -53,17 +53,18 @@ test('alerts: each fires when it must and is quiet when it must', async (t) => {
   for (const { name } of ALERTS) {
     const cases = ALERT_CASES.filter(({ alert }) => alert === name);
     t.true(
-      cases.some(({ tells }) => tells.length > 0) && cases.some(({ tells }) => tells.length === 0),
+      cases.some(({ expectedAlerts }) => expectedAlerts.length > 0) &&
+        cases.some(({ expectedAlerts }) => expectedAlerts.length === 0),
       name,
     );
   }
-  t.is(await complaints(ALERT_CASES), '');
+  t.is(await promtoolErrors(ALERT_CASES), '');
   t.log(`${ALERT_CASES.length} tests of ${ALERTS.length} alerts`);
 });
 
 test('alerts: the check itself notices an alert that does not fire, and one that should not', async (t) => {
-  const firing = ALERT_CASES.find(({ tells }) => tells.length > 0)!;
-  t.regex(await complaints([{ ...firing, tells: [] }]), /exp:\[\s*\]/);
-  const quiet = ALERT_CASES.find(({ tells }) => tells.length === 0)!;
-  t.regex(await complaints([{ ...quiet, tells: firing.tells }]), /got:\[\s*\]/);
+  const firing = ALERT_CASES.find(({ expectedAlerts }) => expectedAlerts.length > 0)!;
+  t.regex(await promtoolErrors([{ ...firing, expectedAlerts: [] }]), /exp:\[\s*\]/);
+  const quiet = ALERT_CASES.find(({ expectedAlerts }) => expectedAlerts.length === 0)!;
+  t.regex(await promtoolErrors([{ ...quiet, expectedAlerts: firing.expectedAlerts }]), /got:\[\s*\]/);
 });

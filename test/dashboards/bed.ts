@@ -27,7 +27,7 @@ interface LabJson {
   readonly tokenFile: string;
 }
 
-export class Bed {
+export class Testbed {
   readonly prometheus: Prometheus;
   readonly nodes: readonly string[];
   /** The lab's folder. */
@@ -43,7 +43,7 @@ export class Bed {
     this.#token = readFileSync(tokenFile, 'utf8').trim();
   }
 
-  async #ask<T>(method: string, path: string, body?: object): Promise<T> {
+  async #expr<T>(method: string, path: string, body?: object): Promise<T> {
     const response = await fetch(`${this.#agent}${path}`, {
       method,
       headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
@@ -55,15 +55,15 @@ export class Bed {
   }
 
   inject(fault: FaultRequest): Promise<FaultView> {
-    return this.#ask('POST', '/api/faults', fault);
+    return this.#expr('POST', '/api/faults', fault);
   }
 
   async heal(): Promise<void> {
-    await this.#ask('DELETE', '/api/faults');
+    await this.#expr('DELETE', '/api/faults');
   }
 
   async leader(): Promise<string | null> {
-    return (await this.#ask<{ leader: string | null }>('GET', '/api/status')).leader;
+    return (await this.#expr<{ leader: string | null }>('GET', '/api/status')).leader;
   }
 
   /** The alerts that fire now, as `cluster name`. */
@@ -79,7 +79,10 @@ export class Bed {
 }
 
 /** No alert waits longer than `forSecondsMax` before it fires. Apart from that, the rules are the deployed ones. */
-export async function startBed(t: Teardown, { forSecondsMax }: { forSecondsMax: number }): Promise<Bed> {
+export async function startTestbed(
+  t: Teardown,
+  { forSecondsMax }: { forSecondsMax: number },
+): Promise<Testbed> {
   const folder = join(temporaryFolder(t), 'lab');
   // Prometheus and the other monitoring programs get the first free ports, so only one lab may start at a time.
   const leave = await takeTurn(t, 'monitoring');
@@ -94,7 +97,7 @@ export async function startBed(t: Teardown, { forSecondsMax }: { forSecondsMax: 
   await leave();
   const reloaded = await fetch(`${url}/-/reload`, { method: 'POST' });
   if (!reloaded.ok) throw new Error(`Prometheus does not take the rules: ${await reloaded.text()}`);
-  return new Bed(new Prometheus(url), folder, description);
+  return new Testbed(new Prometheus(url), folder, description);
 }
 
 async function startPi(t: Teardown, targets: string): Promise<void> {

@@ -9,10 +9,10 @@ import type { FaultKind, FaultRequest } from '../../agent/api.ts';
 import { ALERTS } from '../../dashboards/alerts.ts';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { bramble, eventually } from '../support/processes.ts';
-import { type Bed, PI, startBed } from './bed.ts';
+import { PI, startTestbed, type Testbed } from './bed.ts';
 import { committedDashboard, DASHBOARD_NAMES, drawn, screenshots } from './pictures.ts';
 import { annotationRegions, type TimeWindow, type Variables } from './prometheus.ts';
-import { isOfPi, shapeFaults } from './shape.ts';
+import { needsPi, shapeProblems } from './shape.ts';
 
 const KINDS: readonly FaultKind[] = [
   'delay',
@@ -36,43 +36,49 @@ const lab = { cluster: 'bramble', node: 'n1', endurance: '30' };
 const now = (): number => Date.now() / 1_000;
 
 /** These alerts may or may not fire. That depends on the machine's time server and on the number of elections. */
-const EITHER_WAY = ['BrambleClockUnsynchronised', 'BrambleLeaderFlapping'];
+const OPTIONAL_ALERTS = ['BrambleClockUnsynchronised', 'BrambleLeaderFlapping'];
 
 /** Injects faults, waits until these alerts fire and each fault was scraped, and ends them. */
-async function suffer(bed: Bed, faults: readonly FaultRequest[], alerts: readonly string[]): Promise<void> {
-  for (const fault of faults) await bed.inject({ ttlSeconds: TTL_SECONDS, ...fault });
+async function injectAndExpect(
+  testbed: Testbed,
+  faults: readonly FaultRequest[],
+  alerts: readonly string[],
+): Promise<void> {
+  for (const fault of faults) await testbed.inject({ ttlSeconds: TTL_SECONDS, ...fault });
   const kinds = faults.map(({ kind }) => kind).join('|');
   const scraped = `count(count_over_time(bramble_fault_active{kind=~"${kinds}"}[1m]) >= 3)`;
   let seen = 0;
   let firing: string[] = [];
   const shown = async (): Promise<boolean> => {
-    const [count] = await bed.prometheus.query(scraped, { from: 0, to: now() }, null);
+    const [count] = await testbed.prometheus.query(scraped, { from: 0, to: now() }, null);
     seen = count?.points[0]?.[1] ?? 0;
-    firing = await bed.firing();
+    firing = await testbed.firing();
     return seen >= faults.length && alerts.every((name) => firing.includes(`bramble ${name}`));
   };
   await eventually(shown, `${kinds} and ${alerts.join(', ')}`, PATIENCE_MS).catch((error) => {
     throw new Error(`${error.message}; ${seen} faults seen, firing: ${firing.join(', ')}`);
   });
-  await bed.heal();
+  await testbed.heal();
 }
 
-async function healthy(bed: Bed): Promise<void> {
+async function healthy(testbed: Testbed): Promise<void> {
   const others = async (): Promise<string[]> =>
-    (await bed.firing()).filter((name) => name.startsWith('bramble ') && !EITHER_WAY.includes(name.slice(8)));
+    (await testbed.firing()).filter(
+      (name) => name.startsWith('bramble ') && !OPTIONAL_ALERTS.includes(name.slice(8)),
+    );
   await eventually(
-    async () => (await others()).length === 0 && (await bed.leader()) !== null,
+    async () => (await others()).length === 0 && (await testbed.leader()) !== null,
     'all alerts clear',
     PATIENCE_MS,
   );
 }
 
 /** Injects every kind of fault at least once. */
-async function storm(bed: Bed): Promise<void> {
-  const leader = (await bed.leader())!;
-  const [first, second] = bed.nodes.filter((node) => node !== leader) as [string, string];
-  await suffer(
-    bed,
+async function injectAllFaults(testbed: Testbed): Promise<void> {
+  const leader = (await testbed.leader())!;
+  const [first, second] = testbed.nodes.filter((node) => node !== leader) as [string, string];
+  await injectAndExpect(
+    testbed,
     [
       { kind: 'delay', node: first, delayMs: 30 },
       { kind: 'duplicate', node: first, percent: 20 },
@@ -84,55 +90,55 @@ async function storm(bed: Bed): Promise<void> {
     ],
     [],
   );
-  await healthy(bed);
-  await suffer(bed, [{ kind: 'full-disk', node: first }], ['BrambleStorageNearlyFull']);
-  await suffer(
-    bed,
+  await healthy(testbed);
+  await injectAndExpect(testbed, [{ kind: 'full-disk', node: first }], ['BrambleStorageNearlyFull']);
+  await injectAndExpect(
+    testbed,
     [{ kind: 'partition', node: second }],
     ['BrambleNoToleranceLeft', 'BrambleFollowerLagging'],
   );
-  await healthy(bed);
-  await suffer(bed, [{ kind: 'pause', node: (await bed.leader())! }], ['BrambleNodeDown']);
-  await healthy(bed);
-  await suffer(
-    bed,
+  await healthy(testbed);
+  await injectAndExpect(testbed, [{ kind: 'pause', node: (await testbed.leader())! }], ['BrambleNodeDown']);
+  await healthy(testbed);
+  await injectAndExpect(
+    testbed,
     [
       { kind: 'kill', node: first },
       { kind: 'kill', node: second },
     ],
     ['BrambleMajorityLost', 'BrambleNoLeader', 'BrambleNodeDown'],
   );
-  await healthy(bed);
+  await healthy(testbed);
 }
 
 /** Runs scenarios for data that only they produce: a lock lost by a paused holder, the recovery time, a verdict. */
-async function scenarios(t: ExecutionContext, bed: Bed): Promise<void> {
+async function scenarios(t: ExecutionContext, testbed: Testbed): Promise<void> {
   for (const name of ['paused-holder', 'flaky-link']) {
-    const ended = await bramble(t, ['chaos', name, '--duration', '1s', '--dir', bed.folder]);
+    const ended = await bramble(t, ['chaos', name, '--duration', '1s', '--dir', testbed.folder]);
     t.is(ended.code, 0, ended.stdout.toString() + ended.stderr);
   }
   const recovery = 'bramble_scenario_recovery_seconds';
   await eventually(
-    async () => (await bed.prometheus.query(recovery, { from: 0, to: now() }, null)).length > 0,
+    async () => (await testbed.prometheus.query(recovery, { from: 0, to: now() }, null)).length > 0,
     'the scenario is scraped',
   );
 }
 
-async function panels(t: ExecutionContext, bed: Bed, window: TimeWindow): Promise<void> {
+async function panels(t: ExecutionContext, testbed: Testbed, window: TimeWindow): Promise<void> {
   const fed: string[] = [];
   let count = 0;
-  const variables = (panel: PanelJson): Variables => (isOfPi(panel) ? { ...lab, ...PI } : lab);
+  const variables = (panel: PanelJson): Variables => (needsPi(panel) ? { ...lab, ...PI } : lab);
   const pages = new Map<string, string>();
   for (const name of DASHBOARD_NAMES) {
-    const { html, data } = await drawn(bed.prometheus, {
+    const { html, data } = await drawn(testbed.prometheus, {
       dashboard: committedDashboard(name),
       variables,
       window,
     });
     pages.set(name, html);
     for (const one of data) {
-      t.deepEqual(shapeFaults(one, bed.nodes.length), [], `${name}, "${one.panel.title}"`);
-      if (isOfPi(one.panel)) fed.push(one.panel.title!);
+      t.deepEqual(shapeProblems(one, testbed.nodes.length), [], `${name}, "${one.panel.title}"`);
+      if (needsPi(one.panel)) fed.push(one.panel.title!);
       count += 1;
     }
   }
@@ -142,33 +148,33 @@ async function panels(t: ExecutionContext, bed: Bed, window: TimeWindow): Promis
 }
 
 test('dashboards: with faults of every kind, every panel has data, faults show as regions, and the right alerts fire', async (t) => {
-  const bed = await startBed(t, { forSecondsMax: FOR_SECONDS_MAX });
+  const testbed = await startTestbed(t, { forSecondsMax: FOR_SECONDS_MAX });
   await eventually(
-    async () => (await bed.prometheus.query('up == 1', { from: 0, to: now() }, null)).length >= 8,
+    async () => (await testbed.prometheus.query('up == 1', { from: 0, to: now() }, null)).length >= 8,
     'all is scraped',
   );
   const from = now();
-  await healthy(bed);
-  await storm(bed);
-  await scenarios(t, bed);
-  await healthy(bed);
+  await healthy(testbed);
+  await injectAllFaults(testbed);
+  await scenarios(t, testbed);
+  await healthy(testbed);
   const window = { from, to: now() };
 
-  await panels(t, bed, window);
+  await panels(t, testbed, window);
   for (const name of DASHBOARD_NAMES) {
-    const regions = await annotationRegions(bed.prometheus, committedDashboard(name), lab, window);
+    const regions = await annotationRegions(testbed.prometheus, committedDashboard(name), lab, window);
     const lasting = regions.filter((region) => region.to > region.from);
     t.deepEqual([...new Set(lasting.map(({ labels }) => labels.kind))].sort(), KINDS.toSorted(), name);
   }
 
-  const fired = await bed.prometheus.query('ALERTS{alertstate="firing"}', window, 5);
+  const fired = await testbed.prometheus.query('ALERTS{alertstate="firing"}', window, 5);
   const names = (cluster: string): string[] =>
     [
       ...new Set(
         fired.filter(({ labels }) => labels.cluster === cluster).map(({ labels }) => labels.alertname!),
       ),
     ]
-      .filter((name) => !EITHER_WAY.includes(name))
+      .filter((name) => !OPTIONAL_ALERTS.includes(name))
       .sort();
   t.deepEqual(names('bramble'), [
     'BrambleFollowerLagging',

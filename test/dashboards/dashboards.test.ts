@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { ALERTS } from '../../dashboards/alerts.ts';
 import { DASHBOARDS, outdatedFiles } from '../../dashboards/build.ts';
 import type { DashboardJson, PanelJson } from '../../dashboards/json.ts';
-import { dashboardFaults, seriesIn } from '../../dashboards/lint.ts';
+import { lintDashboard, seriesIn } from '../../dashboards/lint.ts';
 import { SERIES_NAMES } from '../../dashboards/metrics.ts';
 
 const folder = join(import.meta.dirname, '..', '..', 'dashboards');
@@ -23,7 +23,7 @@ for (const name of Object.keys(DASHBOARDS)) {
   test(`dashboard ${name}: passes the linter`, (t) => {
     const dashboard = committed(name);
     t.true(dashboard.panels.length > 10);
-    t.deepEqual(dashboardFaults(dashboard), []);
+    t.deepEqual(lintDashboard(dashboard), []);
   });
 }
 
@@ -33,23 +33,23 @@ test('dashboards: no uid occurs twice', (t) => {
 });
 
 /** The linter's findings after one change to a valid panel. */
-function faultsAfter(change: Partial<PanelJson>, kind = 'timeseries'): string {
+function lintAfter(change: Partial<PanelJson>, kind = 'timeseries'): string {
   const { panels, ...rest } = committed('cluster');
   const at = panels.findIndex(({ type }) => type === kind);
-  return dashboardFaults({
+  return lintDashboard({
     ...rest,
     panels: panels.map((panel, index) => (index === at ? { ...panel, ...change } : panel)),
   }).join('\n');
 }
 
-test('dashboardFaults: reports each injected defect', (t) => {
+test('lintDashboard: reports each injected defect', (t) => {
   const { targets = [], fieldConfig } = committed('cluster').panels.find(
     ({ type }) => type === 'timeseries',
   )!;
   const [target] = targets;
-  const asking = (expr: string): Partial<PanelJson> => ({ targets: [{ ...target!, expr }] });
+  const querying = (expr: string): Partial<PanelJson> => ({ targets: [{ ...target!, expr }] });
   const where = '{cluster="$cluster"}';
-  const mistakes: [Partial<PanelJson>, RegExp][] = [
+  const defects: [Partial<PanelJson>, RegExp][] = [
     [{ id: 1 }, /an id occurs twice/],
     [{ gridPos: { x: 20, y: 90, w: 8, h: 4 } }, /leaves the grid/],
     [{ gridPos: { x: 0, y: 1, w: 8, h: 2 } }, /covers "Leader"/],
@@ -64,18 +64,18 @@ test('dashboardFaults: reports each injected defect', (t) => {
     ],
     [{ targets: [target!, target!] }, /a refId that occurs twice/],
     [{ targets: [{ ...target!, legendFormat: '' }] }, /query A: no legend/],
-    [asking(`rate(bramble_term_total${where}[$__rate_interval])`), /unknown metric bramble_term_total/],
-    [asking(`rate(bramble_lease_expiries_total${where}[5m])`), /the fixed range \[5m\]/],
-    [asking('bramble_term'), /no cluster selector/],
-    [asking(`bramble_term${where} > $limit`), /undefined variable \$limit/],
+    [querying(`rate(bramble_term_total${where}[$__rate_interval])`), /unknown metric bramble_term_total/],
+    [querying(`rate(bramble_lease_expiries_total${where}[5m])`), /the fixed range \[5m\]/],
+    [querying('bramble_term'), /no cluster selector/],
+    [querying(`bramble_term${where} > $limit`), /undefined variable \$limit/],
   ];
-  for (const [change, expected] of mistakes) t.regex(faultsAfter(change), expected);
-  t.is(faultsAfter({}), '');
+  for (const [change, expected] of defects) t.regex(lintAfter(change), expected);
+  t.is(lintAfter({}), '');
   const byThreshold = {
     fieldConfig: { defaults: { ...fieldConfig!.defaults, color: { mode: 'thresholds' } } },
   };
-  t.regex(faultsAfter(byThreshold, 'state-timeline'), /thresholds that hide the value mappings/);
-  t.regex(faultsAfter({ fieldConfig: fieldConfig! }, 'table'), /empty cells that look good/);
+  t.regex(lintAfter(byThreshold, 'state-timeline'), /thresholds that hide the value mappings/);
+  t.regex(lintAfter({ fieldConfig: fieldConfig! }, 'table'), /empty cells that look good/);
 });
 
 test('seriesIn: finds the names of series, and skips functions, labels and keywords', (t) => {

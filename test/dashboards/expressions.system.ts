@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
-import { ALERT_SCOPE, expressions, ofEveryNode } from '../../dashboards/expressions.ts';
+import { ALERT_SCOPE, expressions, withMissingNodes } from '../../dashboards/expressions.ts';
 import { temporaryFolder } from '../support/processes.ts';
 
-const ask = expressions(ALERT_SCOPE);
+const expr = expressions(ALERT_SCOPE);
 
 interface Case {
   /** By name and labels, scraped every five seconds, in promtool's notation. */
@@ -46,7 +46,7 @@ test('loss: a direction in which nothing arrives any more shows full loss, and t
       [`bramble_peer_datagrams_lost_total${back}`]: '0+0x200',
       [`bramble_peer_reachable${back}`]: '1+0x200',
     },
-    expression: ask.loss,
+    expression: expr.loss,
     expected: { '110s': { [there]: 1, [back]: 0 }, '500s': { [there]: 1, [back]: 0 } },
   });
 });
@@ -59,7 +59,7 @@ test('lossOfSender: gives the mean loss of a sender’s links, labelled with the
   });
   await check(t, {
     series: { ...series('n1', 'n3', 1), ...series('n2', 'n3', 0), ...series('n3', 'n1', 1) },
-    expression: ask.lossOfSender,
+    expression: expr.lossOfSender,
     expected: { '200s': { '{cluster="c",node="n3"}': 0.5, '{cluster="c",node="n1"}': 0 } },
   });
 });
@@ -75,7 +75,7 @@ test('board: shows the model of a Raspberry Pi, and “no Raspberry Pi” or “
       [`up{${other},job="bramble"}`]: '1+0x9',
       [`up{${silent},job="bramble"}`]: '0+0x9',
     },
-    expression: ask.board,
+    expression: expr.board,
     expected: {
       '10s': {
         [`{${pi},model="Pi 5",data="usb",board="Pi 5, data on usb"}`]: 1,
@@ -168,8 +168,12 @@ test('disks, alertsNow: the first screen shows a full disk, a slow disk and aler
   };
   const cluster = (value: number) => ({ '{cluster="c"}': value });
   const disks = { '300s': cluster(0), '600s': cluster(1), '750s': cluster(2) };
-  await check(t, { series, expression: ask.disks, expected: disks });
-  await check(t, { series, expression: ask.alertsNow, expected: { '745s': cluster(0), '750s': cluster(1) } });
+  await check(t, { series, expression: expr.disks, expected: disks });
+  await check(t, {
+    series,
+    expression: expr.alertsNow,
+    expected: { '745s': cluster(0), '750s': cluster(1) },
+  });
 });
 
 test('leaderless: one server that was cut off does not make the cluster count as leaderless', async (t) => {
@@ -181,12 +185,12 @@ test('leaderless: one server that was cut off does not make the cluster count as
   const cutOff = series('n3', '0+0x20 45+0x40', '0+0x20 1+0x40');
   await check(t, {
     series: { ...series('n1', ...calm), ...series('n2', ...calm), ...cutOff },
-    expression: ask.leaderless,
+    expression: expr.leaderless,
     expected: { '200s': {} },
   });
 });
 
-test('ofEveryNode: a node that is missing still gets a series, without a value', async (t) => {
+test('withMissingNodes: a node that is missing still gets a series, without a value', async (t) => {
   const node = (id: string) => `{cluster="c",node="${id}"}`;
   await check(t, {
     series: {
@@ -195,7 +199,7 @@ test('ofEveryNode: a node that is missing still gets a series, without a value',
       'up{cluster="c",node="n2",job="bramble"}': '1+0x9',
     },
     // promtool cannot expect NaN, which is not 7 either.
-    expression: `(${ofEveryNode(ALERT_SCOPE, ask.term)}) != bool 7`,
+    expression: `(${withMissingNodes(ALERT_SCOPE, expr.term)}) != bool 7`,
     expected: { '10s': { [node('n1')]: 1, [node('n2')]: 0 } },
   });
 });
@@ -208,7 +212,7 @@ test('requestP99Now: without a leader it gives -1 instead of the latency that wa
       [bucket('+Inf')]: '0+10x60',
       'bramble_has_leader{cluster="c",node="n1"}': '1+0x20 0+0x40',
     },
-    expression: `round(${ask.requestP99Now}, 0.01)`,
+    expression: `round(${expr.requestP99Now}, 0.01)`,
     expected: { '60s': { '{cluster="c"}': 0.01 }, '200s': { '{cluster="c"}': -1 } },
   });
 });
@@ -220,7 +224,7 @@ test('alerts: an alert shows while it fires, and not while it is pending', async
       [`ALERTS{${down},alertstate="pending",severity="warning"}`]: '1+0x3 stale',
       [`ALERTS{${down},alertstate="firing",severity="warning"}`]: '_x4 1+0x9 stale',
     },
-    expression: ask.alerts,
+    expression: expr.alerts,
     expected: { '10s': {}, '30s': { [`{${down}}`]: 1 }, '80s': {} },
   });
 });

@@ -80,7 +80,7 @@ export function format(value: number, unit = 'none'): string {
 }
 
 /** A panel's text and colour for a value. A value mapping decides if one fits; otherwise the thresholds do. */
-export function judged(panel: PanelJson, value: number): { text: string; color: string } {
+export function displayValue(panel: PanelJson, value: number): { text: string; color: string } {
   const { unit, mappings = [], thresholds } = panel.fieldConfig?.defaults ?? {};
   const step = thresholds?.steps.findLast((one) => one.value === null || value >= one.value);
   const words = mappings

@@ -6,7 +6,7 @@ import test from 'ava';
 import { eventually, startBramble, takeTurn, temporaryFolder } from '../support/processes.ts';
 import { Prometheus } from './prometheus.ts';
 
-interface Told {
+interface LabEvent {
   readonly url: string | null;
   readonly text: string;
 }
@@ -16,7 +16,7 @@ test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and en
   const lab = startBramble(t, ['lab', '--monitoring', '--no-workload', '--json'], {
     folder: temporaryFolder(t),
   });
-  const told = async (program: string): Promise<Told> =>
+  const told = async (program: string): Promise<LabEvent> =>
     JSON.parse(await lab.line(new RegExp(`"event":"monitoring".*"program":"${program}"`)));
   const { url } = await told('Prometheus');
   const exporter = await told('node_exporter');
@@ -42,7 +42,7 @@ test('lab --monitoring: Prometheus scrapes every agent and node_exporter, and en
 });
 
 /** A fake Grafana, because the tests cannot install the real one. It reports readiness and records its settings. */
-const STAND_IN = `#!${process.execPath}
+const FAKE_GRAFANA = `#!${process.execPath}
 const { createServer } = require('node:http');
 const { writeFileSync } = require('node:fs');
 const { GF_SERVER_HTTP_PORT, TOLD_FILE } = process.env;
@@ -55,7 +55,7 @@ test('lab --monitoring: names the packages that are missing, and shows Grafana t
   const toldFile = join(home, 'told.json');
   for (const folder of ['bin', 'conf']) mkdirSync(join(home, folder), { recursive: true });
   writeFileSync(join(home, 'conf', 'defaults.ini'), '');
-  writeFileSync(join(home, 'bin', 'grafana'), STAND_IN);
+  writeFileSync(join(home, 'bin', 'grafana'), FAKE_GRAFANA);
   chmodSync(join(home, 'bin', 'grafana'), 0o755);
   // The PATH gets only the shell that supervises the programs, so the lab finds nothing else that is installed.
   writeFileSync(join(home, 'bin', 'sh'), '#!/bin/sh\nexec /bin/sh "$@"\n');
@@ -66,7 +66,7 @@ test('lab --monitoring: names the packages that are missing, and shows Grafana t
   });
   t.regex(await lab.line(/"program":"Prometheus"/), /not installed: apt-get install prometheus"/);
   t.regex(await lab.line(/"program":"node_exporter"/), /apt-get install prometheus-node-exporter"/);
-  const grafana = JSON.parse(await lab.line(/"program":"Grafana"/)) as Told;
+  const grafana = JSON.parse(await lab.line(/"program":"Grafana"/)) as LabEvent;
   t.regex(grafana.url ?? '', /^http:\/\/127.0.0.1:\d+\/d\/bramble-cluster$/);
   t.is(grafana.text, `Grafana is at ${grafana.url}`);
   const told = JSON.parse(readFileSync(toldFile, 'utf8'));

@@ -2,7 +2,7 @@
 // layout and to see whether each panel has data.
 
 import type { DashboardJson } from '../../dashboards/json.ts';
-import { judged } from './format.ts';
+import { displayValue } from './format.ts';
 import { colorOf, escapeText, type Frame, heatChart, lineChart, stateChart } from './plots.ts';
 import { type PanelData, panelStep, type Region, type TimeWindow } from './prometheus.ts';
 
@@ -32,7 +32,7 @@ table { width: calc(100% - 16px); margin: 4px 8px; border-collapse: collapse; } 
 function statBody({ panel, series }: PanelData, width: number, height: number): string {
   const { textMode } = panel.options ?? {};
   const value = series[0]?.points.findLast(([, one]) => !Number.isNaN(one))?.[1];
-  const { text, color } = judged(panel, value ?? Number.NaN);
+  const { text, color } = displayValue(panel, value ?? Number.NaN);
   const shown = value !== undefined && textMode === 'name' ? series.map(({ name }) => name).join(', ') : text;
   const size = Math.min(34, height / 3, (1.7 * width) / shown.length);
   return `<div class="stat" style="background:${color};font-size:${size.toFixed(0)}px">${escapeText(shown)}</div>`;
@@ -47,7 +47,7 @@ function matrixBody({ panel, series }: PanelData): string {
   const cell = (row: string, column: string): string => {
     const found = series.find(({ labels }) => labels[rowField] === row && labels[columnField] === column);
     if (found === undefined) return '<td></td>';
-    const { text, color } = judged(panel, found.points[0]![1]);
+    const { text, color } = displayValue(panel, found.points[0]![1]);
     return `<td style="background:${color};color:#fff">${escapeText(text)}</td>`;
   };
   const head = `<tr><th>${escapeText(`${rowField} → ${columnField}`)}</th>${columns.map((name) => `<th>${escapeText(name)}</th>`).join('')}</tr>`;

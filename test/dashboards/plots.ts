@@ -1,6 +1,6 @@
 // Draws panel contents as SVG: time series, state timelines and heatmaps.
 
-import { COLORS, format, judged } from './format.ts';
+import { COLORS, displayValue, format } from './format.ts';
 import type { PanelData, Region, Series, TimeWindow } from './prometheus.ts';
 
 export interface Frame {
@@ -109,7 +109,10 @@ export function lineChart(frame: Frame, step: number): string {
   if (custom.thresholdsStyle?.mode === 'dashed') {
     for (const { value } of defaults.thresholds?.steps ?? []) {
       if (value === null || value > ceiling || value < floor) continue;
-      const { color } = judged({ ...panel, fieldConfig: { defaults: { ...defaults, mappings: [] } } }, value);
+      const { color } = displayValue(
+        { ...panel, fieldConfig: { defaults: { ...defaults, mappings: [] } } },
+        value,
+      );
       parts.push(
         `<path d="M${axis.left} ${y(value).toFixed(1)}H${frame.width - 8}" stroke="${color}" stroke-dasharray="6 5"/>`,
       );
@@ -175,7 +178,7 @@ export function stateChart(frame: Frame, step: number): string {
       else runs.push({ from: at, to: at + step, value });
     }
     for (const { from, to, value } of runs) {
-      const { text: word, color } = judged(panel, value);
+      const { text: word, color } = displayValue(panel, value);
       const [a, b] = [axis.x(Math.max(from, frame.window.from)), axis.x(Math.min(to, frame.window.to))];
       parts.push(box(a, top, b - a, rowHeight * 0.8, color, 'opacity="0.85"'));
       if (b - a > word.length * 7) parts.push(text(a + 5, top + rowHeight * 0.4 + 4, word, 'fill="#fff"'));

@@ -4,7 +4,7 @@
 import test from 'ava';
 import type { PanelJson } from '../../dashboards/json.ts';
 import { legend, type Series, stepOf, substitute } from './prometheus.ts';
-import { isOfPi, shapeFaults } from './shape.ts';
+import { needsPi, shapeProblems } from './shape.ts';
 
 const one = (
   points: readonly (readonly [number, number])[],
@@ -16,7 +16,7 @@ const one = (
 });
 
 function faults(type: string, series: readonly Series[], panel: Partial<PanelJson> = {}): string[] {
-  return shapeFaults({ panel: { type, ...panel }, series, errors: [] }, 2);
+  return shapeProblems({ panel: { type, ...panel }, series, errors: [] }, 2);
 }
 
 test('substitute: fills in the chosen values, a rate interval of at least four scrapes, and the whole window', (t) => {
@@ -43,7 +43,7 @@ test('legend: fills in labels by name, and leaves out a label that is missing', 
   t.is(legend('{{kind}} on {{ node }}{{none}}', { kind: 'loss', node: 'n1' }), 'loss on n1');
 });
 
-test('shapeFaults: reports data that a panel of its kind could not draw', (t) => {
+test('shapeProblems: reports data that a panel of its kind could not draw', (t) => {
   const line = one([
     [1, 1],
     [2, 2],
@@ -72,8 +72,8 @@ test('shapeFaults: reports data that a panel of its kind could not draw', (t) =>
   t.deepEqual(faults('table', [line]), ['1 cells for 2 nodes']);
 });
 
-test('isOfPi: is true only for panels that query metrics of a Raspberry Pi', (t) => {
-  const asking = (expr: string): PanelJson => ({ type: 'stat', targets: [{ expr }] });
-  t.true(isOfPi(asking('max by (node) (node_thermal_zone_temp{node="n1"})')));
-  t.false(isOfPi(asking('max by (node) (node_boot_time_seconds{node="n1"})')));
+test('needsPi: is true only for panels that query metrics of a Raspberry Pi', (t) => {
+  const querying = (expr: string): PanelJson => ({ type: 'stat', targets: [{ expr }] });
+  t.true(needsPi(querying('max by (node) (node_thermal_zone_temp{node="n1"})')));
+  t.false(needsPi(querying('max by (node) (node_boot_time_seconds{node="n1"})')));
 });

@@ -7,7 +7,7 @@ import type { PanelData, Series } from './prometheus.ts';
 const finite = ({ points }: Series): number => points.filter(([, value]) => Number.isFinite(value)).length;
 
 /** The problems that prevent a panel from drawing its data. */
-export function shapeFaults({ panel, series, errors }: PanelData, nodes: number): string[] {
+export function shapeProblems({ panel, series, errors }: PanelData, nodes: number): string[] {
   if (errors.length > 0) return [...errors];
   if (series.length === 0) return ['no data'];
   const { type, fieldConfig } = panel;
@@ -41,7 +41,7 @@ export function shapeFaults({ panel, series, errors }: PanelData, nodes: number)
 }
 
 /** Whether a panel queries a metric that only a Raspberry Pi has. */
-export function isOfPi({ targets = [] }: PanelJson): boolean {
+export function needsPi({ targets = [] }: PanelJson): boolean {
   return targets
     .flatMap(({ expr = '' }) => seriesIn(expr))
     .some((name) => /^bramble_pi_|thermal|scaling_frequency|lcrit/.test(name));

@@ -31,7 +31,7 @@ const DAY_SECONDS = 86_400;
 const TROUBLE_SECONDS = 150;
 /** The leader was paused for this long six hours ago. A picture of the day must show it. */
 const PAUSE = { secondsAgo: 6 * 3_600, seconds: 45 } as const;
-const WELL: Moment = {
+const HEALTHY: Moment = {
   down: [],
   leader: 'n1',
   unheard: null,
@@ -147,7 +147,7 @@ function putCluster(into: Series, counters: Counters, one: State, ago: number, s
   const isPaused = ago <= PAUSE.secondsAgo && ago > PAUSE.secondsAgo - PAUSE.seconds;
   const isTrouble = ago <= TROUBLE_SECONDS;
   const paused: Partial<Moment> = isPaused ? { down: ['n1'], leader: 'n2' } : {};
-  const seen: Moment = { ...WELL, ...paused, ...(isTrouble ? one.trouble : {}) };
+  const seen: Moment = { ...HEALTHY, ...paused, ...(isTrouble ? one.trouble : {}) };
   const now: Moment = { ...seen, index: counters.add('index', writtenIn(seen, seconds)) };
   const all = Array.from({ length: one.nodes }, (_, index) => `n${index + 1}`);
   for (const node of all) putNode(into, counters, node, seconds, now, all);

@@ -1,14 +1,14 @@
 // The button presses that solve each playground scene, for both Node and browser tests.
 
-import { leaderOf } from '../../web/playground/scenes/scene.ts';
-import type { Glance } from '../../web/playground/world/record.ts';
+import { currentLeader } from '../../web/playground/scenes/scene.ts';
+import type { ClusterState } from '../../web/playground/world/record.ts';
 
 /**
  * A button label, and the target to select first: a server, a client, a link as `n1 A`, or '' for the whole cluster.
  * `leader` is the current leader. `up`, `down` and `paused` are any server in that state, and `roomy` is any with free
  * disk space.
  */
-export type Press = readonly [words: string, on: string];
+export type Press = readonly [text: string, on: string];
 
 /** The presses for each task of a scene. The test then waits until the page marks the task as done. */
 export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } = {
@@ -64,15 +64,15 @@ export const MOVES: { readonly [scene: string]: readonly (readonly Press[])[] } 
 };
 
 /** Resolves a press's placeholders to server names. `pick` chooses among several matches. */
-export function named(
-  [words, on]: Press,
-  glance: Pick<Glance, 'servers'>,
+export function resolvePress(
+  [text, on]: Press,
+  cluster: Pick<ClusterState, 'servers'>,
   pick: (nodes: readonly string[]) => string | undefined,
 ): Press {
-  const fitting = [...glance.servers]
+  const fitting = [...cluster.servers]
     .filter(([, { state, isDiskFull }]) => (on === 'roomy' ? !isDiskFull : state === on))
     .map(([node]) => node);
-  if (fitting.length > 0) return [words, pick(fitting) as string];
-  const leader = leaderOf(glance)?.node ?? 'nobody';
-  return [words.replace('leader', leader), on.replace('leader', leader)];
+  if (fitting.length > 0) return [text, pick(fitting) as string];
+  const leader = currentLeader(cluster)?.node ?? 'nobody';
+  return [text.replace('leader', leader), on.replace('leader', leader)];
 }

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import type { ServerView } from '../../web/playground/world/view.ts';
-import { MOVES, named, type Press } from './playground-moves.ts';
+import { MOVES, type Press, resolvePress } from './playground-moves.ts';
 import { PATIENCE_MS } from './processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../web/playground/main.ts', import.meta.url));
@@ -44,7 +44,7 @@ export class Visitor {
     const context = await browser.newContext({ viewport: { width, height }, colorScheme, hasTouch });
     const visitor = new Visitor(await context.newPage());
     await visitor.page.goto(address);
-    await visitor.rest();
+    await visitor.waitUntilIdle();
     return visitor;
   }
 
@@ -62,28 +62,29 @@ export class Visitor {
   }
 
   /** Waits until the worker has executed all commands and the page has drawn the results. */
-  async rest(): Promise<void> {
+  async waitUntilIdle(): Promise<void> {
     await this.until('globalThis.playground?.player?.isIdle === true');
     await this.page.evaluate('new Promise((drawn) => requestAnimationFrame(() => drawn()))');
   }
 
   async #choose(name: string, other: string | undefined): Promise<void> {
-    const named = (pattern: string) => this.page.getByRole('button', { name: new RegExp(pattern) }).first();
-    if (other !== undefined) return named(`^Link between ${name} and ${other}`).press('Enter');
-    if (name !== '') return named(`^(Client )?${name}(:|$)`).press('Enter');
+    const resolvePress = (pattern: string) =>
+      this.page.getByRole('button', { name: new RegExp(pattern) }).first();
+    if (other !== undefined) return resolvePress(`^Link between ${name} and ${other}`).press('Enter');
+    if (name !== '') return resolvePress(`^(Client )?${name}(:|$)`).press('Enter');
     const whole = this.page.getByRole('button', { name: 'Whole cluster' });
     if (await whole.isVisible()) await whole.click();
   }
 
   async press(press: Press): Promise<void> {
     const servers = await this.page.evaluate<[string, ServerView][]>('[...playground.state().servers]');
-    const [words, on] = named(press, { servers: new Map(servers) }, (nodes) => nodes[0]);
+    const [text, on] = resolvePress(press, { servers: new Map(servers) }, (nodes) => nodes[0]);
     const [name, other] = on.split(' ');
     await this.#choose(name as string, other);
     // The panel shows the previous selection's buttons until the next frame.
-    await this.rest();
-    await this.page.locator('#chosen').getByRole('button', { name: words, exact: true }).click();
-    await this.rest();
+    await this.waitUntilIdle();
+    await this.page.locator('#chosen').getByRole('button', { name: text, exact: true }).click();
+    await this.waitUntilIdle();
   }
 
   /**
@@ -97,7 +98,7 @@ export class Visitor {
       for (let leaps = 0; (await page.locator('.tasks .done').count()) <= task; leaps++) {
         if (leaps === LEAPS_MAX) throw new Error(`${scene}: task ${task + 1} is not done: ${page.url()}`);
         await page.locator('#skip').press('Enter');
-        await this.rest();
+        await this.waitUntilIdle();
       }
     }
   }

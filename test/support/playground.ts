@@ -8,26 +8,26 @@ import { Player, type WorkerPort } from '../../web/playground/page/player.ts';
 import type { FromWorker, ToWorker } from '../../web/playground/protocol.ts';
 import { Runner } from '../../web/playground/runner.ts';
 import type { Scene } from '../../web/playground/scenes/scene.ts';
-import { type Choice, contentOf } from '../../web/playground/world/offers.ts';
-import type { Glance } from '../../web/playground/world/record.ts';
-import { MOVES, named, type Press } from './playground-moves.ts';
+import { type Choice, panelContent } from '../../web/playground/world/offers.ts';
+import type { ClusterState } from '../../web/playground/world/record.ts';
+import { MOVES, type Press, resolvePress } from './playground-moves.ts';
 
 /** Simulated time within which a task must be done. */
 const TASK_MS_MAX = 20_000;
 
 /** A worker with random message delays and irregular scheduling. */
-class LateWorker implements WorkerPort {
+class DelayedWorker implements WorkerPort {
   onmessage: WorkerPort['onmessage'] = null;
-  readonly #orders: ToWorker[] = [];
-  readonly #answers: FromWorker[] = [];
+  readonly #commands: ToWorker[] = [];
+  readonly #reports: FromWorker[] = [];
   readonly #runner = new Runner(
-    (told) => this.#answers.push({ ...told, interventions: [...told.interventions] }),
+    (report) => this.#reports.push({ ...report, interventions: [...report.interventions] }),
     settle,
   );
   #isEnded = false;
 
-  postMessage(order: ToWorker): void {
-    this.#orders.push(order);
+  postMessage(command: ToWorker): void {
+    this.#commands.push(command);
   }
 
   terminate(): void {
@@ -36,10 +36,11 @@ class LateWorker implements WorkerPort {
 
   work(prng: Prng): void {
     if (this.#isEnded) return;
-    while (this.#orders.length > 0 && prng.chance(0.6)) this.#runner.hear(this.#orders.shift() as ToWorker);
+    while (this.#commands.length > 0 && prng.chance(0.6))
+      this.#runner.handle(this.#commands.shift() as ToWorker);
     for (let steps = prng.between(0, 300); steps > 0; steps--) this.#runner.step();
-    while (this.#answers.length > 0 && prng.chance(0.6) && !this.#isEnded) {
-      const data = this.#answers.shift() as FromWorker;
+    while (this.#reports.length > 0 && prng.chance(0.6) && !this.#isEnded) {
+      const data = this.#reports.shift() as FromWorker;
       this.onmessage?.({ data });
     }
   }
@@ -50,13 +51,13 @@ export class Student {
   readonly guide: Guide;
   readonly #scene: Scene;
   readonly #prng: Prng;
-  readonly #workers: LateWorker[] = [];
+  readonly #workers: DelayedWorker[] = [];
 
   constructor(scene: Scene, prng: Prng) {
     this.#scene = scene;
     this.#prng = prng;
-    const makeWorker = (): LateWorker => {
-      const worker = new LateWorker();
+    const makeWorker = (): DelayedWorker => {
+      const worker = new DelayedWorker();
       this.#workers.push(worker);
       return worker;
     };
@@ -66,11 +67,11 @@ export class Student {
       scene.beginsAtMs,
     );
     this.guide = new Guide(scene, this.player);
-    this.rest();
+    this.waitUntilIdle();
   }
 
-  get glance(): Glance {
-    return this.player.record.glance(this.player.timeMs);
+  get cluster(): ClusterState {
+    return this.player.recording.stateAt(this.player.timeMs);
   }
 
   frame(): void {
@@ -79,7 +80,7 @@ export class Student {
   }
 
   /** Waits until the worker has executed all commands. */
-  rest(): void {
+  waitUntilIdle(): void {
     while (!this.player.isIdle) this.frame();
   }
 
@@ -91,15 +92,15 @@ export class Student {
 
   /** Presses the button, and watches until the page shows the effect. */
   press(press: Press, pick = (nodes: readonly string[]) => nodes[0]): void {
-    const { player, glance } = this;
-    const [words, on] = named(press, glance, pick);
+    const { player, cluster } = this;
+    const [text, on] = resolvePress(press, cluster, pick);
     const [from, to] = on.split(' ') as [string, string?];
     const choice: Choice = to === undefined ? { type: 'host', name: from } : { type: 'link', from, to };
-    const { offers } = contentOf(glance, player.record, on === '' ? null : choice);
-    const offer = offers.find((each) => each.words === words);
-    if (offer === undefined) throw this.#stuck(`no button “${words}” for “${on}”`);
+    const { buttons } = panelContent(cluster, player.recording, on === '' ? null : choice);
+    const button = buttons.find((each) => each.text === text);
+    if (button === undefined) throw this.#stuck(`no button “${text}” for “${on}”`);
     const last = player.interventions.at(-1)?.nowMs;
-    player.act(...offer.acts);
+    player.act(...button.actions);
     while (!player.isIdle && player.interventions.at(-1)?.nowMs === last) this.frame();
   }
 
@@ -127,32 +128,32 @@ export class Student {
       player.speed = prng.pick([1 / 20, 1 / 4, 1, 1]);
       const leaps = prng.chance(0.25);
       this.#untilDone(task, () => (leaps ? this.#leap() : this.frame()));
-      if (leaps && this.#scene.tasks[task]?.stopsThere !== true) player.isPlaying = true;
+      if (leaps && this.#scene.tasks[task]?.pausesWhenDone !== true) player.isPlaying = true;
     }
   }
 
   #leap(): void {
-    this.player.seekNext('moment');
-    this.rest();
+    this.player.seekNext('highlight');
+    this.waitUntilIdle();
   }
 
-  #untilDone(task: number, goOn: () => void): void {
+  #untilDone(task: number, advance: () => void): void {
     const limitMs = this.player.timeMs + TASK_MS_MAX;
     for (let { done, missed } = this.guide.state; done <= task; { done, missed } = this.guide.state) {
       if (missed !== null) throw this.#stuck(`the page says “${missed}”`);
-      if (this.player.timeMs > limitMs) throw this.#stuck(`“${this.#scene.tasks[task]?.words}” is not done`);
-      goOn();
+      if (this.player.timeMs > limitMs) throw this.#stuck(`“${this.#scene.tasks[task]?.text}” is not done`);
+      advance();
     }
   }
 
   #stuck(why: string): Error {
-    const { interventions, record } = this.player;
+    const { interventions, recording } = this.player;
     const lines = [
-      ...interventions.map(({ nowMs, verb, at, to }) => ({ at: nowMs, words: `(${verb} ${at}${to})` })),
-      ...record.moments,
+      ...interventions.map(({ nowMs, verb, at, to }) => ({ at: nowMs, text: `(${verb} ${at}${to})` })),
+      ...recording.highlights,
     ]
       .sort((one, other) => one.at - other.at)
-      .map(({ at, words }) => `${at.toFixed(0)} ${words}`);
+      .map(({ at, text }) => `${at.toFixed(0)} ${text}`);
     return new Error(`${this.#scene.name}: ${why}: ${lines.join(' | ')}`);
   }
 }

@@ -10,7 +10,7 @@ import { faultView } from './cluster-view.ts';
 
 export const SERVERS = ['n1', 'n2', 'n3', 'n4', 'n5'];
 /** On the servers' clock. */
-export const TIMES = { killedMs: 2_020, askedMs: 2_200, frozenMs: 4_000 };
+export const TIMES = { killedMs: 2_020, startedMs: 2_200, frozenMs: 4_000 };
 export const FLIGHT_MS = 0.25;
 
 interface State {
@@ -117,7 +117,7 @@ function beat(
 
 export function recordedElection(): Recording {
   const script = new Script();
-  const { killedMs, askedMs: at, frozenMs } = TIMES;
+  const { killedMs, startedMs: at, frozenMs } = TIMES;
   beat(script, 'n2', 2, [50, killedMs]);
   script.tape('n2').observe([faultView({ id: 'n2-a', kind: 'kill', node: 'n2', peer: null })], killedMs);
   script.change(at, 'n1', { role: 'pre-candidate', leader: null });

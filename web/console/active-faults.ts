@@ -4,20 +4,20 @@ import type { FaultView } from '../../agent/api.ts';
 import { faultWords, HANDS, idleWords } from '../../agent/faults/describe.ts';
 import { folded } from '../../agent/faults/plan/sides.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
-import { count, countdown, longSpan, unbroken } from './format.ts';
+import { countdown, formatCoarseDuration, formatCount, protectUnits } from './format.ts';
 import type { Frame } from './frame.ts';
 
 /** `onHeal` receives the fault to heal, or null for all faults. */
-export function createStanding(onHeal: (fault: FaultView | null) => void): (frame: Frame) => void {
+export function createActiveFaultList(onHeal: (fault: FaultView | null) => void): (frame: Frame) => void {
   const list = byId('active-faults');
   const title = byId('active-faults-title');
   const healAll = byId('heal-all');
   healAll.addEventListener('click', () => onHeal(null));
-  const nothing = html('p', { class: 'note' }, 'No active faults.');
-  list.after(nothing);
-  let passedMs = 0;
+  const emptyNote = html('p', { class: 'note' }, 'No active faults.');
+  list.after(emptyNote);
+  let elapsedMs = 0;
   // The agent reports only the remaining time, so the first value seen serves as the fault's total duration.
-  const wholesMs = new WeakMap<Element, number>();
+  const totalsMs = new WeakMap<Element, number>();
   const show = keyedList<FaultView, HTMLLIElement>(
     list,
     (fault) => fault.id,
@@ -36,33 +36,36 @@ export function createStanding(onHeal: (fault: FaultView | null) => void): (fram
       );
     },
     (element, fault) => {
-      const [what, left, , how, bar] = element.children as unknown as HTMLElement[];
-      const leftMs = fault.expiresInMs - passedMs;
-      setText(what!, unbroken(faultWords(fault)));
-      setText(left!, leftMs < -1_000 ? `${longSpan(-leftMs)} overdue` : countdown(leftMs));
-      const hit = fault.packets === null ? '' : ` · ${count(fault.packets)} datagrams affected`;
-      setText(how!, `via ${HANDS[fault.hand]}${hit}${idleWords(fault)}`);
-      const wholeMs = wholesMs.get(element) ?? Math.max(1, leftMs);
-      wholesMs.set(element, wholeMs);
+      const [effectCell, remainingCell, , injectorCell, bar] = element.children as unknown as HTMLElement[];
+      const remainingMs = fault.expiresInMs - elapsedMs;
+      setText(effectCell!, protectUnits(faultWords(fault)));
+      setText(
+        remainingCell!,
+        remainingMs < -1_000 ? `${formatCoarseDuration(-remainingMs)} overdue` : countdown(remainingMs),
+      );
+      const affected = fault.packets === null ? '' : ` · ${formatCount(fault.packets)} datagrams affected`;
+      setText(injectorCell!, `via ${HANDS[fault.hand]}${affected}${idleWords(fault)}`);
+      const totalMs = totalsMs.get(element) ?? Math.max(1, remainingMs);
+      totalsMs.set(element, totalMs);
       setAttributes(bar!, {
         max: 1,
-        value: Math.max(0, Math.min(1, leftMs / wholeMs)),
+        value: Math.max(0, Math.min(1, remainingMs / totalMs)),
         'aria-hidden': 'true',
       });
     },
   );
   return (frame) => {
-    passedMs = frame.passedMs;
+    elapsedMs = frame.elapsedMs;
     const faults = folded(frame.view.faults);
     const focused = document.activeElement;
-    const isHere = focused === healAll || list.contains(focused);
-    const place = [...list.children].findIndex((row) => row.contains(focused));
-    nothing.hidden = faults.length > 0;
+    const hadFocus = focused === healAll || list.contains(focused);
+    const focusedIndex = [...list.children].findIndex((row) => row.contains(focused));
+    emptyNote.hidden = faults.length > 0;
     show(faults);
     healAll.hidden = faults.length < 2;
     // The focused button was removed with its fault, so move the keyboard focus to a neighbour.
-    if (!isHere || (focused!.isConnected && !healAll.hidden) || list.contains(focused)) return;
-    const next = list.querySelectorAll('button')[Math.max(0, Math.min(place, faults.length - 1))];
+    if (!hadFocus || (focused!.isConnected && !healAll.hidden) || list.contains(focused)) return;
+    const next = list.querySelectorAll('button')[Math.max(0, Math.min(focusedIndex, faults.length - 1))];
     (next ?? title).focus();
   };
 }

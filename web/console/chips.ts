@@ -8,7 +8,7 @@ export interface Option<Value> {
 }
 
 /** One chip per server. The checked servers form one side of a partition. */
-export function sideChoice(
+export function sideSelector(
   ids: readonly string[],
   together: readonly string[],
   onChange: (together: readonly string[]) => void,
@@ -24,23 +24,23 @@ export function sideChoice(
     chips.append(html('label', {}, input, html('span', {}, id)));
   }
   chips.addEventListener('change', () => {
-    const pressed = chips.querySelectorAll<HTMLInputElement>('input:checked');
-    onChange([...pressed].map(({ value }) => value));
+    const checked = chips.querySelectorAll<HTMLInputElement>('input:checked');
+    onChange([...checked].map(({ value }) => value));
   });
   return html('fieldset', {}, html('legend', {}, 'One side'), chips);
 }
 
 /** A group of radio buttons, navigable with the arrow keys. */
-export function choice<Value extends string | number>(
+export function radioGroup<Value extends string | number>(
   name: string,
   legend: string,
   options: readonly Option<Value>[],
-  chosen: Value,
+  selection: Value,
   onChange: (value: Value) => void,
 ): HTMLFieldSetElement {
   const chips = html('div', { class: 'chips' });
   for (const { value, label } of options) {
-    const input = html('input', { type: 'radio', name, value, checked: value === chosen });
+    const input = html('input', { type: 'radio', name, value, checked: value === selection });
     input.addEventListener('change', () => onChange(value));
     chips.append(html('label', {}, input, html('span', {}, label)));
   }

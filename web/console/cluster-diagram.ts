@@ -4,34 +4,34 @@
 import type { ClusterView, FaultView, LinkView, NodeView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText, svg } from '../shared/dom.ts';
 import { createCutLine } from './cut-line.ts';
-import { actsOn, effectOf, gravestFirst, isOfNetwork } from './fault-kinds.ts';
-import { countdown, percent, shortened, shortName, span } from './format.ts';
-import { type Frame, includes, type Place, pairsOf, placeKey } from './frame.ts';
-import { Messages } from './messages.ts';
+import { affectsLink, describeEffect, isNetworkFault, sortBySeverity } from './fault-kinds.ts';
+import { countdown, formatDuration, percent, shortName, truncate } from './format.ts';
+import { allPairs, type FaultTarget, type Frame, isServerSelected, targetKey } from './frame.ts';
+import { TrafficAnimation } from './messages.ts';
 import {
   barrierOn,
-  boxOf,
-  keptInside,
+  boundingBox,
+  clampInside,
+  dropOverlapping,
   LINE_HEIGHT,
   labelBeside,
+  layoutRing,
   type Point,
   type Ring,
-  ringOf,
-  type Words,
-  wayBetween,
-  withRoom,
-  wordsOf,
+  segmentBetween,
+  serverLabelOffset,
+  type TextBlock,
 } from './ring.ts';
-import { isLost, leaderOf, troubleOf } from './summary.ts';
+import { effectiveLeader, healthProblem, isLost } from './summary.ts';
 
 /** Packet loss below this ratio is normal network noise and is not shown. */
-const WORTH_TELLING_LOSS = 0.005;
+const LOSS_SHOWN_MIN = 0.005;
 /** With at most this many servers, every link has room for its measurements. */
-const FEW = 4;
+const SMALL_CLUSTER_MAX = 4;
 /** How far from a link a tap still selects it, in pixels. */
-const REACH = 15;
+const HIT_DISTANCE = 15;
 /** In a narrower diagram, a single-line label would overlap the servers. */
-const WIDE = 480;
+const WIDE_LAYOUT_MIN = 480;
 
 interface Pair {
   readonly from: string;
@@ -45,49 +45,49 @@ interface Pair {
    * Whether to show measurements. In a large cluster only the leader's links have them, because those carry most of the
    * traffic.
    */
-  readonly hasFigures: boolean;
+  readonly showsMeasurements: boolean;
 }
 
 /** State shared by all parts of one render pass. */
-interface Scene {
+interface RenderContext {
   readonly ring: Ring;
-  readonly passedMs: number;
-  readonly chosen: Place | null;
+  readonly elapsedMs: number;
+  readonly selection: FaultTarget | null;
 }
 
-export interface Picture {
-  render(frame: Frame, chosen: Place | null): void;
+export interface ClusterDiagram {
+  render(frame: Frame, selection: FaultTarget | null): void;
 }
 
-export interface Stage {
+export interface Viewport {
   /** Pixels per SVG unit. */
   readonly zoom: number;
   /** Whether the diagram fills its container's height. Otherwise it is only as tall as the servers need. */
-  readonly fills: boolean;
+  readonly fillsHeight: boolean;
 }
 
 /** Makes an SVG element respond to click, Enter and Space like a button. */
-function choosable(element: SVGGElement, choose: () => void): SVGGElement {
-  element.addEventListener('click', choose);
+function makeButton(element: SVGGElement, select: () => void): SVGGElement {
+  element.addEventListener('click', select);
   element.addEventListener('keydown', (event) => {
     if (event.key !== 'Enter' && event.key !== ' ') return;
     event.preventDefault();
-    choose();
+    select();
   });
   return element;
 }
 
 /** A link's hit area. It covers the server labels, but is visible only while selected. */
-function createLink(pair: Pair, onChoose: (place: Place) => void): SVGGElement {
+function createLink(pair: Pair, onSelect: (place: FaultTarget) => void): SVGGElement {
   const place = { type: 'link', from: pair.from, to: pair.to } as const;
-  return choosable(
+  return makeButton(
     svg(
       'g',
       { role: 'button', tabindex: 0, class: 'link' },
       svg('polygon', { class: 'reach' }),
       svg('line', { class: 'mark' }),
     ),
-    () => onChoose(place),
+    () => onSelect(place),
   );
 }
 
@@ -95,36 +95,39 @@ function createLink(pair: Pair, onChoose: (place: Place) => void): SVGGElement {
  * Returns a link's fault effect, the fault's remaining time, and the measurements. A link to an unresponsive server has
  * no measurements.
  */
-function linkWords({ views, faults, isDead, hasFigures }: Pair, passedMs: number): [string, string, string] {
+function linkLabelParts(
+  { views, faults, isDead, showsMeasurements }: Pair,
+  elapsedMs: number,
+): [string, string, string] {
   const roundTrips = views.flatMap((link) => (link.roundTripMs === null ? [] : [link.roundTripMs]));
   const loss = Math.max(0, ...views.map((link) => link.loss ?? 0));
-  const silent = isSilent(views);
+  const unreachable = isUnreachable(views);
   // A partition drops everything, so the loss figure would be redundant.
   const isCut = faults.some(({ kind }) => kind === 'partition');
   const measured =
-    isDead || isCut || !hasFigures
+    isDead || isCut || !showsMeasurements
       ? ''
       : [
-          ...(silent || roundTrips.length === 0 ? [] : [span(Math.max(...roundTrips))]),
-          ...(loss >= WORTH_TELLING_LOSS ? [`${percent(loss)} loss`] : []),
+          ...(unreachable || roundTrips.length === 0 ? [] : [formatDuration(Math.max(...roundTrips))]),
+          ...(loss >= LOSS_SHOWN_MIN ? [`${percent(loss)} loss`] : []),
         ].join(', ');
   const [fault, ...others] = faults;
-  if (fault === undefined) return [silent && !isDead ? 'unreachable' : measured, '', ''];
-  const more = others.length === 0 ? '' : ` +${others.length}`;
-  return [`${effectOf(fault)}${more}`, countdown(fault.expiresInMs - passedMs), measured];
+  if (fault === undefined) return [unreachable && !isDead ? 'unreachable' : measured, '', ''];
+  const extraCount = others.length === 0 ? '' : ` +${others.length}`;
+  return [`${describeEffect(fault)}${extraCount}`, countdown(fault.expiresInMs - elapsedMs), measured];
 }
 
-const isSaid = (words: string): boolean => words !== '';
+const isNonEmpty = (label: string): boolean => label !== '';
 
-function inTwoLines([done, left, measured]: readonly [string, string, string]): string[] {
-  return [[done, left].filter(isSaid).join(' · '), measured].filter(isSaid);
+function toTwoLines([effect, left, measured]: readonly [string, string, string]): string[] {
+  return [[effect, left].filter(isNonEmpty).join(' · '), measured].filter(isNonEmpty);
 }
 
 /**
  * Whether one server sends datagrams that the other does not receive. Two followers exchange no traffic, so their link
  * does not count.
  */
-function isSilent(views: readonly LinkView[]): boolean {
+function isUnreachable(views: readonly LinkView[]): boolean {
   return views.some(
     (link) =>
       !link.reachable && views.some(({ from, sentPerSecond }) => from === link.to && sentPerSecond > 0),
@@ -135,61 +138,62 @@ function linkClass({ faults, views, isDead }: Pair): string {
   const isCut = faults.some(({ kind, direction }) => kind === 'partition' && direction === 'both');
   if (faults.length > 0) return isCut ? 'faulty cut' : 'faulty';
   if (isDead) return 'dead';
-  return isSilent(views) ? 'silent' : '';
+  return isUnreachable(views) ? 'silent' : '';
 }
 
 function placeLine(line: Element, { ends }: Pair, { radius }: Ring): void {
-  const [start, end] = wayBetween(...ends, radius);
+  const [start, end] = segmentBetween(...ends, radius);
   setAttributes(line, { x1: start.x, y1: start.y, x2: end.x, y2: end.y });
 }
 
-function updateWire(element: SVGGElement, pair: Pair, { ring }: Scene): void {
+function updateWire(element: SVGGElement, pair: Pair, { ring }: RenderContext): void {
   const [wire, barrier] = element.children as unknown as SVGElement[];
   const { radius } = ring;
   placeLine(wire!, pair, ring);
   const cuts = pair.faults.filter(({ kind }) => kind === 'partition');
-  const [one, other] = pair.ends;
+  const [item, other] = pair.ends;
   const barriers = [
-    ...(cuts.some((fault) => actsOn(fault, pair.from, pair.to)) ? [barrierOn(one, other, radius)] : []),
-    ...(cuts.some((fault) => actsOn(fault, pair.to, pair.from)) ? [barrierOn(other, one, radius)] : []),
+    ...(cuts.some((fault) => affectsLink(fault, pair.from, pair.to)) ? [barrierOn(item, other, radius)] : []),
+    ...(cuts.some((fault) => affectsLink(fault, pair.to, pair.from)) ? [barrierOn(other, item, radius)] : []),
   ];
   setAttributes(barrier!, { d: barriers.map(([a, b]) => `M${a.x} ${a.y}L${b.x} ${b.y}`).join('') });
   setAttributes(element, { class: linkClass(pair) });
 }
 
 /** Whether the selection highlights this link. */
-function isMarked(chosen: Place | null, { from, to }: Pair): boolean {
-  if (chosen?.type === 'sides') return includes(chosen, from) !== includes(chosen, to);
-  return chosen !== null && placeKey(chosen) === placeKey({ type: 'link', from, to });
+function isHighlighted(selection: FaultTarget | null, { from, to }: Pair): boolean {
+  if (selection?.type === 'sides')
+    return isServerSelected(selection, from) !== isServerSelected(selection, to);
+  return selection !== null && targetKey(selection) === targetKey({ type: 'link', from, to });
 }
 
-function updateLink(element: SVGGElement, pair: Pair, { ring, chosen, passedMs }: Scene): void {
-  const [reach, mark] = element.children as unknown as SVGElement[];
+function updateLink(element: SVGGElement, pair: Pair, { ring, selection, elapsedMs }: RenderContext): void {
+  const [hitArea, mark] = element.children as unknown as SVGElement[];
   const corners = [
-    ...wayBetween(...pair.ends, ring.radius, REACH),
-    ...wayBetween(...pair.ends, ring.radius, -REACH).reverse(),
+    ...segmentBetween(...pair.ends, ring.radius, HIT_DISTANCE),
+    ...segmentBetween(...pair.ends, ring.radius, -HIT_DISTANCE).reverse(),
   ];
-  setAttributes(reach!, { points: corners.map(({ x, y }) => `${x},${y}`).join(' ') });
+  setAttributes(hitArea!, { points: corners.map(({ x, y }) => `${x},${y}`).join(' ') });
   placeLine(mark!, pair, ring);
-  const words = inTwoLines(linkWords(pair, passedMs));
+  const label = toTwoLines(linkLabelParts(pair, elapsedMs));
   setAttributes(element, {
     class: `link ${linkClass(pair)}`,
-    'aria-pressed': String(isMarked(chosen, pair)),
-    'aria-label': `Link between ${pair.from} and ${pair.to}: ${words.join(', ') || 'idle'}`,
+    'aria-pressed': String(isHighlighted(selection, pair)),
+    'aria-label': `Link between ${pair.from} and ${pair.to}: ${label.join(', ') || 'idle'}`,
   });
 }
 
-interface LinkLabel extends Words {
+interface LinkLabel extends TextBlock {
   readonly pair: Pair;
 }
 
-function labelOf(pair: Pair, { ring, passedMs }: Scene): LinkLabel {
-  const words = linkWords(pair, passedMs);
-  const lines = ring.width < WIDE ? words.slice(0, 2).filter(isSaid) : inTwoLines(words);
+function linkLabel(pair: Pair, { ring, elapsedMs }: RenderContext): LinkLabel {
+  const label = linkLabelParts(pair, elapsedMs);
+  const lines = ring.width < WIDE_LAYOUT_MIN ? label.slice(0, 2).filter(isNonEmpty) : toTwoLines(label);
   const { at, anchor, down } = labelBeside(...pair.ends, ring);
   const above = (lines.length - 1) * LINE_HEIGHT;
   const y = at.y + (down === 0 ? 4 - above / 2 : down > 0 ? 12 : -3 - above);
-  return { pair, ...keptInside({ lines, x: at.x, y, anchor }, ring) };
+  return { pair, ...clampInside({ lines, x: at.x, y, anchor }, ring) };
 }
 
 function updateLabel(element: SVGGElement, { pair, lines, x, y, anchor }: LinkLabel): void {
@@ -200,8 +204,8 @@ function updateLabel(element: SVGGElement, { pair, lines, x, y, anchor }: LinkLa
   setAttributes(element, { class: linkClass(pair) });
 }
 
-function createServer(node: NodeView, onChoose: (place: Place) => void): SVGGElement {
-  return choosable(
+function createServer(node: NodeView, onSelect: (place: FaultTarget) => void): SVGGElement {
+  return makeButton(
     svg(
       'g',
       { role: 'button', tabindex: 0, class: 'server' },
@@ -211,7 +215,7 @@ function createServer(node: NodeView, onChoose: (place: Place) => void): SVGGEle
       svg('text', { class: 'role', y: 15 }),
       svg('text', { class: 'first' }),
     ),
-    () => onChoose({ type: 'server', node: node.id }),
+    () => onSelect({ type: 'server', node: node.id }),
   );
 }
 
@@ -222,75 +226,84 @@ interface ServerState {
   readonly at: Point;
   readonly faults: readonly FaultView[];
   /** Whether the other servers follow this one, even if its own agent is not reporting. */
-  readonly leads: boolean;
+  readonly isLeader: boolean;
 }
 
 /** Describes the server's injected fault, or else its health problem. Returns null if it has neither. */
-function troubleAt({ node, faults }: ServerState, passedMs: number): string | null {
+function describeProblem({ node, faults }: ServerState, elapsedMs: number): string | null {
   const [fault] = faults;
-  if (fault === undefined) return troubleOf(node, passedMs);
-  return `${effectOf(fault)} · ${countdown(fault.expiresInMs - passedMs)}`;
+  if (fault === undefined) return healthProblem(node, elapsedMs);
+  return `${describeEffect(fault)} · ${countdown(fault.expiresInMs - elapsedMs)}`;
 }
 
-function serverWords(state: ServerState, { ring, passedMs }: Scene): Words {
+function serverLabel(state: ServerState, { ring, elapsedMs }: RenderContext): TextBlock {
   const { node, place, at } = state;
-  const line = shortened(troubleAt(state, passedMs) ?? `ok · term ${node.term}`, 24);
-  return keptInside({ lines: [line], x: at.x, y: at.y + wordsOf(ring, place), anchor: 'middle' }, ring);
+  const line = truncate(describeProblem(state, elapsedMs) ?? `ok · term ${node.term}`, 24);
+  return clampInside(
+    { lines: [line], x: at.x, y: at.y + serverLabelOffset(ring, place), anchor: 'middle' },
+    ring,
+  );
 }
 
-function updateServer(element: SVGGElement, state: ServerState, scene: Scene): void {
-  const { node, at, faults, leads } = state;
+function updateServer(element: SVGGElement, state: ServerState, context: RenderContext): void {
+  const { node, at, faults, isLeader } = state;
   const [halo, body, name, role, first] = element.children as unknown as SVGElement[];
-  const { radius } = scene.ring;
-  const shownRole = isLost(node, scene.passedMs) ? 'lost' : leads ? 'leader' : node.role;
-  const trouble = troubleAt(state, scene.passedMs);
-  const words = serverWords(state, scene);
+  const { radius } = context.ring;
+  const shownRole = isLost(node, context.elapsedMs) ? 'lost' : isLeader ? 'leader' : node.role;
+  const problem = describeProblem(state, context.elapsedMs);
+  const label = serverLabel(state, context);
   setAttributes(halo!, { r: radius + 5 });
   setAttributes(body!, { r: radius });
   setText(name!, shortName(node.id));
   setText(role!, shownRole);
-  setAttributes(first!, { x: words.x - at.x, y: words.y - at.y });
-  setText(first!, words.lines.join());
+  setAttributes(first!, { x: label.x - at.x, y: label.y - at.y });
+  setText(first!, label.lines.join());
   setAttributes(element, {
     transform: `translate(${at.x} ${at.y})`,
-    class: `server ${shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${trouble === null ? '' : ' troubled'}`,
-    'aria-pressed': String(includes(scene.chosen, node.id)),
-    'aria-label': `Server ${node.id}: ${shownRole}, term ${node.term}, ${trouble ?? 'ok'}`,
+    class: `server ${shownRole}${node.id.length > 5 ? ' long' : ''}${faults.length === 0 ? '' : ' faulty'}${problem === null ? '' : ' troubled'}`,
+    'aria-pressed': String(isServerSelected(context.selection, node.id)),
+    'aria-label': `Server ${node.id}: ${shownRole}, term ${node.term}, ${problem ?? 'ok'}`,
   });
 }
 
-function pairsIn(view: ClusterView, ring: Ring, passedMs: number): Pair[] {
+function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
   const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
-  const lost = new Set(view.nodes.filter((node) => isLost(node, passedMs)).map(({ id }) => id));
-  return pairsOf(view.nodes).map(({ from, to }) => ({
+  const lost = new Set(view.nodes.filter((node) => isLost(node, elapsedMs)).map(({ id }) => id));
+  return allPairs(view.nodes).map(({ from, to }) => ({
     from,
     to,
     ends: [centers.get(from)!, centers.get(to)!],
     views: view.links.filter(
       (link) => (link.from === from && link.to === to) || (link.from === to && link.to === from),
     ),
-    faults: gravestFirst(view.faults.filter((fault) => actsOn(fault, from, to) || actsOn(fault, to, from))),
+    faults: sortBySeverity(
+      view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
+    ),
     isDead: lost.has(from) || lost.has(to),
-    hasFigures: view.nodes.length <= FEW || from === view.leader || to === view.leader,
+    hasFigures: view.nodes.length <= SMALL_CLUSTER_MAX || from === view.leader || to === view.leader,
   }));
 }
 
 /** Selects the link labels that fit without overlapping. The lists beside the diagram show the omitted information. */
-function labelsWithRoom(pairs: readonly Pair[], states: readonly ServerState[], scene: Scene): LinkLabel[] {
-  const { radius } = scene.ring;
-  const taken = states.flatMap((state) => {
+function fittingLabels(
+  pairs: readonly Pair[],
+  states: readonly ServerState[],
+  context: RenderContext,
+): LinkLabel[] {
+  const { radius } = context.ring;
+  const occupied = states.flatMap((state) => {
     const { x, y } = state.at;
     const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
-    return [body, boxOf(serverWords(state, scene))];
+    return [body, boundingBox(serverLabel(state, context))];
   });
-  const labels = pairs.map((pair) => labelOf(pair, scene)).filter(({ lines }) => lines.length > 0);
+  const labels = pairs.map((pair) => linkLabel(pair, context)).filter(({ lines }) => lines.length > 0);
   // Faults take priority over measurements, and short links over long ones: their labels are outside the ring, where
   // there is most space.
-  const isHurt = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
-  const lengthOf = ({ pair: { ends } }: LinkLabel): number =>
+  const faultRank = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
+  const linkLength = ({ pair: { ends } }: LinkLabel): number =>
     Math.hypot(ends[0].x - ends[1].x, ends[0].y - ends[1].y);
-  labels.sort((one, other) => isHurt(other) - isHurt(one) || lengthOf(one) - lengthOf(other));
-  return withRoom(labels, taken);
+  labels.sort((item, other) => faultRank(other) - faultRank(item) || linkLength(item) - linkLength(other));
+  return dropOverlapping(labels, occupied);
 }
 
 interface Layers {
@@ -319,25 +332,28 @@ function createLayers(): Layers {
 }
 
 /** `getViewport` is called before each render. */
-export function createPicture(onChoose: (place: Place) => void, stage: () => Stage): Picture {
+export function createClusterDiagram(
+  onSelect: (place: FaultTarget) => void,
+  getViewport: () => Viewport,
+): ClusterDiagram {
   const layers = createLayers();
   const { host, drawing } = layers;
-  const messages = new Messages(layers.canvas, byId<HTMLButtonElement>('motion'));
-  let last: { frame: Frame; chosen: Place | null } | null = null;
-  let scene: Scene = { ring: ringOf(320, 1), passedMs: 0, chosen: null };
-  const cutLine = createCutLine(drawing, (together) => onChoose({ type: 'sides', together }));
+  const traffic = new TrafficAnimation(layers.canvas, byId<HTMLButtonElement>('motion'));
+  let last: { frame: Frame; selection: FaultTarget | null } | null = null;
+  let context: RenderContext = { ring: layoutRing(320, 1), elapsedMs: 0, selection: null };
+  const cutLine = createCutLine(drawing, (together) => onSelect({ type: 'sides', together }));
   const pairKey = (pair: Pair): string => `${pair.from} ${pair.to}`;
   const showWires = keyedList<Pair, SVGGElement>(
     layers.wires,
     pairKey,
     () => svg('g', {}, svg('line', { class: 'wire' }), svg('path', { class: 'barrier' })),
-    (element, pair) => updateWire(element, pair, scene),
+    (element, pair) => updateWire(element, pair, context),
   );
   const showLinks = keyedList<Pair, SVGGElement>(
     layers.links,
     pairKey,
-    (pair) => createLink(pair, onChoose),
-    (element, pair) => updateLink(element, pair, scene),
+    (pair) => createLink(pair, onSelect),
+    (element, pair) => updateLink(element, pair, context),
   );
   const showLabels = keyedList<LinkLabel, SVGGElement>(
     layers.labels,
@@ -348,41 +364,47 @@ export function createPicture(onChoose: (place: Place) => void, stage: () => Sta
   const showServers = keyedList<ServerState, SVGGElement>(
     layers.servers,
     ({ node }) => node.id,
-    ({ node }) => createServer(node, onChoose),
-    (element, state) => updateServer(element, state, scene),
+    ({ node }) => createServer(node, onSelect),
+    (element, state) => updateServer(element, state, context),
   );
 
-  const render = (frame: Frame, chosen: Place | null): void => {
-    last = { frame, chosen };
-    const { view, passedMs } = frame;
-    const { zoom, fills } = stage();
-    const ring = ringOf(host.clientWidth / zoom, view.nodes.length, fills ? host.clientHeight / zoom : null);
-    scene = { ring, passedMs, chosen };
+  const render = (frame: Frame, selection: FaultTarget | null): void => {
+    last = { frame, selection };
+    const { view, elapsedMs } = frame;
+    const { zoom, fillsHeight } = getViewport();
+    const ring = layoutRing(
+      host.clientWidth / zoom,
+      view.nodes.length,
+      fillsHeight ? host.clientHeight / zoom : null,
+    );
+    context = { ring, elapsedMs, selection };
     setAttributes(drawing, {
       width: ring.width * zoom,
       height: ring.height * zoom,
       viewBox: `0 0 ${ring.width} ${ring.height}`,
     });
-    const pairs = pairsIn(view, ring, passedMs);
+    const pairs = serverPairs(view, ring, elapsedMs);
     showWires(pairs);
     showLinks(pairs);
-    const states = statesIn(view, ring);
+    const states = serverStates(view, ring);
     showServers(states);
-    showLabels(labelsWithRoom(pairs, states, scene));
-    cutLine.show(ring, view.nodes, chosen?.type === 'sides');
-    messages.show(ring, view, zoom);
+    showLabels(fittingLabels(pairs, states, context));
+    cutLine.show(ring, view.nodes, selection?.type === 'sides');
+    traffic.show(ring, view, zoom);
   };
-  new ResizeObserver(() => last !== null && render(last.frame, last.chosen)).observe(host);
+  new ResizeObserver(() => last !== null && render(last.frame, last.selection)).observe(host);
   return { render };
 }
 
-function statesIn(view: ClusterView, ring: Ring): ServerState[] {
-  const leader = leaderOf(view);
+function serverStates(view: ClusterView, ring: Ring): ServerState[] {
+  const leader = effectiveLeader(view);
   return view.nodes.map((node, place) => ({
     node,
     place,
     at: ring.centers[place]!,
-    faults: gravestFirst(view.faults.filter((fault) => fault.node === node.id && !isOfNetwork(fault.kind))),
+    faults: sortBySeverity(
+      view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
+    ),
     leads: node.id === leader,
   }));
 }

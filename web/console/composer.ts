@@ -5,11 +5,11 @@ import type { ClusterView, FaultKind, FaultView } from '../../agent/api.ts';
 import { insteadWords } from '../../agent/faults/describe.ts';
 import { folded } from '../../agent/faults/plan/sides.ts';
 import { byId, html, setAttributes, setText } from '../shared/dom.ts';
-import { choice, type Option, sideChoice } from './chips.ts';
-import { type Answer, causeFault, keepToken } from './connection.ts';
-import { begunWords, DURATIONS, FaultDraft, type Way } from './fault-draft.ts';
-import { choiceWords, isOfNetwork, LINK_FAULTS, SERVER_FAULTS, withoutIds } from './fault-kinds.ts';
-import { type Place, pairsOf, placeKey } from './frame.ts';
+import { type Option, radioGroup, sideSelector } from './chips.ts';
+import { type ApiResult, injectFault, storeToken } from './connection.ts';
+import { confirmationMessage, type Direction, DURATIONS, FaultDraft } from './fault-draft.ts';
+import { amountLabel, isNetworkFault, LINK_FAULTS, replaceFaultIds, SERVER_FAULTS } from './fault-kinds.ts';
+import { allPairs, type FaultTarget, targetKey } from './frame.ts';
 
 const TOKEN_MISSING =
   'Injecting a fault requires the agent token. The lab prints it with this page’s URL; on a node it is in the agent’s token file.';
@@ -21,158 +21,161 @@ const SIDES_HINT =
 
 /** The form shows a progress message if a response takes longer than this. */
 const SLOW_MS = 500;
-const AT_WORK = 'Waiting for the agent. This can take a few seconds on a busy machine.';
+const PROGRESS_MESSAGE = 'Waiting for the agent. This can take a few seconds on a busy machine.';
 
-function nameOf(place: Place): string {
-  if (place.type === 'sides') return 'Two sides …';
-  return place.type === 'link' ? `${place.from} ↔ ${place.to}` : place.node;
+function targetName(target: FaultTarget): string {
+  if (target.type === 'sides') return 'Two sides …';
+  return target.type === 'link' ? `${target.from} ↔ ${target.to}` : target.node;
 }
 
 /** Picks a minority that includes the leader, so that the user sees the leader step down. */
-function minorityOf(ids: readonly string[], leader: string | null): string[] {
+function pickMinority(ids: readonly string[], leader: string | null): string[] {
   const first = leader !== null && ids.includes(leader) ? [leader] : [];
   const rest = ids.filter((id) => id !== leader);
   return [...first, ...rest].slice(0, Math.max(1, Math.floor((ids.length - 1) / 2))).sort();
 }
 
 /** A request that requires the agent token. */
-export interface Deed {
-  act(token: string): Promise<Answer>;
-  readonly done: string;
+export interface AuthorizedAction {
+  act(token: string): Promise<ApiResult>;
+  readonly successMessage: string;
   /** The requested fault kind. */
   readonly kind?: FaultKind;
 }
 
-export interface ComposerOptions {
+export interface FaultFormOptions {
   readonly token: string;
   /** Called when the user selects another target. */
-  readonly onChoose: () => void;
+  readonly onSelect: () => void;
   /** Called when the form prompts for the token and must be made visible. */
-  readonly onToken: () => void;
+  readonly onTokenPrompt: () => void;
   /** Called when the requested fault has been injected. */
-  readonly onBegun: () => void;
+  readonly onInjected: () => void;
 }
 
-export class Composer {
-  readonly #options: ComposerOptions;
+export class FaultForm {
+  readonly #options: FaultFormOptions;
   readonly #draft = new FaultDraft();
   readonly #form = byId<HTMLFormElement>('composer');
-  readonly #where = html('select', { id: 'where' });
+  readonly #targetSelect = html('select', { id: 'where' });
   readonly #kinds = html('div');
   readonly #settings = html('div', { class: 'fields' });
   readonly #hint = html('p', { class: 'note' });
   readonly #submit = html('button', { type: 'submit', class: 'main' });
   readonly #message = html('p', { id: 'answer', role: 'status' });
-  readonly #secret = html('input', { type: 'password', id: 'token', autocomplete: 'off' });
-  readonly #secretField = html(
+  readonly #tokenInput = html('input', { type: 'password', id: 'token', autocomplete: 'off' });
+  readonly #tokenField = html(
     'div',
     { class: 'field', hidden: true },
     html('label', { for: 'token' }, 'Token'),
-    this.#secret,
+    this.#tokenInput,
   );
-  #places = new Map<string, Place>();
-  #active-faults: readonly FaultView[] = [];
+  #targets = new Map<string, FaultTarget>();
+  #activeFaults: readonly FaultView[] = [];
   #token: string;
   #isBusy = false;
   /** The action to retry once the user enters a token. */
-  #pending: Deed | null = null;
+  #pending: AuthorizedAction | null = null;
   /** The fault that the status message refers to, and whether a view has included it yet. */
-  #told: { readonly id: string; readonly isSeen: boolean } | null = null;
+  #reportedFault: { readonly id: string; readonly isSeen: boolean } | null = null;
 
-  constructor(options: ComposerOptions) {
+  constructor(options: FaultFormOptions) {
     this.#options = options;
     this.#token = options.token;
     this.#form.append(
-      html('div', { class: 'field' }, html('label', { for: 'where' }, 'Target'), this.#where),
+      html('div', { class: 'field' }, html('label', { for: 'where' }, 'Target'), this.#targetSelect),
       this.#kinds,
       this.#hint,
       this.#settings,
-      this.#secretField,
+      this.#tokenField,
       this.#submit,
       this.#message,
     );
-    this.#secret.addEventListener('input', () => {
-      this.#token = this.#secret.value.trim();
-      keepToken(this.#token);
+    this.#tokenInput.addEventListener('input', () => {
+      this.#token = this.#tokenInput.value.trim();
+      storeToken(this.#token);
     });
-    this.#where.addEventListener('change', () => {
-      const next = this.#places.get(this.#where.value);
-      if (next !== undefined) this.choose(next);
+    this.#targetSelect.addEventListener('change', () => {
+      const next = this.#targets.get(this.#targetSelect.value);
+      if (next !== undefined) this.select(next);
     });
     this.#form.addEventListener('submit', (event) => {
       event.preventDefault();
       this.#onSubmit();
     });
-    this.#describe();
+    this.#updateSubmitButton();
   }
 
   token(): string {
     return this.#token;
   }
 
-  chosen(): Place | null {
-    return this.#draft.place;
+  selection(): FaultTarget | null {
+    return this.#draft.target;
   }
 
   /** Updates the form with the current servers and faults. */
   update({ nodes, faults, leader }: ClusterView): void {
-    this.#noteFaults(folded(faults));
+    this.#trackFaults(folded(faults));
     const ids = nodes.map(({ id }) => id);
     this.#draft.ids = ids;
-    const links = pairsOf(nodes).map((pair): Place => ({ type: 'link', ...pair }));
-    const servers = ids.map((node): Place => ({ type: 'server', node }));
-    const sides: Place[] = ids.length < 2 ? [] : [{ type: 'sides', together: minorityOf(ids, leader) }];
-    const next = new Map([...links, ...servers, ...sides].map((one) => [placeKey(one), one]));
-    if ([...next.keys()].join() === [...this.#places.keys()].join()) return;
-    this.#places = next;
-    const option = (one: Place): HTMLOptionElement => html('option', { value: placeKey(one) }, nameOf(one));
-    this.#where.replaceChildren(
+    const links = allPairs(nodes).map((pair): FaultTarget => ({ type: 'link', ...pair }));
+    const servers = ids.map((node): FaultTarget => ({ type: 'server', node }));
+    const sides: FaultTarget[] =
+      ids.length < 2 ? [] : [{ type: 'sides', together: pickMinority(ids, leader) }];
+    const next = new Map([...links, ...servers, ...sides].map((item) => [targetKey(item), item]));
+    if ([...next.keys()].join() === [...this.#targets.keys()].join()) return;
+    this.#targets = next;
+    const option = (item: FaultTarget): HTMLOptionElement =>
+      html('option', { value: targetKey(item) }, targetName(item));
+    this.#targetSelect.replaceChildren(
       ...(links.length > 0 ? [html('optgroup', { label: 'Link' }, ...links.map(option))] : []),
       html('optgroup', { label: 'Server' }, ...servers.map(option)),
       ...sides.map(option),
     );
-    const { place } = this.#draft;
-    const still = place === null ? undefined : next.get(placeKey(place));
+    const { target } = this.#draft;
+    const current = target === null ? undefined : next.get(targetKey(target));
     const [first] = next.values();
-    if (still !== undefined) this.#where.value = placeKey(still);
-    else if (first !== undefined) this.choose(first);
+    if (current !== undefined) this.#targetSelect.value = targetKey(current);
+    else if (first !== undefined) this.select(first);
   }
 
   /** Clears the status message once its fault has ended. */
-  #noteFaults(standing: readonly FaultView[]): void {
-    this.#active-faults = standing;
-    const told = this.#told;
-    if (told === null) return;
-    if (standing.some(({ id }) => id === told.id)) this.#told = { ...told, isSeen: true };
-    else if (told.isSeen && !this.#isBusy) {
-      this.#told = null;
+  #trackFaults(activeFaults: readonly FaultView[]): void {
+    this.#activeFaults = activeFaults;
+    const reportedFault = this.#reportedFault;
+    if (reportedFault === null) return;
+    if (activeFaults.some(({ id }) => id === reportedFault.id))
+      this.#reportedFault = { ...reportedFault, isSeen: true };
+    else if (reportedFault.isSeen && !this.#isBusy) {
+      this.#reportedFault = null;
       setText(this.#message, '');
     }
   }
 
-  choose(place: Place): void {
-    this.#draft.place = place;
-    this.#draft.way = 'both';
-    this.#where.value = placeKey(place);
+  select(target: FaultTarget): void {
+    this.#draft.target = target;
+    this.#draft.flow = 'both';
+    this.#targetSelect.value = targetKey(target);
     setText(this.#message, '');
     this.#showKinds();
-    this.#options.onChoose();
+    this.#options.onSelect();
   }
 
   /** Preselects a two-sided partition, which the user can then edit. */
-  chooseSides(): void {
-    this.choose(this.#places.get('sides')!);
+  selectSides(): void {
+    this.select(this.#targets.get('sides')!);
   }
 
   #showKinds(): void {
     const draft = this.#draft;
-    const known = draft.place?.type === 'server' ? SERVER_FAULTS : LINK_FAULTS;
-    if (!known.includes(draft.kind) || draft.place?.type === 'sides') draft.kind = known[0]!;
-    this.#kinds.hidden = draft.place?.type === 'sides';
-    const options = known.map((one) => ({ value: one.kind, label: one.label }));
+    const faultKinds = draft.target?.type === 'server' ? SERVER_FAULTS : LINK_FAULTS;
+    if (!faultKinds.includes(draft.kind) || draft.target?.type === 'sides') draft.kind = faultKinds[0]!;
+    this.#kinds.hidden = draft.target?.type === 'sides';
+    const options = faultKinds.map((item) => ({ value: item.kind, label: item.label }));
     this.#kinds.replaceChildren(
-      choice('kind', 'Fault', options, draft.kind.kind, (value) => {
-        draft.kind = known.find((one) => one.kind === value)!;
+      radioGroup('kind', 'Fault', options, draft.kind.kind, (value) => {
+        draft.kind = faultKinds.find((item) => item.kind === value)!;
         this.#showSettings();
       }),
     );
@@ -181,114 +184,120 @@ export class Composer {
 
   #showSettings(): void {
     const draft = this.#draft;
-    const { place, kind } = draft;
+    const { target, kind } = draft;
     this.#pending = null;
-    setText(this.#hint, place?.type === 'sides' ? SIDES_HINT : kind.hint);
-    const fields = place === null ? [] : this.#placeFields(place);
+    setText(this.#hint, target?.type === 'sides' ? SIDES_HINT : kind.hint);
+    const fields = target === null ? [] : this.#targetFields(target);
     if (kind.amount !== undefined) {
       const { field, label, preset } = kind.amount;
-      const choices = kind.amount.choices.map((value) => ({ value, label: choiceWords(field, value) }));
+      const choices = kind.amount.choices.map((value) => ({ value, label: amountLabel(field, value) }));
       draft.amount = preset;
       fields.push(this.#setting('amount', label, choices));
     }
     const durations = DURATIONS.filter(({ value }) => value <= (kind.secondsMax ?? value));
     draft.seconds = Math.min(draft.seconds, durations.at(-1)!.value);
     this.#settings.replaceChildren(...fields, this.#setting('seconds', 'Duration', durations));
-    this.#describe();
+    this.#updateSubmitButton();
   }
 
   /** The sides or direction field. Only network faults have one. */
-  #placeFields(place: Place): HTMLFieldSetElement[] {
+  #targetFields(target: FaultTarget): HTMLFieldSetElement[] {
     const draft = this.#draft;
-    if (place.type === 'sides') {
+    if (target.type === 'sides') {
       const onChange = (together: readonly string[]): void => {
-        draft.place = { type: 'sides', together };
-        this.#describe();
-        this.#options.onChoose();
+        draft.target = { type: 'sides', together };
+        this.#updateSubmitButton();
+        this.#options.onSelect();
       };
-      return [sideChoice(draft.ids, place.together, onChange)];
+      return [sideSelector(draft.ids, target.together, onChange)];
     }
-    if (!isOfNetwork(draft.kind.kind)) return [];
-    const [from, to] = place.type === 'link' ? [place.from, place.to] : [place.node, 'all'];
-    const ways: Option<Way>[] = [
+    if (!isNetworkFault(draft.kind.kind)) return [];
+    const [from, to] = target.type === 'link' ? [target.from, target.to] : [target.node, 'all'];
+    const directions: Option<Direction>[] = [
       { value: 'both', label: 'Both' },
       { value: 'forth', label: `${from} → ${to}` },
       { value: 'back', label: `${to} → ${from}` },
     ];
-    return [this.#setting('way', 'Direction', ways)];
+    return [this.#setting('flow', 'Direction', directions)];
   }
 
   /** A field that sets one value of the draft. */
-  #setting<Name extends 'way' | 'amount' | 'seconds'>(
+  #setting<Name extends 'flow' | 'amount' | 'seconds'>(
     name: Name,
     legend: string,
     options: readonly Option<FaultDraft[Name]>[],
   ): HTMLFieldSetElement {
-    return choice(name, legend, options, this.#draft[name], (value) => {
+    return radioGroup(name, legend, options, this.#draft[name], (value) => {
       this.#draft[name] = value;
       this.#pending = null;
-      this.#describe();
+      this.#updateSubmitButton();
     });
   }
 
-  #describe(): void {
+  #updateSubmitButton(): void {
     const submit = this.#submit;
-    submit.disabled = this.#draft.lack !== null && this.#pending === null;
+    submit.disabled = this.#draft.missingInput !== null && this.#pending === null;
     // A disabled button would lose keyboard focus, so a busy button only gets aria-disabled.
     setAttributes(submit, { 'aria-disabled': String(this.#isBusy) });
-    setText(submit, this.#pending === null ? this.#draft.words : 'Retry with this token');
+    setText(submit, this.#pending === null ? this.#draft.submitLabel : 'Retry with this token');
   }
 
   #onSubmit(): void {
-    const asked = this.#draft.request;
-    const fresh: Deed | null = asked && {
-      act: (token) => causeFault(asked, token),
-      done: begunWords(asked),
-      kind: asked.kind,
+    const request = this.#draft.request;
+    const newAction: AuthorizedAction | null = request && {
+      act: (token) => injectFault(request, token),
+      successMessage: confirmationMessage(request),
+      kind: request.kind,
     };
-    const deed = this.#pending ?? fresh;
-    if (this.#isBusy || deed === null) return;
-    void this.attempt(deed).then((isDone) => isDone && this.#options.onBegun());
+    const action = this.#pending ?? newAction;
+    if (this.#isBusy || action === null) return;
+    void this.attempt(action).then((isDone) => isDone && this.#options.onInjected());
   }
 
   /**
    * Runs an action and shows its result, prompting for the token if it is missing or rejected. Resolves to true on
    * success.
    */
-  async attempt(deed: Deed): Promise<boolean> {
+  async attempt(action: AuthorizedAction): Promise<boolean> {
     this.#isBusy = true;
     setText(this.#message, '');
     this.#form.classList.remove('refused');
-    this.#describe();
-    const slow = setTimeout(() => setText(this.#message, AT_WORK), SLOW_MS);
-    const answer = await deed.act(this.#token);
-    clearTimeout(slow);
+    this.#updateSubmitButton();
+    const progressTimer = setTimeout(() => setText(this.#message, PROGRESS_MESSAGE), SLOW_MS);
+    const result = await action.act(this.#token);
+    clearTimeout(progressTimer);
     this.#isBusy = false;
-    this.#showAnswer(deed, answer);
-    return answer.type === 'done';
+    this.#showResult(action, result);
+    return result.type === 'done';
   }
 
-  #showAnswer(deed: Deed, answer: Answer): void {
-    const standing = this.#active-faults;
-    const begun = answer.type === 'done' ? answer.fault : null;
+  #showResult(action: AuthorizedAction, result: ApiResult): void {
+    const activeFaults = this.#activeFaults;
+    const injected = result.type === 'done' ? result.fault : null;
     // A view that includes the fault may arrive before this response.
-    this.#told = begun === null ? null : { id: begun.id, isSeen: standing.some(({ id }) => id === begun.id) };
-    this.#pending = answer.type === 'token' ? deed : null;
-    this.#describe();
-    this.#form.classList.toggle('refused', answer.type !== 'done');
+    this.#reportedFault =
+      injected === null
+        ? null
+        : { id: injected.id, isSeen: activeFaults.some(({ id }) => id === injected.id) };
+    this.#pending = result.type === 'token' ? action : null;
+    this.#updateSubmitButton();
+    this.#form.classList.toggle('refused', result.type !== 'done');
     // Hiding the focused field would lose keyboard focus.
-    if (document.activeElement === this.#secret) this.#submit.focus();
-    this.#secretField.hidden = answer.type !== 'token';
-    if (answer.type === 'token') {
-      this.#options.onToken();
-      this.#secret.focus();
+    if (document.activeElement === this.#tokenInput) this.#submit.focus();
+    this.#tokenField.hidden = result.type !== 'token';
+    if (result.type === 'token') {
+      this.#options.onTokenPrompt();
+      this.#tokenInput.focus();
       setText(this.#message, this.#token === '' ? TOKEN_MISSING : TOKEN_WRONG);
       return;
     }
-    const instead = begun === null ? null : insteadWords(deed.kind ?? begun.kind, begun.kind);
+    const substitutionNote =
+      injected === null ? null : insteadWords(action.kind ?? injected.kind, injected.kind);
     setText(
       this.#message,
-      answer.type === 'done' ? (instead ?? deed.done) : withoutIds(answer.message, standing),
+      result.type === 'done'
+        ? (substitutionNote ?? action.successMessage)
+        : replaceFaultIds(result.message, activeFaults),
     );
   }
 }

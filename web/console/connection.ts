@@ -6,32 +6,32 @@ import { askForChange } from '../../agent/http/proof.ts';
 import { hmacOfPage } from './hmac.ts';
 
 /** The agent sends a view every second. The page reconnects after this long without one. */
-const SILENCE_MS = 6_000;
+const IDLE_TIMEOUT_MS = 6_000;
 const RETRY_MS = 1_500;
 /**
  * Browsers allow six connections per origin across all tabs, so background tabs could block a new page from loading. A
  * page that has been hidden for this long disconnects.
  */
-const UNSEEN_MS = 60_000;
+const HIDDEN_TIMEOUT_MS = 60_000;
 
 export interface Listener {
   /** `isFresh`: this is the first view on a new connection, so it was not delayed in a buffer. */
   onView(view: ToldView, isFresh: boolean): void;
-  onHappening(happening: Happening): void;
+  onEvent(happening: Happening): void;
   /** The agent belongs to a lab that `command` restarts. */
-  onLab(again: string): void;
+  onLab(command: string): void;
   /** The agent's address does not accept connections. */
-  onGone(): void;
+  onUnreachable(): void;
   /** The agent has reached its limit of event streams. */
   onRefused(): void;
   /** A page that has been hidden for a long time is suspended: it receives nothing until it is visible again. */
-  onRest(isResting: boolean): void;
+  onSuspend(isSuspended: boolean): void;
 }
 
 /** Subscribes to the agent's events for the lifetime of the page. */
 export function listen(listener: Listener): void {
   let source: EventSource | null = null;
-  let silence = 0;
+  let reconnectTimer = 0;
   let lastId = '0';
 
   const open = (): void => {
@@ -39,56 +39,56 @@ export function listen(listener: Listener): void {
     source = new EventSource(`/api/events?after=${lastId}`);
     let isFresh = true;
     source.addEventListener('view', (event) => {
-      heard();
+      resetIdleTimer();
       listener.onView(JSON.parse(event.data), isFresh);
       isFresh = false;
     });
     source.addEventListener('happening', (event) => {
       lastId = event.lastEventId;
-      listener.onHappening(JSON.parse(event.data));
+      listener.onEvent(JSON.parse(event.data));
     });
     source.addEventListener('lab', (event) => listener.onLab(JSON.parse(event.data).again));
     source.addEventListener('error', () => {
       // After a connection error, EventSource retries by itself.
-      if (source?.readyState !== EventSource.CLOSED) return listener.onGone();
+      if (source?.readyState !== EventSource.CLOSED) return listener.onUnreachable();
       listener.onRefused();
       retryIn(RETRY_MS);
     });
-    heard();
+    resetIdleTimer();
   };
   const retryIn = (ms: number): void => {
-    clearTimeout(silence);
-    silence = setTimeout(open, ms);
+    clearTimeout(reconnectTimer);
+    reconnectTimer = setTimeout(open, ms);
   };
-  const heard = (): void => retryIn(SILENCE_MS);
-  const rest = (): void => {
-    clearTimeout(silence);
+  const resetIdleTimer = (): void => retryIn(IDLE_TIMEOUT_MS);
+  const suspend = (): void => {
+    clearTimeout(reconnectTimer);
     source?.close();
     source = null;
-    listener.onRest(true);
+    listener.onSuspend(true);
   };
-  let unseen = 0;
-  const attend = (): void => {
-    clearTimeout(unseen);
-    if (document.hidden) unseen = setTimeout(rest, UNSEEN_MS);
+  let hiddenTimer = 0;
+  const onVisibilityChange = (): void => {
+    clearTimeout(hiddenTimer);
+    if (document.hidden) hiddenTimer = setTimeout(suspend, HIDDEN_TIMEOUT_MS);
     else if (source === null) {
-      listener.onRest(false);
+      listener.onSuspend(false);
       open();
     }
   };
-  document.addEventListener('visibilitychange', attend);
+  document.addEventListener('visibilitychange', onVisibilityChange);
   open();
   // The page may have been opened in the background.
-  attend();
+  onVisibilityChange();
 }
 
 /** The agent waits for its peers, and the response may be several megabytes. */
-const RECORDING_MS_MAX = 40_000;
+const RECORDING_TIMEOUT_MS = 40_000;
 
 /** Resolves to null if the request fails. */
 export async function fetchRecording(): Promise<Recording | null> {
   try {
-    const response = await fetch('/api/recording', { signal: AbortSignal.timeout(RECORDING_MS_MAX) });
+    const response = await fetch('/api/recording', { signal: AbortSignal.timeout(RECORDING_TIMEOUT_MS) });
     return response.ok ? await response.json() : null;
   } catch {
     return null;
@@ -96,22 +96,27 @@ export async function fetchRecording(): Promise<Recording | null> {
 }
 
 /** The same timeout as `bramble fault`: the agent may have to start its fault guard and then wait for other agents. */
-const CHANGE_MS_MAX = 150_000;
+const REQUEST_TIMEOUT_MS = 150_000;
 
 /** The result of a request: success, rejection with a message, or a missing or invalid token. */
-export type Answer =
+export type ApiResult =
   /** `fault`: the injected fault, if any. It may differ from the requested one. */
   | { readonly type: 'done'; readonly fault: FaultView | null }
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'token' };
 
-async function ask(method: 'POST' | 'DELETE', path: string, token: string, body?: object): Promise<Answer> {
-  const signal = AbortSignal.timeout(CHANGE_MS_MAX);
-  const change = { method, signal, ...(body && { body: JSON.stringify(body) }) };
+async function sendRequest(
+  method: 'POST' | 'DELETE',
+  path: string,
+  token: string,
+  body?: object,
+): Promise<ApiResult> {
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
+  const init = { method, signal, ...(body && { body: JSON.stringify(body) }) };
   let response: Response;
   try {
     const secret = { token, mayBeSent: false };
-    response = await askForChange(new URL(path, location.href), change, secret, hmacOfPage);
+    response = await askForChange(new URL(path, location.href), init, secret, hmacOfPage);
   } catch {
     return {
       type: 'refused',
@@ -119,45 +124,48 @@ async function ask(method: 'POST' | 'DELETE', path: string, token: string, body?
     };
   }
   // The fault had already expired, or another client healed it.
-  const isOver = method === 'DELETE' && response.status === 404;
+  const alreadyEnded = method === 'DELETE' && response.status === 404;
   if (response.status === 401) return { type: 'token' };
-  const answer: Partial<ApiError & FaultView> = await response.json().catch(() => ({}));
-  if (response.ok || isOver)
-    return { type: 'done', fault: answer.kind === undefined ? null : (answer as FaultView) };
-  return { type: 'refused', message: answer.error?.message ?? `The agent returned HTTP ${response.status}.` };
+  const payload: Partial<ApiError & FaultView> = await response.json().catch(() => ({}));
+  if (response.ok || alreadyEnded)
+    return { type: 'done', fault: payload.kind === undefined ? null : (payload as FaultView) };
+  return {
+    type: 'refused',
+    message: payload.error?.message ?? `The agent returned HTTP ${response.status}.`,
+  };
 }
 
-export function causeFault(request: FaultRequest, token: string): Promise<Answer> {
-  return ask('POST', '/api/faults', token, request);
+export function injectFault(request: FaultRequest, token: string): Promise<ApiResult> {
+  return sendRequest('POST', '/api/faults', token, request);
 }
 
 /** Pauses the holder of a lock, if it is one of the lab's own clients. */
-export function pauseHolder(lock: string, token: string): Promise<Answer> {
-  return ask('POST', '/api/paused-holder', token, { lock });
+export function pauseHolder(lock: string, token: string): Promise<ApiResult> {
+  return sendRequest('POST', '/api/paused-holder', token, { lock });
 }
 
 /** Heals all faults in the cluster. */
-export function healAll(token: string): Promise<Answer> {
-  return ask('DELETE', '/api/faults', token);
+export function healAll(token: string): Promise<ApiResult> {
+  return sendRequest('DELETE', '/api/faults', token);
 }
 
-export function healFault(id: string, token: string): Promise<Answer> {
-  return ask('DELETE', `/api/faults/${encodeURIComponent(id)}`, token);
+export function healFault(id: string, token: string): Promise<ApiResult> {
+  return sendRequest('DELETE', `/api/faults/${encodeURIComponent(id)}`, token);
 }
 
-const KEPT_AS = 'bramble-token';
+const TOKEN_STORAGE_KEY = 'bramble-token';
 
 /**
  * Returns the agent token from the page's URL and stores it for this tab only. The token is removed from the URL, so
  * that copying the URL does not leak it.
  */
-export function tokenFromAddress(): string {
-  const given = new URLSearchParams(location.hash.slice(1)).get('token');
-  if (given !== null) {
-    keepToken(given);
+export function takeTokenFromUrl(): string {
+  const urlToken = new URLSearchParams(location.hash.slice(1)).get('token');
+  if (urlToken !== null) {
+    storeToken(urlToken);
     history.replaceState(null, '', `${location.pathname}${location.search}${withoutToken(location.hash)}`);
   }
-  return given ?? sessionStorage.getItem(KEPT_AS) ?? '';
+  return urlToken ?? sessionStorage.getItem(TOKEN_STORAGE_KEY) ?? '';
 }
 
 /** Preserves the other fragment parameters, such as `lecture`. */
@@ -165,10 +173,10 @@ export function withoutToken(hash: string): string {
   const others = hash
     .replace(/^#/, '')
     .split('&')
-    .filter((word) => !word.startsWith('token='));
+    .filter((parameter) => !parameter.startsWith('token='));
   return others.join('') === '' ? '' : `#${others.join('&')}`;
 }
 
-export function keepToken(token: string): void {
-  sessionStorage.setItem(KEPT_AS, token);
+export function storeToken(token: string): void {
+  sessionStorage.setItem(TOKEN_STORAGE_KEY, token);
 }

@@ -5,7 +5,7 @@ import { setAttributes, svg } from '../shared/dom.ts';
 import { leftOf, type Point, type Ring } from './ring.ts';
 
 /** A shorter drag, in SVG units, counts as a click. */
-const DRAWN_MIN = 16;
+const DRAG_MIN = 16;
 
 export interface CutLine {
   /** `isSplitting`: whether split mode is on. */
@@ -21,11 +21,11 @@ export function createCutLine(
   drawing.append(line);
   let ids: readonly string[] = [];
   let centers: readonly Point[] = [];
-  let splits = false;
+  let isSplitMode = false;
   let start: Point | null = null;
   let end: Point | null = null;
 
-  const pointOf = ({ clientX, clientY }: PointerEvent): Point => {
+  const toSvgPoint = ({ clientX, clientY }: PointerEvent): Point => {
     const { x, y } = new DOMPoint(clientX, clientY).matrixTransform(drawing.getScreenCTM()!.inverse());
     return { x, y };
   };
@@ -38,13 +38,13 @@ export function createCutLine(
     stop();
     const isOnServer = (event.target as Element).closest('.server') !== null;
     if (!event.isPrimary || event.button !== 0 || isOnServer) return;
-    if (event.pointerType === 'touch' && !splits) return;
-    start = pointOf(event);
+    if (event.pointerType === 'touch' && !isSplitMode) return;
+    start = toSvgPoint(event);
   });
   drawing.addEventListener('pointermove', (event) => {
     if (start === null) return;
-    const at = pointOf(event);
-    if (end === null && Math.hypot(at.x - start.x, at.y - start.y) < DRAWN_MIN) return;
+    const at = toSvgPoint(event);
+    if (end === null && Math.hypot(at.x - start.x, at.y - start.y) < DRAG_MIN) return;
     // Capturing the pointer suppresses the click on the link where the drag started.
     if (end === null) drawing.setPointerCapture(event.pointerId);
     end = at;
@@ -63,7 +63,7 @@ export function createCutLine(
     show(ring, nodes, isSplitting) {
       ids = nodes.map(({ id }) => id);
       centers = ring.centers;
-      splits = isSplitting;
+      isSplitMode = isSplitting;
       drawing.classList.toggle('splitting', isSplitting);
     },
   };

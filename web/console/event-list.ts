@@ -2,36 +2,36 @@
 
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import { isRepeated, type Row } from './event-rows.ts';
-import { eventWords } from './event-text.ts';
-import { ago, count, longSpan } from './format.ts';
+import { describeEvent } from './event-text.ts';
+import { ago, formatCoarseDuration, formatCount } from './format.ts';
 import type { Frame } from './frame.ts';
-import { type Slice, sliceOf } from './slice.ts';
+import { type Slice, visibleSlice } from './slice.ts';
 
 /** The estimated height of a row that has not been measured. */
 const ROW_PIXELS = 32;
 
-const CHOICES: Readonly<Record<string, (row: Row) => boolean>> = {
+const FILTERS: Readonly<Record<string, (row: Row) => boolean>> = {
   Everything: () => true,
-  'Leaders, faults, verdicts': ({ happening }) => !isRepeated(happening),
-  'Fenced writes, expired leases': ({ happening: { kind } }) =>
+  'Leaders, faults, verdicts': ({ event: happening }) => !isRepeated(happening),
+  'Fenced writes, expired leases': ({ event: { kind } }) =>
     kind === 'append-refused' || kind === 'lease-expired',
 };
 
-function timeWords({ firstMs, lastMs, times }: Row, nowMs: number): string {
+function formatRowTime({ firstMs, lastMs, times }: Row, nowMs: number): string {
   if (times === 1) return ago(nowMs - lastMs);
-  const since = lastMs - firstMs < 2_000 ? '' : ` in ${longSpan(lastMs - firstMs)}`;
-  return `${count(times)} times${since}, ${ago(nowMs - lastMs)}`;
+  const since = lastMs - firstMs < 2_000 ? '' : ` in ${formatCoarseDuration(lastMs - firstMs)}`;
+  return `${formatCount(times)} times${since}, ${ago(nowMs - lastMs)}`;
 }
 
-function createChoice(onChange: () => void): () => (row: Row) => boolean {
+function createFilter(onChange: () => void): () => (row: Row) => boolean {
   const select = byId<HTMLSelectElement>('which');
-  select.append(...Object.keys(CHOICES).map((name) => html('option', {}, name)));
+  select.append(...Object.keys(FILTERS).map((name) => html('option', {}, name)));
   select.addEventListener('change', onChange);
-  return () => CHOICES[select.value]!;
+  return () => FILTERS[select.value]!;
 }
 
 /** The lecture view has room for three rows and shows the verdict separately. */
-const isForLecture = ({ happening: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
+const isForLecture = ({ event: { kind } }: Row): boolean => kind !== 'verdict' && kind !== 'scenario';
 
 export function createEventList(isLecture: () => boolean): (frame: Frame) => void {
   const box = byId('events');
@@ -39,8 +39,8 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   const [above, below] = [html('div'), html('div')];
   list.before(above);
   list.after(below);
-  const nothing = html('p', { class: 'note' }, 'No events yet.');
-  box.after(nothing);
+  const emptyNote = html('p', { class: 'note' }, 'No events yet.');
+  box.after(emptyNote);
   const heights = new Map<string, number>();
   const keys = new WeakMap<Element, string>();
   let all: readonly Row[] = [];
@@ -48,9 +48,9 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   let nowMs = 0;
   let wasLecture = false;
   /** The top visible row and its hidden height. The row stays in position when newer rows are inserted. */
-  let held: { readonly key: string; readonly hiddenPixels: number } | null = null;
+  let scrollAnchor: { readonly key: string; readonly hiddenPixels: number } | null = null;
 
-  const measured = new ResizeObserver((entries) => {
+  const resizeObserver = new ResizeObserver((entries) => {
     for (const { target, borderBoxSize } of entries) {
       const height = borderBoxSize[0]?.blockSize ?? 0;
       if (height > 0) heights.set(keys.get(target)!, height);
@@ -59,34 +59,34 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   const show = keyedList<Row, HTMLLIElement>(
     list,
     ({ key }) => key,
-    ({ key, happening }) => {
+    ({ key, event: happening }) => {
       const row = html('li', { class: happening.kind }, html('span'), html('time'));
       keys.set(row, key);
-      measured.observe(row);
+      resizeObserver.observe(row);
       return row;
     },
     (element, row) => {
-      setText(element.firstElementChild!, eventWords(row.happening));
-      setText(element.lastElementChild!, timeWords(row, nowMs));
+      setText(element.firstElementChild!, describeEvent(row.event));
+      setText(element.lastElementChild!, formatRowTime(row, nowMs));
     },
   );
-  const heightOf = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
+  const rowHeight = ({ key }: Row): number => heights.get(key) ?? ROW_PIXELS;
   const draw = (): void => {
-    const slice = sliceOf(rows.map(heightOf), box.scrollTop, box.clientHeight);
+    const slice = visibleSlice(rows.map(rowHeight), box.scrollTop, box.clientHeight);
     above.style.height = `${slice.above}px`;
     below.style.height = `${slice.below}px`;
     show(rows.slice(slice.from, slice.to));
   };
-  const hold = (): void => {
-    const { top, hidden }: Slice = sliceOf(rows.map(heightOf), box.scrollTop, 0);
-    held = box.scrollTop === 0 ? null : { key: rows[top]?.key ?? '', hiddenPixels: hidden };
+  const saveScrollAnchor = (): void => {
+    const { top, hidden }: Slice = visibleSlice(rows.map(rowHeight), box.scrollTop, 0);
+    scrollAnchor = box.scrollTop === 0 ? null : { key: rows[top]?.key ?? '', hiddenPixels: hidden };
   };
   box.addEventListener('scroll', () => {
-    hold();
+    saveScrollAnchor();
     draw();
   });
-  const chosen = createChoice(() => {
-    rows = all.filter(chosen());
+  const selection = createFilter(() => {
+    rows = all.filter(selection());
     box.scrollTop = 0;
     draw();
   });
@@ -94,19 +94,19 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
     nowMs = at;
     if (isLecture() !== wasLecture) {
       box.scrollTop = 0;
-      held = null;
+      scrollAnchor = null;
     }
     if (history.events.rows !== all || isLecture() !== wasLecture) {
       all = history.events.rows;
       wasLecture = isLecture();
-      rows = all.filter(wasLecture ? isForLecture : chosen());
+      rows = all.filter(wasLecture ? isForLecture : selection());
       for (const key of heights.keys()) if (heights.size > 2 * all.length + 100) heights.delete(key);
-      nothing.hidden = (wasLecture ? rows : all).length > 0;
-      const place = rows.findIndex(({ key }) => key === held?.key);
-      if (held !== null && place !== -1) {
-        const before = rows.slice(0, place).reduce((sum, row) => sum + heightOf(row), 0);
+      emptyNote.hidden = (wasLecture ? rows : all).length > 0;
+      const anchorIndex = rows.findIndex(({ key }) => key === scrollAnchor?.key);
+      if (scrollAnchor !== null && anchorIndex !== -1) {
+        const before = rows.slice(0, anchorIndex).reduce((sum, row) => sum + rowHeight(row), 0);
         above.style.height = `${before}px`;
-        box.scrollTop = before + held.hiddenPixels;
+        box.scrollTop = before + scrollAnchor.hiddenPixels;
       }
     }
     setAttributes(box, { tabindex: box.scrollHeight > box.clientHeight ? 0 : null });

@@ -7,12 +7,12 @@ import type { Happening, HappeningKind } from '../../agent/api.ts';
 const REPEATED: readonly HappeningKind[] = ['append-refused', 'lease-expired', 'node-lost', 'node-back'];
 
 /** Enough for several hours with one fault per minute. */
-const LASTING_MAX = 2_000;
-const REPEATED_MAX = 500;
+const DISTINCT_ROWS_MAX = 2_000;
+const REPEATED_ROWS_MAX = 500;
 /** Equal events further apart than this get separate rows. */
-const APART_MS = 10 * 60_000;
+const MERGE_WINDOW_MS = 10 * 60_000;
 /** Events carry only their age, so two reports of one event may differ by this much. */
-const SAME_WITHIN_MS = 5_000;
+const DUPLICATE_WINDOW_MS = 5_000;
 /** An upper bound on the events that the agent resends after a reconnect. */
 const SEEN_MAX = 1_200;
 
@@ -22,13 +22,13 @@ export interface Row {
   /** Events in the same group share a row. */
   readonly group: string;
   /** The newest of the events. */
-  readonly happening: Happening;
+  readonly event: Happening;
   readonly firstMs: number;
   readonly lastMs: number;
   readonly times: number;
 }
 
-interface Seen {
+interface SeenEvent {
   readonly id: number;
   readonly text: string;
   readonly atMs: number;
@@ -37,7 +37,7 @@ interface Seen {
 export interface Rows {
   /** Newest first. */
   readonly rows: readonly Row[];
-  readonly seen: readonly Seen[];
+  readonly seen: readonly SeenEvent[];
 }
 
 export const NO_ROWS: Rows = { rows: [], seen: [] };
@@ -47,59 +47,59 @@ export const isRepeated = ({ kind }: Pick<Happening, 'kind'>): boolean => REPEAT
 /** The agent reports the number of occurrences since its last poll, either as a text suffix or in `late`. */
 const COUNT = / \((\d+) times\)$/;
 
-function timesOf({ text, late }: Happening): number {
+function occurrenceCount({ text, late }: Happening): number {
   return late?.times ?? Number(COUNT.exec(text)?.[1] ?? 1);
 }
 
 /** Ignores fencing tokens, which differ for each event. */
-function groupOf({ kind, node, text, late }: Happening): string {
+function groupKey({ kind, node, text, late }: Happening): string {
   if (late === undefined) return JSON.stringify([kind, node, text.replace(COUNT, '')]);
   return JSON.stringify([kind, late.lock, late.client ?? null]);
 }
 
 /** Adds an event. Returns null for a duplicate, which the agent may resend after a reconnect. */
-export function withHappening({ rows, seen }: Rows, happening: Happening, atMs: number): Rows | null {
-  const { id, text } = happening;
-  const isSame = (one: Seen): boolean =>
-    one.id === id && one.text === text && Math.abs(one.atMs - atMs) < SAME_WITHIN_MS;
+export function addEvent({ rows, seen }: Rows, event: Happening, atMs: number): Rows | null {
+  const { id, text } = event;
+  const isSame = (item: SeenEvent): boolean =>
+    item.id === id && item.text === text && Math.abs(item.atMs - atMs) < DUPLICATE_WINDOW_MS;
   if (seen.some(isSame)) return null;
   const nowSeen = [{ id, text, atMs }, ...seen.slice(0, SEEN_MAX - 1)];
-  const counted = isRepeated(happening) ? countedUp(rows, happening, atMs) : null;
-  return { rows: counted ?? inserted(rows, happening, atMs), seen: nowSeen };
+  const merged = isRepeated(event) ? mergeIntoRow(rows, event, atMs) : null;
+  return { rows: merged ?? insertRow(rows, event, atMs), seen: nowSeen };
 }
 
 /** Adds the event to a recent row of the same group. Returns null if there is none. */
-function countedUp(rows: readonly Row[], happening: Happening, atMs: number): readonly Row[] | null {
-  const group = groupOf(happening);
-  const at = rows.findIndex((row) => row.group === group && Math.abs(atMs - row.lastMs) < APART_MS);
-  const row = rows[at];
+function mergeIntoRow(rows: readonly Row[], event: Happening, atMs: number): readonly Row[] | null {
+  const group = groupKey(event);
+  const index = rows.findIndex((row) => row.group === group && Math.abs(atMs - row.lastMs) < MERGE_WINDOW_MS);
+  const row = rows[index];
   if (row === undefined) return null;
   const next = {
     ...row,
-    happening: atMs >= row.lastMs ? happening : row.happening,
+    happening: atMs >= row.lastMs ? event : row.event,
     firstMs: Math.min(atMs, row.firstMs),
     lastMs: Math.max(atMs, row.lastMs),
-    times: row.times + timesOf(happening),
+    times: row.times + occurrenceCount(event),
   };
   // Keep the row in position, or two concurrent loops would swap rows on every event.
-  const isAbove = atMs < row.lastMs || rows.slice(0, at).every((one) => isRepeated(one.happening));
-  return isAbove ? rows.with(at, next) : [next, ...rows.toSpliced(at, 1)];
+  const keepsPosition = atMs < row.lastMs || rows.slice(0, index).every((item) => isRepeated(item.event));
+  return keepsPosition ? rows.with(index, next) : [next, ...rows.toSpliced(index, 1)];
 }
 
-function inserted(rows: readonly Row[], happening: Happening, atMs: number): readonly Row[] {
-  const key = `${happening.id} ${Math.round(atMs)}`;
-  const times = timesOf(happening);
-  const row = { key, group: groupOf(happening), happening, firstMs: atMs, lastMs: atMs, times };
+function insertRow(rows: readonly Row[], event: Happening, atMs: number): readonly Row[] {
+  const key = `${event.id} ${Math.round(atMs)}`;
+  const times = occurrenceCount(event);
+  const row = { key, group: groupKey(event), happening: event, firstMs: atMs, lastMs: atMs, times };
   // Events that are close in time may arrive out of order.
   const found = rows.findIndex(({ lastMs }) => lastMs <= atMs);
-  const at = found === -1 ? rows.length : found;
-  return limited([...rows.slice(0, at), row, ...rows.slice(at)], isRepeated(happening));
+  const index = found === -1 ? rows.length : found;
+  return enforceLimit([...rows.slice(0, index), row, ...rows.slice(index)], isRepeated(event));
 }
 
 /** Evicts the oldest row of a category that exceeds its limit. */
-function limited(rows: readonly Row[], repeated: boolean): readonly Row[] {
-  const isOfKind = (row: Row): boolean => isRepeated(row.happening) === repeated;
-  const max = repeated ? REPEATED_MAX : LASTING_MAX;
-  if (rows.length <= max || rows.filter(isOfKind).length <= max) return rows;
-  return rows.toSpliced(rows.findLastIndex(isOfKind), 1);
+function enforceLimit(rows: readonly Row[], repeated: boolean): readonly Row[] {
+  const isSameCategory = (row: Row): boolean => isRepeated(row.event) === repeated;
+  const max = repeated ? REPEATED_ROWS_MAX : DISTINCT_ROWS_MAX;
+  if (rows.length <= max || rows.filter(isSameCategory).length <= max) return rows;
+  return rows.toSpliced(rows.findLastIndex(isSameCategory), 1);
 }

@@ -2,7 +2,7 @@
 
 import type { Happening, LateView } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
-import { count, unbroken } from './format.ts';
+import { formatCount, protectUnits } from './format.ts';
 
 /** The scenario name of the lab's own workload, which is omitted from verdicts. */
 const LAB = 'lab';
@@ -10,40 +10,40 @@ const LAB = 'lab';
 const quoted = (name: string): string => `“${name}”`;
 
 /** Describes the lock's current holder. */
-function successor({ lock, currentToken, currentClient }: LateView): string {
+function describeHolder({ lock, currentToken, currentClient }: LateView): string {
   if (currentToken === null) return `no client holds ${quoted(lock)} now`;
-  return `${currentClient ?? 'another client'} holds ${quoted(lock)} with token ${count(currentToken)}`;
+  return `${currentClient ?? 'another client'} holds ${quoted(lock)} with token ${formatCount(currentToken)}`;
 }
 
 /** Describes a fenced write: the client, its stale fencing token, and the current token. */
-export function refusalWords(late: LateView): string {
-  const whose = late.client === undefined ? 'A stale write' : `A stale write by ${late.client}`;
-  return `${whose} with token ${count(late.token)} was rejected: ${successor(late)}.`;
+export function describeFencedWrite(late: LateView): string {
+  const subject = late.client === undefined ? 'A stale write' : `A stale write by ${late.client}`;
+  return `${subject} with token ${formatCount(late.token)} was rejected: ${describeHolder(late)}.`;
 }
 
-function expiryWords(late: LateView): string {
-  const whose = late.client === undefined ? 'A lease' : `The lease of ${late.client}`;
-  return `${whose} with token ${count(late.token)} expired: ${successor(late)}.`;
+function describeExpiry(late: LateView): string {
+  const subject = late.client === undefined ? 'A lease' : `The lease of ${late.client}`;
+  return `${subject} with token ${formatCount(late.token)} expired: ${describeHolder(late)}.`;
 }
 
 const capitalised = (text: string): string => `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`;
 
-function verdictWords(text: string): string {
+function describeVerdict(text: string): string {
   const [name, ...rest] = text.split(': ');
-  const words = rest.join(': ');
-  return name === LAB ? `Verdict: ${words}` : `Verdict on ${name}: ${words}`;
+  const verdict = rest.join(': ');
+  return name === LAB ? `Verdict: ${verdict}` : `Verdict on ${name}: ${verdict}`;
 }
 
-export function eventWords(happening: Happening): string {
-  return unbroken(sentence(happening));
+export function describeEvent(event: Happening): string {
+  return protectUnits(sentence(event));
 }
 
 function sentence({ kind, node, text, fault, late }: Happening): string {
   switch (kind) {
     case 'append-refused':
-      return late === undefined ? capitalised(text) : refusalWords(late);
+      return late === undefined ? capitalised(text) : describeFencedWrite(late);
     case 'lease-expired':
-      return late === undefined ? capitalised(text) : expiryWords(late);
+      return late === undefined ? capitalised(text) : describeExpiry(late);
     case 'healed':
       return fault === undefined ? capitalised(text) : `Ended: ${faultWords(fault)}`;
     case 'no-leader':
@@ -55,7 +55,7 @@ function sentence({ kind, node, text, fault, late }: Happening): string {
     case 'members':
       return text.replace(/^voters: /, 'Voters: ');
     case 'verdict':
-      return verdictWords(text);
+      return describeVerdict(text);
     case 'leader':
       return text;
     case 'fault':

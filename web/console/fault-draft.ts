@@ -2,9 +2,9 @@
 
 import type { FaultRequest } from '../../agent/api.ts';
 import { faultWords } from '../../agent/faults/describe.ts';
-import { type KindOfFault, LINK_FAULTS, orderOf } from './fault-kinds.ts';
-import { unbroken } from './format.ts';
-import type { Place } from './frame.ts';
+import { type FaultOption, injectLabel, LINK_FAULTS } from './fault-kinds.ts';
+import { protectUnits } from './format.ts';
+import type { FaultTarget } from './frame.ts';
 
 export const DURATIONS = [
   { value: 10, label: '10 s' },
@@ -13,20 +13,20 @@ export const DURATIONS = [
   { value: 300, label: '5 min' },
 ];
 
-export type Way = 'both' | 'forth' | 'back';
+export type Direction = 'both' | 'forth' | 'back';
 
 export class FaultDraft {
   /** All servers of the cluster. */
   ids: readonly string[] = [];
-  place: Place | null = null;
-  kind: KindOfFault = LINK_FAULTS[0]!;
-  way: Way = 'both';
+  target: FaultTarget | null = null;
+  kind: FaultOption = LINK_FAULTS[0]!;
+  flow: Direction = 'both';
   amount = 0;
   seconds = 20;
 
   /** Null until a target is selected. */
   get request(): FaultRequest | null {
-    const { ids, place: at, kind, way, amount, seconds } = this;
+    const { ids, target: at, kind, flow: way, amount, seconds } = this;
     if (at === null) return null;
     if (at.type === 'sides') {
       const others = ids.filter((id) => !at.together.includes(id));
@@ -50,25 +50,25 @@ export class FaultDraft {
   }
 
   /** A prompt for the missing input, or null if the request is complete. */
-  get lack(): string | null {
+  get missingInput(): string | null {
     const { request } = this;
     if (request === null) return 'Select a target';
     return request.sides?.some((side) => side.length === 0) ? 'Select servers for both sides' : null;
   }
 
   /** The submit button's label: the action, or the prompt for missing input. */
-  get words(): string {
-    return this.lack ?? `${orderOf(this.request!)} for ${durationWords(this.seconds)}`;
+  get submitLabel(): string {
+    return this.missingInput ?? `${injectLabel(this.request!)} for ${durationLabel(this.seconds)}`;
   }
 }
 
-function durationWords(seconds: number | undefined): string {
+function durationLabel(seconds: number | undefined): string {
   return DURATIONS.find(({ value }) => value === seconds)!.label;
 }
 
 /** A confirmation that remains accurate while the fault is active: "n1 killed, for 10 s." */
-export function begunWords(asked: FaultRequest): string {
-  const { sides, node = '' } = asked;
+export function confirmationMessage(request: FaultRequest): string {
+  const { sides, node = '' } = request;
   const split = sides === undefined ? {} : { split: { id: '', sides } };
-  return `${unbroken(faultWords({ ...asked, node, ...split }))}, for ${durationWords(asked.ttlSeconds)}.`;
+  return `${protectUnits(faultWords({ ...request, node, ...split }))}, for ${durationLabel(request.ttlSeconds)}.`;
 }

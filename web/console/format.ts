@@ -1,52 +1,52 @@
 // Formats numbers, durations and counts for display.
 
-const grouped = new Intl.NumberFormat('en');
+const numberFormat = new Intl.NumberFormat('en');
 
 /** Joins a value and its unit with a non-breaking space. */
-export function measure(value: number | string, unit: string): string {
+export function withUnit(value: number | string, unit: string): string {
   return `${value}\u00a0${unit}`;
 }
 
 /** Inserts a non-breaking space between each value and its unit. */
-export function unbroken(text: string): string {
+export function protectUnits(text: string): string {
   return text.replace(/(?<=\d) (?=ms|%|kbit)/g, '\u00a0');
 }
 
 /** 12,345 */
-export function count(value: number): string {
-  return grouped.format(value);
+export function formatCount(value: number): string {
+  return numberFormat.format(value);
 }
 
 /** "1 server", "3 servers" */
-export function counted(value: number, noun: string): string {
-  return `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
+export function pluralize(value: number, noun: string): string {
+  return `${formatCount(value)} ${noun}${value === 1 ? '' : 's'}`;
 }
 
 /** A duration in a suitable unit: "0.4 ms", "12 ms", "1.9 s", "42 s", "3 min", "2 h". */
-export function span(ms: number): string {
-  if (ms < 9.95) return measure(ms.toFixed(1), 'ms');
-  if (ms < 999.5) return measure(Math.round(ms), 'ms');
-  if (ms < 9_950) return measure((ms / 1_000).toFixed(1), 's');
-  return longSpan(ms);
+export function formatDuration(ms: number): string {
+  if (ms < 9.95) return withUnit(ms.toFixed(1), 'ms');
+  if (ms < 999.5) return withUnit(Math.round(ms), 'ms');
+  if (ms < 9_950) return withUnit((ms / 1_000).toFixed(1), 's');
+  return formatCoarseDuration(ms);
 }
 
 /** A duration in whole seconds, minutes or hours. */
-export function longSpan(ms: number): string {
+export function formatCoarseDuration(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
-  if (seconds < 100) return measure(seconds, 's');
+  if (seconds < 100) return withUnit(seconds, 's');
   const minutes = Math.round(seconds / 60);
-  return minutes < 100 ? measure(minutes, 'min') : measure(Math.round(minutes / 60), 'h');
+  return minutes < 100 ? withUnit(minutes, 'min') : withUnit(Math.round(minutes / 60), 'h');
 }
 
 /** The time until a deadline, rounded up so that "0 s" never appears early. */
 export function countdown(ms: number): string {
   const seconds = Math.max(0, Math.ceil(ms / 1_000));
-  if (seconds < 120) return measure(seconds, 's');
-  return measure(`${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`, 'min');
+  if (seconds < 120) return withUnit(seconds, 's');
+  return withUnit(`${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`, 'min');
 }
 
 export function ago(ms: number): string {
-  return ms < 1_500 ? 'just now' : `${longSpan(ms)} ago`;
+  return ms < 1_500 ? 'just now' : `${formatCoarseDuration(ms)} ago`;
 }
 
 /** Abbreviates a server name. Keeps the suffix, where long names usually differ. */
@@ -54,13 +54,13 @@ export function shortName(id: string): string {
   return id.length <= 8 ? id : `…${id.slice(-7)}`;
 }
 
-export function shortened(text: string, letters: number): string {
-  return text.length <= letters ? text : `${text.slice(0, letters - 1)}…`;
+export function truncate(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }
 
 /** Formats a ratio in [0, 1]. A positive ratio never appears as 0 %. */
-export function percent(share: number): string {
-  const value = share * 100;
+export function percent(ratio: number): string {
+  const value = ratio * 100;
   if (value > 0 && value < 1) return '<\u00a01\u00a0%';
-  return measure(Math.round(value), '%');
+  return withUnit(Math.round(value), '%');
 }

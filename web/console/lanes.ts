@@ -3,8 +3,8 @@
 /** The timeline uses the shortest window that covers all data, so that a newly opened page is not mostly empty. */
 const WINDOWS_MS = [30_000, 60_000, 120_000];
 
-export function windowFor(knownMs: number): number {
-  return WINDOWS_MS.find((ms) => knownMs <= ms) ?? WINDOWS_MS.at(-1)!;
+export function windowFor(historyMs: number): number {
+  return WINDOWS_MS.find((ms) => historyMs <= ms) ?? WINDOWS_MS.at(-1)!;
 }
 
 export interface Bar {
@@ -15,7 +15,10 @@ export interface Bar {
 }
 
 /** Puts each bar into the first row where it overlaps no earlier bar. In the last row, bars may overlap. */
-export function inRows(bars: readonly Bar[], rowsMax: number): { readonly bar: Bar; readonly row: number }[] {
+export function assignRows(
+  bars: readonly Bar[],
+  rowsMax: number,
+): { readonly bar: Bar; readonly row: number }[] {
   const endsMs: number[] = [];
   return [...bars]
     .sort((left, right) => left.fromMs - right.fromMs)

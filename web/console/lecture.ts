@@ -2,27 +2,27 @@
 // enables it, so that a link can open it.
 
 import { byId, isShortcut, setAttributes, setText } from '../shared/dom.ts';
-import type { Stage } from './cluster-diagram.ts';
+import type { Viewport } from './cluster-diagram.ts';
 
-const WORD = 'lecture';
+const URL_PARAMETER = 'lecture';
 const KEY = 'l';
 /** The diagram's font size in SVG units. The stylesheet determines its size on screen. */
 const TEXT_PIXELS = 12;
 
 /** Preserves the other fragment parameters. */
-function withWord(hash: string, isOn: boolean): string {
+function withParameter(hash: string, isOn: boolean): string {
   const others = hash
     .replace(/^#/, '')
     .split('&')
-    .filter((word) => word !== WORD && word !== '');
-  return [...others, ...(isOn ? [WORD] : [])].join('&');
+    .filter((parameter) => parameter !== URL_PARAMETER && parameter !== '');
+  return [...others, ...(isOn ? [URL_PARAMETER] : [])].join('&');
 }
 
-const isAsked = (): boolean => location.hash.replace(/^#/, '').split('&').includes(WORD);
+const isRequested = (): boolean => location.hash.replace(/^#/, '').split('&').includes(URL_PARAMETER);
 
 export interface Lecture {
   isOn(): boolean;
-  stage(): Stage;
+  viewport(): Viewport;
 }
 
 /** `onChange` is called after the view has switched and the new layout applies. */
@@ -30,29 +30,32 @@ export function createLecture(onChange: () => void): Lecture {
   const button = byId<HTMLButtonElement>('lecture-view');
   let isOn = false;
   const show = (): void => {
-    if (isOn === isAsked()) return;
+    if (isOn === isRequested()) return;
     isOn = !isOn;
-    document.body.classList.toggle(WORD, isOn);
+    document.body.classList.toggle(URL_PARAMETER, isOn);
     setText(button, isOn ? 'Leave (L)' : 'Lecture view');
     setAttributes(button, { 'aria-pressed': String(isOn) });
     onChange();
   };
-  const turn = (): void => {
-    const hash = withWord(location.hash, !isOn);
+  const toggle = (): void => {
+    const hash = withParameter(location.hash, !isOn);
     history.replaceState(null, '', `${location.pathname}${location.search}${hash === '' ? '' : `#${hash}`}`);
     show();
   };
-  button.addEventListener('click', turn);
+  button.addEventListener('click', toggle);
   addEventListener('hashchange', show);
   document.addEventListener('keydown', (event) => {
-    if (isShortcut(event, KEY)) turn();
+    if (isShortcut(event, KEY)) toggle();
   });
   show();
   return {
     isOn: () => isOn,
-    stage() {
-      if (!isOn) return { zoom: 1, fills: false };
-      return { zoom: Number.parseFloat(getComputedStyle(byId('ring')).fontSize) / TEXT_PIXELS, fills: true };
+    viewport() {
+      if (!isOn) return { zoom: 1, fillsHeight: false };
+      return {
+        zoom: Number.parseFloat(getComputedStyle(byId('ring')).fontSize) / TEXT_PIXELS,
+        fillsHeight: true,
+      };
     },
   };
 }

@@ -4,11 +4,11 @@
 import type { Happening, LateView, LockView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import type { Row } from './event-rows.ts';
-import { refusalWords } from './event-text.ts';
-import { count, span } from './format.ts';
+import { describeFencedWrite } from './event-text.ts';
+import { formatCount, formatDuration } from './format.ts';
 import type { Frame } from './frame.ts';
 import { RecentLocks } from './recent-locks.ts';
-import { withoutLocks } from './summary.ts';
+import { emptyLocksMessage } from './summary.ts';
 
 /** The most locks that an agent reports. */
 const LOCKS_SHOWN = 100;
@@ -18,17 +18,17 @@ const NAMED_MAX = 3;
 /** How long a fenced write stays below its lock. */
 const REFUSAL_MS = 30_000;
 /** Matches the locks of the lab's own workload, which are listed last. */
-const OF_LAB = /^lab-\d/;
+const LAB_LOCK = /^lab-\d/;
 
 type Holder = LockView['holders'][number];
 
-const nameOf = ({ client, session }: { readonly client?: string; readonly session: number }): string =>
+const clientName = ({ client, session }: { readonly client?: string; readonly session: number }): string =>
   client ?? `session ${session}`;
 
-interface Person {
+interface QueueEntry {
   readonly key: string;
   readonly name: string;
-  readonly words: string;
+  readonly status: string;
   readonly type: 'holder' | 'paused' | 'waiter' | 'more';
 }
 
@@ -36,139 +36,143 @@ interface Person {
  * Describes a paused holder's remaining lease. This countdown is not shown for a running holder, which may have renewed
  * since the view arrived.
  */
-function pauseWords({ remainingMs }: Holder, passedMs: number): string {
-  const leftMs = remainingMs - passedMs;
-  return leftMs > 0 ? `paused · ${span(leftMs)} of its lease left` : 'paused · lease expired';
+function describePause({ remainingMs }: Holder, elapsedMs: number): string {
+  const leftMs = remainingMs - elapsedMs;
+  return leftMs > 0 ? `paused · ${formatDuration(leftMs)} of its lease left` : 'paused · lease expired';
 }
 
 /** Holders first, then waiters in queue order. */
-export function personsOf({ holders, queue = [], waiters }: LockView, passedMs: number): Person[] {
-  const held = holders.map((holder): Person => {
-    const words = holder.paused ? pauseWords(holder, passedMs) : 'holder';
+export function queueEntries({ holders, queue = [], waiters }: LockView, elapsedMs: number): QueueEntry[] {
+  const held = holders.map((holder): QueueEntry => {
+    const status = holder.paused ? describePause(holder, elapsedMs) : 'holder';
     const type = holder.paused ? 'paused' : 'holder';
     return {
       key: `${holder.token}`,
-      name: nameOf(holder),
-      words: `${words} · token ${count(holder.token)}`,
+      name: clientName(holder),
+      status: `${status} · token ${formatCount(holder.token)}`,
       type,
     };
   });
   const named = queue.slice(0, NAMED_MAX);
-  const waiting = named.map((one, at): Person => {
+  const waiting = named.map((item, index): QueueEntry => {
     return {
-      key: `waits ${one.session} ${at}`,
-      name: nameOf(one),
-      words: at === 0 ? 'is next' : '',
+      key: `waits ${item.session} ${index}`,
+      name: clientName(item),
+      status: index === 0 ? 'is next' : '',
       type: 'waiter',
     };
   });
-  const left = waiters - named.length;
-  const words =
-    named.length > 0 ? `and ${count(left)} more` : left === 1 ? '1 waiter' : `${count(left)} waiters`;
+  const unnamedCount = waiters - named.length;
+  const status =
+    named.length > 0
+      ? `and ${formatCount(unnamedCount)} more`
+      : unnamedCount === 1
+        ? '1 waiter'
+        : `${formatCount(unnamedCount)} waiters`;
   return [
     ...held,
     ...waiting,
-    ...(left > 0 ? [{ key: 'more', name: '', words, type: 'more' } as const] : []),
+    ...(unnamedCount > 0 ? [{ key: 'more', name: '', words: status, type: 'more' } as const] : []),
   ];
 }
 
 /** Each lock's most recent fenced write, if it is recent enough to show. */
-function refusalsOf(rows: readonly Row[], nowMs: number): ReadonlyMap<string, LateView> {
+function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, LateView> {
   const isRefusal = ({ kind, late }: Happening): boolean => kind === 'append-refused' && late !== undefined;
-  const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.happening));
-  return new Map(found.toReversed().map(({ happening }) => [happening.late!.lock, happening.late!]));
+  const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.event));
+  return new Map(found.toReversed().map(({ event: happening }) => [happening.late!.lock, happening.late!]));
 }
 
-function createLine(list: Element): (persons: readonly Person[]) => void {
-  return keyedList<Person, HTMLLIElement>(
+function createQueue(list: Element): (entries: readonly QueueEntry[]) => void {
+  return keyedList<QueueEntry, HTMLLIElement>(
     list,
     ({ key }) => key,
     () => html('li', {}, html('b'), html('span')),
-    (element, { name, words, type }) => {
+    (element, { name, status, type }) => {
       setText(element.firstElementChild!, name);
-      setText(element.lastElementChild!, words);
+      setText(element.lastElementChild!, status);
       setAttributes(element, { class: type, title: name === '' ? null : name });
     },
   );
 }
 
-interface Line {
-  readonly show: (persons: readonly Person[]) => void;
+interface QueueRow {
+  readonly show: (entries: readonly QueueEntry[]) => void;
   /** When the user requested a pause that has not started yet. */
-  askedAtMs: number;
+  requestedAtMs: number;
 }
 /** The lab pauses a holder within about two seconds. */
 const PAUSE_WITHIN_MS = 5_000;
 
 /** Picks the most interesting lock, for a view with room for only one. */
-function mostTelling(
+function mostInteresting(
   locks: readonly LockView[],
   refusals: ReadonlyMap<string, LateView>,
 ): readonly LockView[] {
   const isPaused = ({ holders }: LockView): boolean => holders.some(({ paused }) => paused);
-  const one = locks.find(isPaused) ?? locks.find(({ name }) => refusals.has(name)) ?? locks[0];
-  return one === undefined ? [] : [one];
+  const item = locks.find(isPaused) ?? locks.find(({ name }) => refusals.has(name)) ?? locks[0];
+  return item === undefined ? [] : [item];
 }
 
 export interface LocksOptions {
   /** Pauses the holder of a lock. */
   readonly onPause: (lock: string) => void;
   /** Whether there is room for one lock only. */
-  readonly isOne: () => boolean;
+  readonly showsOneLock: () => boolean;
 }
 
-export function createLocks({ onPause, isOne }: LocksOptions): (frame: Frame) => void {
+export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Frame) => void {
   const host = byId('lock-list');
   const list = html('ul', { 'aria-labelledby': 'locks-title' });
   const note = html('p', { class: 'note' });
   host.append(list, note);
   const recent = new RecentLocks();
-  const lines = new WeakMap<Element, Line>();
-  let shown: Frame | null = null;
+  const lines = new WeakMap<Element, QueueRow>();
+  let lastFrame: Frame | null = null;
   let refusals: ReadonlyMap<string, LateView> = new Map();
   const create = ({ name }: LockView): HTMLLIElement => {
     const pause = html('button', { type: 'button' });
-    const persons = html(`Holders and waiters of ${name}`, {
+    const entries = html(`Holders and waiters of ${name}`, {
       'aria-label': `Who holds ${name}, and who waits`,
     });
-    const element = html('li', {}, html('strong', { title: name }, name), pause, persons, html('p'));
-    const line = { show: createLine(persons), askedAtMs: Number.NEGATIVE_INFINITY };
+    const element = html('li', {}, html('strong', { title: name }, name), pause, entries, html('p'));
+    const line = { show: createQueue(entries), askedAtMs: Number.NEGATIVE_INFINITY };
     lines.set(element, line);
     pause.addEventListener('click', () => {
       if (pause.getAttribute('aria-disabled') === 'true') return;
-      line.askedAtMs = shown!.nowMs;
+      line.askedAtMs = lastFrame!.nowMs;
       onPause(name);
     });
     return element;
   };
   const update = (element: HTMLLIElement, lock: LockView): void => {
     const [, pause, , refused] = element.children as unknown as HTMLElement[];
-    const { nowMs, passedMs } = shown!;
+    const { nowMs, elapsedMs } = lastFrame!;
     const line = lines.get(element)!;
     const isPaused = lock.holders.some(({ paused }) => paused);
-    if (isPaused) line.askedAtMs = Number.NEGATIVE_INFINITY;
-    const isAsked = nowMs - line.askedAtMs < PAUSE_WITHIN_MS;
+    if (isPaused) line.requestedAtMs = Number.NEGATIVE_INFINITY;
+    const isRequested = nowMs - line.requestedAtMs < PAUSE_WITHIN_MS;
     pause!.hidden = lock.pausable !== true;
     setText(
       pause!,
-      isPaused ? 'The holder is paused' : isAsked ? 'Pausing the holder …' : 'Pause the holder',
+      isPaused ? 'The holder is paused' : isRequested ? 'Pausing the holder …' : 'Pause the holder',
     );
-    setAttributes(pause!, { 'aria-disabled': String(isPaused || isAsked) });
-    const persons = personsOf(lock, passedMs);
-    const free: Person = { key: 'free', name: '', words: 'Not held', type: 'more' };
-    line.show(lock.holders.length === 0 ? [free, ...persons] : persons);
+    setAttributes(pause!, { 'aria-disabled': String(isPaused || isRequested) });
+    const entries = queueEntries(lock, elapsedMs);
+    const free: QueueEntry = { key: 'free', name: '', status: 'Not held', type: 'more' };
+    line.show(lock.holders.length === 0 ? [free, ...entries] : entries);
     const late = refusals.get(lock.name);
-    setText(refused!, late === undefined ? '' : refusalWords(late));
+    setText(refused!, late === undefined ? '' : describeFencedWrite(late));
   };
   const show = keyedList<LockView, HTMLLIElement>(list, ({ name }) => name, create, update);
   return (frame) => {
-    shown = frame;
-    refusals = refusalsOf(frame.history.events.rows, frame.nowMs);
-    const locks = recent.of(frame.view, frame.nowMs, LOCKS_SHOWN);
-    const ofLab = locks.filter(({ name }) => OF_LAB.test(name));
-    const ordered = [...locks.filter((lock) => !ofLab.includes(lock)), ...ofLab];
-    show(isOne() ? mostTelling(ordered, refusals) : ordered);
+    lastFrame = frame;
+    refusals = recentRejections(frame.history.events.rows, frame.nowMs);
+    const locks = recent.update(frame.view, frame.nowMs, LOCKS_SHOWN);
+    const labLocks = locks.filter(({ name }) => LAB_LOCK.test(name));
+    const ordered = [...locks.filter((lock) => !labLocks.includes(lock)), ...labLocks];
+    show(showsOneLock() ? mostInteresting(ordered, refusals) : ordered);
     const isAll = locks.length < LOCKS_SHOWN;
-    setText(note, locks.length === 0 ? withoutLocks(frame.view) : isAll ? '' : MORE_LOCKS);
+    setText(note, locks.length === 0 ? emptyLocksMessage(frame.view) : isAll ? '' : MORE_LOCKS);
   };
 }

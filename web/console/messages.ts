@@ -3,24 +3,24 @@
 
 import type { ClusterView } from '../../agent/api.ts';
 import { setText } from '../shared/dom.ts';
-import { actsOn } from './fault-kinds.ts';
+import { affectsLink } from './fault-kinds.ts';
 import {
+  DOT_OFFSET,
   type Dot,
   dotsAt,
   dotsFor,
   type Point,
   pointOn,
   type Ring,
+  segmentBetween,
   travelMs,
-  WAY_ASIDE,
-  wayBetween,
 } from './ring.ts';
 
 /** About half the frame rate of most screens: smooth enough for dots, at half the cost. */
 const FRAME_MS = 30;
 const DOT_RADIUS = 2.75;
 
-interface Way {
+interface Flow {
   readonly ends: [Point, Point];
   readonly dots: number;
   readonly loss: number;
@@ -28,30 +28,32 @@ interface Way {
 }
 
 /** Each direction of each link, with the dots that travel on it. */
-function waysOf(ring: Ring, view: ClusterView): Map<string, Way> {
-  const centers = new Map(view.nodes.map(({ id }, at) => [id, ring.centers[at]!]));
-  const ways = new Map<string, Way>();
+function trafficFlows(ring: Ring, view: ClusterView): Map<string, Flow> {
+  const centers = new Map(view.nodes.map(({ id }, index) => [id, ring.centers[index]!]));
+  const flows = new Map<string, Flow>();
   for (const link of view.links) {
     const from = centers.get(link.from);
     const to = centers.get(link.to);
     if (from === undefined || to === undefined || link.from === link.to) continue;
-    const cut = view.faults.some((fault) => fault.kind === 'partition' && actsOn(fault, link.from, link.to));
-    ways.set(`${link.from} ${link.to}`, {
-      ends: wayBetween(from, to, ring.radius, WAY_ASIDE),
+    const cut = view.faults.some(
+      (fault) => fault.kind === 'partition' && affectsLink(fault, link.from, link.to),
+    );
+    flows.set(`${link.from} ${link.to}`, {
+      ends: segmentBetween(from, to, ring.radius, DOT_OFFSET),
       dots: dotsFor(link.sentPerSecond),
       loss: cut ? 1 : (link.loss ?? 0),
       travelMs: travelMs(link.roundTripMs),
     });
   }
-  return ways;
+  return flows;
 }
 
-export class Messages {
+export class TrafficAnimation {
   readonly #canvas: HTMLCanvasElement;
   readonly #context: CanvasRenderingContext2D;
   readonly #button: HTMLButtonElement;
   readonly #phases = new Map<string, number>();
-  #ways = new Map<string, Way>();
+  #flows = new Map<string, Flow>();
   #isVisible = true;
   #isStopped = false;
   #isScheduled = false;
@@ -68,10 +70,10 @@ export class Messages {
       this.#isVisible = changes.at(-1)?.isIntersecting ?? true;
       this.#schedule();
     }).observe(canvas);
-    const calm = matchMedia('(prefers-reduced-motion: reduce)');
-    calm.addEventListener('change', () => this.#setStopped(calm.matches));
+    const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
+    reducedMotion.addEventListener('change', () => this.#setStopped(reducedMotion.matches));
     button.addEventListener('click', () => this.#setStopped(!this.#isStopped));
-    this.#setStopped(calm.matches);
+    this.#setStopped(reducedMotion.matches);
   }
 
   /** `zoom`: pixels per SVG unit. */
@@ -86,7 +88,7 @@ export class Messages {
       canvas.style.width = `${ring.width * zoom}px`;
       canvas.style.height = `${ring.height * zoom}px`;
     }
-    this.#ways = waysOf(ring, view);
+    this.#flows = trafficFlows(ring, view);
     this.#colour = getComputedStyle(canvas).color;
     this.#schedule();
   }
@@ -114,20 +116,20 @@ export class Messages {
   }
 
   #draw(atMs: number): void {
-    const passedMs = Math.min(atMs - this.#drawnAtMs, 100);
+    const elapsedMs = Math.min(atMs - this.#drawnAtMs, 100);
     this.#drawnAtMs = atMs;
     const scale = devicePixelRatio * this.#zoom;
     this.#context.setTransform(scale, 0, 0, scale, 0, 0);
     this.#clear();
     this.#context.fillStyle = this.#colour;
-    for (const [key, way] of this.#ways) {
-      const phase = (this.#phases.get(key) ?? 0) + passedMs / way.travelMs;
+    for (const [key, flow] of this.#flows) {
+      const phase = (this.#phases.get(key) ?? 0) + elapsedMs / flow.travelMs;
       this.#phases.set(key, phase);
-      for (const dot of dotsAt(phase, way.dots, way.loss)) this.#drawDot(way.ends, dot);
+      for (const dot of dotsAt(phase, flow.dots, flow.loss)) this.#drawDot(flow.ends, dot);
     }
   }
 
-  #drawDot(ends: [Point, Point], { share, opacity }: Dot): void {
+  #drawDot(ends: [Point, Point], { progress: share, opacity }: Dot): void {
     if (opacity === 0) return;
     const context = this.#context;
     const { x, y } = pointOn(ends, share);

@@ -9,7 +9,7 @@ export class PageClock {
   /**
    * The agent clock's offset from this clock, measured on the view with the lowest latency. Null before the first view.
    */
-  #aheadMs: number | null = null;
+  #offsetMs: number | null = null;
 
   /** `read`: the browser's clock, in milliseconds. */
   constructor(read: () => number) {
@@ -25,9 +25,9 @@ export class PageClock {
    * Any other view may have been delayed, so a smaller offset means nothing. A smaller offset in a fresh view means
    * that the agent's clock was reset.
    */
-  heard(agentMs: number, isFresh: boolean): void {
-    const aheadMs = agentMs - this.now();
-    if (this.#aheadMs === null || (isFresh && aheadMs < this.#aheadMs)) this.#aheadMs = aheadMs;
-    else if (aheadMs > this.#aheadMs) this.#missedMs += aheadMs - this.#aheadMs;
+  observe(agentMs: number, isFresh: boolean): void {
+    const offsetMs = agentMs - this.now();
+    if (this.#offsetMs === null || (isFresh && offsetMs < this.#offsetMs)) this.#offsetMs = offsetMs;
+    else if (offsetMs > this.#offsetMs) this.#missedMs += offsetMs - this.#offsetMs;
   }
 }

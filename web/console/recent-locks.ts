@@ -2,10 +2,10 @@
 // agent polls.
 
 import type { ClusterView, LockView } from '../../agent/api.ts';
-import { knowsLocks } from './summary.ts';
+import { hasLockData } from './summary.ts';
 
 /** How long a released lock stays listed. Without this, the layout would shift on every poll. */
-const KEPT_MS = 5_000;
+const RETENTION_MS = 5_000;
 
 export class RecentLocks {
   readonly #heldAt = new Map<string, number>();
@@ -14,12 +14,12 @@ export class RecentLocks {
    * The first `max` locks by name that are or were recently held. A view contains at most `max` locks, so the state of
    * locks with later names is unknown.
    */
-  of(view: ClusterView, nowMs: number, max: number): readonly LockView[] {
+  update(view: ClusterView, nowMs: number, max: number): readonly LockView[] {
     const { locks } = view;
     // If the view has no lock data, the earlier locks must not be shown as free.
-    if (!knowsLocks(view)) this.#heldAt.clear();
+    if (!hasLockData(view)) this.#heldAt.clear();
     for (const { name } of locks) this.#heldAt.set(name, nowMs);
-    for (const [name, atMs] of this.#heldAt) if (nowMs - atMs > KEPT_MS) this.#heldAt.delete(name);
+    for (const [name, atMs] of this.#heldAt) if (nowMs - atMs > RETENTION_MS) this.#heldAt.delete(name);
     const held = new Set(locks.map(({ name }) => name));
     const free = [...this.#heldAt.keys()]
       .filter((name) => !held.has(name))

@@ -16,11 +16,11 @@ export interface Ring {
 
 /** Each circle has a line of text: below it, or above it if the circle's links lead downwards. */
 const TEXT_HEIGHT = 26;
-const LABEL_ASIDE = 14;
+const LABEL_OFFSET = 14;
 /** The distance from a link's line to the dots that travel beside it. */
-export const WAY_ASIDE = 6;
+export const DOT_OFFSET = 6;
 /** Half the length of the bar that marks a cut. */
-const BARRIER = 7;
+const BARRIER_HALF_LENGTH = 7;
 
 function heightFor(width: number, servers: number, radius: number): number {
   if (servers < 3) return 2 * radius + TEXT_HEIGHT + 64;
@@ -32,17 +32,17 @@ function heightFor(width: number, servers: number, radius: number): number {
  * Places `servers` evenly on an ellipse that fits the width, the first at the top; two are placed side by side. Without
  * `fixedHeight`, the diagram is as tall as the servers need.
  */
-export function ringOf(width: number, servers: number, given: number | null = null): Ring {
+export function layoutRing(width: number, servers: number, fixedHeight: number | null = null): Ring {
   const radius = width < 480 ? (servers > 5 ? 26 : 32) : servers > 7 ? 32 : 40;
-  const height = given ?? heightFor(width, servers, radius);
+  const height = fixedHeight ?? heightFor(width, servers, radius);
   const above = servers < 3 ? 0 : TEXT_HEIGHT;
   const center = { x: width / 2, y: (height + above - TEXT_HEIGHT) / 2 };
   if (servers === 1) return { width, height, radius, centers: [center] };
   const across = Math.min(width / 2 - radius - 26, height * 0.8);
   const down = (height - above - TEXT_HEIGHT) / 2 - radius - 6;
   const start = servers === 2 ? Math.PI : -Math.PI / 2;
-  const round = Array.from({ length: servers }, (_, at) => start + (2 * Math.PI * at) / servers);
-  const points = round.map((angle) => ({ x: Math.cos(angle) * across, y: Math.sin(angle) * down }));
+  const angles = Array.from({ length: servers }, (_, at) => start + (2 * Math.PI * at) / servers);
+  const points = angles.map((angle) => ({ x: Math.cos(angle) * across, y: Math.sin(angle) * down }));
   // A ring with an odd number of servers is vertically asymmetric, so centre its bounding box.
   const lowest = Math.max(...points.map(({ y }) => y));
   const highest = Math.min(...points.map(({ y }) => y));
@@ -55,15 +55,15 @@ export function ringOf(width: number, servers: number, given: number | null = nu
 }
 
 /** The vertical offset of a server's label from its centre. The top server's label is above it, clear of its links. */
-export function wordsOf({ centers, radius }: Ring, at: number): number {
+export function serverLabelOffset({ centers, radius }: Ring, at: number): number {
   return at === 0 && centers.length > 2 ? -radius - 11 : radius + 19;
 }
 
 /** The segment between two circles' edges, shifted by `offset` to the right of the direction of travel. */
-export function wayBetween(from: Point, to: Point, radius: number, aside = 0): [Point, Point] {
+export function segmentBetween(from: Point, to: Point, radius: number, offset = 0): [Point, Point] {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const ahead = { x: (to.x - from.x) / length, y: (to.y - from.y) / length };
-  const right = { x: -ahead.y * aside, y: ahead.x * aside };
+  const right = { x: -ahead.y * offset, y: ahead.x * offset };
   const at = (distance: number): Point => ({
     x: from.x + ahead.x * distance + right.x,
     y: from.y + ahead.y * distance + right.y,
@@ -77,18 +77,18 @@ export function leftOf(line: readonly [Point, Point], points: readonly Point[]):
   return points.map(({ x, y }) => (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x) < 0);
 }
 
-export function pointOn([from, to]: readonly [Point, Point], share: number): Point {
-  return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share };
+export function pointOn([from, to]: readonly [Point, Point], progress: number): Point {
+  return { x: from.x + (to.x - from.x) * progress, y: from.y + (to.y - from.y) * progress };
 }
 
 /** The endpoints of the short bar that marks a partition, at the point where the dots stop. */
 export function barrierOn(from: Point, to: Point, radius: number): [Point, Point] {
-  const inner = wayBetween(from, to, radius, WAY_ASIDE - BARRIER);
-  const outer = wayBetween(from, to, radius, WAY_ASIDE + BARRIER);
+  const inner = segmentBetween(from, to, radius, DOT_OFFSET - BARRIER_HALF_LENGTH);
+  const outer = segmentBetween(from, to, radius, DOT_OFFSET + BARRIER_HALF_LENGTH);
   return [pointOn(inner, LOST_AT), pointOn(outer, LOST_AT)];
 }
 
-const THROUGH_AT = 0.33;
+const CROSSING_LABEL_AT = 0.33;
 
 export interface Label {
   readonly at: Point;
@@ -106,19 +106,19 @@ export function labelBeside(from: Point, to: Point, ring: Ring): Label {
   const across = { x: -(to.y - from.y) / length, y: (to.x - from.x) / length };
   const centerY = ring.centers.reduce((sum, { y }) => sum + y, 0) / ring.centers.length;
   const half = pointOn([from, to], 0.5);
-  const isThrough =
+  const crossesCenter =
     ring.centers.length > 2 && Math.hypot(half.x - ring.width / 2, half.y - centerY) < ring.radius;
-  const middle = isThrough ? pointOn([from, to], THROUGH_AT) : half;
+  const middle = crossesCenter ? pointOn([from, to], CROSSING_LABEL_AT) : half;
   const outward = (middle.x - ring.width / 2) * across.x + (middle.y - centerY) * across.y;
   const side = outward < 0 ? -1 : 1;
   const away = { x: across.x * side, y: across.y * side };
-  const at = { x: middle.x + away.x * LABEL_ASIDE, y: middle.y + away.y * LABEL_ASIDE };
+  const at = { x: middle.x + away.x * LABEL_OFFSET, y: middle.y + away.y * LABEL_OFFSET };
   if (Math.abs(away.x) < 0.35) return { at, anchor: 'middle', down: away.y < 0 ? -1 : 1 };
   return { at, anchor: away.x > 0 ? 'start' : 'end', down: 0 };
 }
 
 /** A text block in the diagram. `y` is the first line's baseline; `x` is the position of the anchor. */
-export interface Words {
+export interface TextBlock {
   readonly lines: readonly string[];
   readonly x: number;
   readonly y: number;
@@ -136,33 +136,39 @@ export const LINE_HEIGHT = 14;
 /** The average width of a letter. */
 const LETTER_WIDTH = 7;
 /** How far text may overflow the diagram horizontally. */
-const ROOM_BESIDE = 10;
+const OVERFLOW_MAX = 10;
 
-export function boxOf({ lines, x, y, anchor }: Words, letterWidth = LETTER_WIDTH): Box {
+export function boundingBox({ lines, x, y, anchor }: TextBlock, letterWidth = LETTER_WIDTH): Box {
   const width = Math.max(0, ...lines.map((line) => line.length)) * letterWidth;
   const left = x - (anchor === 'start' ? 0 : anchor === 'end' ? width : width / 2);
   return { left, right: left + width, top: y - 11, bottom: y + 3 + (lines.length - 1) * LINE_HEIGHT };
 }
 
 /** Shifts text horizontally into the diagram. Long labels would overflow on a phone. */
-export function keptInside(words: Words, { width }: Ring): Words {
-  const { left, right } = boxOf(words);
-  const inwards = Math.max(0, -ROOM_BESIDE - left) - Math.max(0, right - width - ROOM_BESIDE);
-  return { ...words, x: words.x + inwards };
+export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
+  const { left, right } = boundingBox(block);
+  const inwards = Math.max(0, -OVERFLOW_MAX - left) - Math.max(0, right - width - OVERFLOW_MAX);
+  return { ...block, x: block.x + inwards };
 }
 
-export function areApart(one: Box, other: Box): boolean {
+export function areDisjoint(item: Box, other: Box): boolean {
   return (
-    one.right <= other.left || other.right <= one.left || one.bottom <= other.top || other.bottom <= one.top
+    item.right <= other.left ||
+    other.right <= item.left ||
+    item.bottom <= other.top ||
+    other.bottom <= item.top
   );
 }
 
 /** Keeps the labels that overlap neither an `occupied` box nor an earlier label. */
-export function withRoom<Placed extends Words>(all: readonly Placed[], taken: readonly Box[]): Placed[] {
-  const boxes = [...taken];
-  return all.filter((words) => {
-    const box = boxOf(words);
-    const isFree = boxes.every((other) => areApart(box, other));
+export function dropOverlapping<Placed extends TextBlock>(
+  all: readonly Placed[],
+  occupied: readonly Box[],
+): Placed[] {
+  const boxes = [...occupied];
+  return all.filter((block) => {
+    const box = boundingBox(block);
+    const isFree = boxes.every((other) => areDisjoint(box, other));
     if (isFree) boxes.push(box);
     return isFree;
   });
@@ -170,7 +176,7 @@ export function withRoom<Placed extends Words>(all: readonly Placed[], taken: re
 
 /** A datagram in flight: its progress from 0 to 1, and its opacity. */
 export interface Dot {
-  readonly share: number;
+  readonly progress: number;
   readonly opacity: number;
 }
 
@@ -192,7 +198,7 @@ export function travelMs(roundTripMs: number | null): number {
 }
 
 /** A deterministic pseudorandom number in [0, 1). */
-function chance(seed: number, slot: number): number {
+function pseudoRandom(seed: number, slot: number): number {
   const value = Math.sin(seed * 12.9898 + slot * 78.233) * 43_758.5453;
   return value - Math.floor(value);
 }
@@ -202,10 +208,10 @@ export function dotsAt(phase: number, dots: number, loss: number): Dot[] {
   return SLOT_ORDER.slice(0, dots).map((slot) => {
     const travelled = phase + slot / SLOTS;
     const travel = Math.floor(travelled);
-    const share = travelled - travel;
-    const lost = chance(travel, slot) < loss;
+    const progress = travelled - travel;
+    const lost = pseudoRandom(travel, slot) < loss;
     const end = lost ? LOST_AT : 1;
-    const opacity = Math.max(0, Math.min(1, share * 8, (end - share) * 8));
-    return { share, opacity };
+    const opacity = Math.max(0, Math.min(1, progress * 8, (end - progress) * 8));
+    return { share: progress, opacity };
   });
 }

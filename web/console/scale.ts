@@ -3,8 +3,8 @@
 const STEPS = [1, 1.5, 2, 2.5, 3, 4, 5, 7.5, 10];
 
 /** The smallest round integer that is at least `minimum`. Requires `minimum` >= 1. */
-export function pleasantStep(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(least));
-  const step = STEPS.find((one) => one * power >= least && Number.isInteger(one * power));
+export function roundStep(minimum: number): number {
+  const power = 10 ** Math.floor(Math.log10(minimum));
+  const step = STEPS.find((item) => item * power >= minimum && Number.isInteger(item * power));
   return (step ?? 10) * power;
 }

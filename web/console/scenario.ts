@@ -2,7 +2,7 @@
 
 import type { ScenarioView } from '../../agent/api.ts';
 import { byId, html, setAttributes, setText } from '../shared/dom.ts';
-import { count, span } from './format.ts';
+import { formatCount, formatDuration } from './format.ts';
 
 /** The lab's own clients report under this name. */
 const LAB = 'lab';
@@ -14,30 +14,33 @@ const VERDICTS: Partial<Record<ScenarioView['state'], string>> = {
   unknown: 'Inconclusive',
 };
 
-export function createScenario(): (shown: ScenarioView | null) => void {
+export function createScenario(): (scenario: ScenarioView | null) => void {
   const host = byId('scenario');
-  const [name, text, figures] = [html('strong'), html('span'), html('small')] as const;
-  const standstill = html('span', { class: 'standstill' });
-  host.append(name, text, standstill, figures);
+  const [name, text, counters] = [html('strong'), html('span'), html('small')] as const;
+  const stall = html('span', { class: 'standstill' });
+  host.append(name, text, stall, counters);
   // The counters change every second, so a screen reader announces only the verdict.
-  const spoken = html('p', { class: 'spoken', role: 'status' });
-  host.after(spoken);
-  return (shown) => {
-    host.hidden = shown === null;
-    if (shown === null) return;
-    const { ok, refused, unknown } = shown.operations;
-    const stillMs = shown.recoveredAfterMs;
-    setText(standstill, stillMs === null ? '' : `At the last fault, writes stalled for ${span(stillMs)}.`);
-    setAttributes(host, { class: shown.state });
-    setText(name, shown.name);
-    name.classList.toggle('lab', shown.name === LAB);
-    const verdict = VERDICTS[shown.state];
-    const words = verdict === undefined ? shown.text : `${verdict}: ${shown.text}`;
-    setText(text, words);
-    setText(spoken, verdict === undefined ? '' : words);
+  const announcement = html('p', { class: 'spoken', role: 'status' });
+  host.after(announcement);
+  return (scenario) => {
+    host.hidden = scenario === null;
+    if (scenario === null) return;
+    const { ok, refused, unknown } = scenario.operations;
+    const stallMs = scenario.recoveredAfterMs;
     setText(
-      figures,
-      `${count(ok)} operations succeeded, ${count(refused)} refused, ${count(unknown)} unknown`,
+      stall,
+      stallMs === null ? '' : `At the last fault, writes stalled for ${formatDuration(stallMs)}.`,
+    );
+    setAttributes(host, { class: scenario.state });
+    setText(name, scenario.name);
+    name.classList.toggle('lab', scenario.name === LAB);
+    const verdict = VERDICTS[scenario.state];
+    const message = verdict === undefined ? scenario.text : `${verdict}: ${scenario.text}`;
+    setText(text, message);
+    setText(announcement, verdict === undefined ? '' : message);
+    setText(
+      counters,
+      `${formatCount(ok)} operations succeeded, ${formatCount(refused)} refused, ${formatCount(unknown)} unknown`,
     );
   };
 }

@@ -13,9 +13,9 @@ export interface Slice {
 }
 
 /** Rows this far outside the viewport are also rendered, so that fast scrolling shows no gaps. */
-const BESIDE_PIXELS = 200;
+const OVERSCAN_PIXELS = 200;
 
-export function sliceOf(heights: readonly number[], scrolled: number, height: number): Slice {
+export function visibleSlice(heights: readonly number[], scrollTop: number, height: number): Slice {
   let y = 0;
   let from = heights.length;
   let to = heights.length;
@@ -23,12 +23,12 @@ export function sliceOf(heights: readonly number[], scrolled: number, height: nu
   let shown = 0;
   let top = 0;
   let hidden = 0;
-  for (const [at, row] of heights.entries()) {
-    if (y <= scrolled) [top, hidden] = [at, scrolled - y];
-    if (from === heights.length && y + row > scrolled - BESIDE_PIXELS) [from, above] = [at, y];
-    if (from <= at && to === heights.length) {
-      if (y < scrolled + height + BESIDE_PIXELS) shown += row;
-      else to = at;
+  for (const [index, row] of heights.entries()) {
+    if (y <= scrollTop) [top, hidden] = [index, scrollTop - y];
+    if (from === heights.length && y + row > scrollTop - OVERSCAN_PIXELS) [from, above] = [index, y];
+    if (from <= index && to === heights.length) {
+      if (y < scrollTop + height + OVERSCAN_PIXELS) shown += row;
+      else to = index;
     }
     y += row;
   }

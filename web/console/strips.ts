@@ -2,12 +2,12 @@
 
 import type { NodeView } from '../../agent/api.ts';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
-import { count, shortName } from './format.ts';
+import { formatCount, shortName } from './format.ts';
 import type { Frame } from './frame.ts';
-import { cellShare, placeOfIndex, SameMoment, type Stretch, stretchOf } from './log-strip.ts';
+import { cellFraction, type IndexRange, indexPosition, LogAligner, visibleRange } from './log-strip.ts';
 import { isLost } from './summary.ts';
 
-const share = (value: number): string => `${(value * 100).toFixed(2)}%`;
+const toPercent = (value: number): string => `${(value * 100).toFixed(2)}%`;
 
 export function createStrips(): (frame: Frame) => void {
   const host = byId('strips');
@@ -18,8 +18,8 @@ export function createStrips(): (frame: Frame) => void {
     scale,
     html('p', { class: 'note' }, 'Filled: committed. Pale: written, not yet committed.'),
   );
-  let stretch: Stretch = { from: 0, to: 1, step: 1 };
-  let ahead = 0;
+  let range: IndexRange = { from: 0, to: 1, step: 1 };
+  let highestCommit = 0;
   const show = keyedList<NodeView, HTMLLIElement>(
     list,
     (node) => node.id,
@@ -32,33 +32,33 @@ export function createStrips(): (frame: Frame) => void {
         html('span'),
       ),
     (element, node) => {
-      const [, strip, words] = element.children as unknown as HTMLElement[];
+      const [, strip, label] = element.children as unknown as HTMLElement[];
       const [written, committed] = strip!.children as unknown as HTMLElement[];
-      written!.style.width = share(placeOfIndex(stretch, node.lastIndex));
-      committed!.style.width = share(placeOfIndex(stretch, node.commitIndex));
-      const behind = ahead - node.commitIndex;
-      const known = behind > stretch.step ? `${count(behind)} behind` : count(node.commitIndex);
-      const isTold = !isLost(node) && node.role !== 'unknown';
-      setText(words!, isTold ? known : '–');
-      setAttributes(element, { class: isTold ? null : 'lost' });
+      written!.style.width = toPercent(indexPosition(range, node.lastIndex));
+      committed!.style.width = toPercent(indexPosition(range, node.commitIndex));
+      const behind = highestCommit - node.commitIndex;
+      const position = behind > range.step ? `${formatCount(behind)} behind` : formatCount(node.commitIndex);
+      const isReporting = !isLost(node) && node.role !== 'unknown';
+      setText(label!, isReporting ? position : '–');
+      setAttributes(element, { class: isReporting ? null : 'lost' });
     },
   );
   const showMarks = keyedList<number, HTMLSpanElement>(
     scale,
     String,
-    (index) => html('span', {}, count(index)),
-    (element, index) => (element.style.left = share(placeOfIndex(stretch, index))),
+    (index) => html('span', {}, formatCount(index)),
+    (element, index) => (element.style.left = toPercent(indexPosition(range, index))),
   );
-  const sameMoment = new SameMoment();
-  return ({ view, nowMs, passedMs }) => {
-    const nodes = sameMoment.of(view.nodes, nowMs - passedMs);
-    stretch = stretchOf(nodes);
-    ahead = Math.max(0, ...nodes.map((node) => node.commitIndex));
-    const cell = cellShare(stretch);
-    list.style.setProperty('--cell', cell === null ? '200%' : share(cell));
+  const aligner = new LogAligner();
+  return ({ view, nowMs, elapsedMs }) => {
+    const nodes = aligner.align(view.nodes, nowMs - elapsedMs);
+    range = visibleRange(nodes);
+    highestCommit = Math.max(0, ...nodes.map((node) => node.commitIndex));
+    const cell = cellFraction(range);
+    list.style.setProperty('--cell', cell === null ? '200%' : toPercent(cell));
     show(nodes);
-    const first = Math.ceil(stretch.from / stretch.step) * stretch.step;
-    const marks = [0, 1, 2, 3, 4].map((at) => first + at * stretch.step);
-    showMarks(marks.filter((index) => index >= 0 && index < stretch.to));
+    const first = Math.ceil(range.from / range.step) * range.step;
+    const marks = [0, 1, 2, 3, 4].map((at) => first + at * range.step);
+    showMarks(marks.filter((index) => index >= 0 && index < range.to));
   };
 }

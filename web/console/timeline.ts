@@ -4,9 +4,9 @@
 import uPlot from 'uplot';
 import { byId, html, keyedList, setAttributes, setText } from '../shared/dom.ts';
 import type { Frame } from './frame.ts';
-import { reigns } from './history.ts';
-import { type Bar, inRows, windowFor } from './lanes.ts';
-import { pleasantStep } from './scale.ts';
+import { leaderPeriods } from './history.ts';
+import { assignRows, type Bar, windowFor } from './lanes.ts';
+import { roundStep } from './scale.ts';
 
 const PLOT_HEIGHT = 120;
 /** The margin to the left of the plot and lanes. Must match style/base.css. */
@@ -15,7 +15,7 @@ const GUTTER = 72;
 const ROW_HEIGHT = 24;
 const ROWS_MAX = 8;
 /** A bar shows its label only if this many characters fit. */
-const LETTERS_MIN = 6;
+const LABEL_CHARACTERS_MIN = 6;
 const LETTER_WIDTH = 8;
 const BAR_PADDING = 12;
 
@@ -34,17 +34,18 @@ function createLane(title: string, name: string): Lane {
   const track = html('ul', { class: 'track', 'aria-label': title });
   let shown: Window = { nowMs: 0, shownMs: 1 };
   let width = 0;
-  const place = (atMs: number): number => Math.max(0, Math.min(1, 1 + (atMs - shown.nowMs) / shown.shownMs));
+  const position = (atMs: number): number =>
+    Math.max(0, Math.min(1, 1 + (atMs - shown.nowMs) / shown.shownMs));
   const show = keyedList<{ bar: Bar; row: number }, HTMLLIElement>(
     track,
     ({ bar }) => bar.key,
     () => html('li'),
     (element, { bar, row }) => {
-      const [left, right] = [place(bar.fromMs), place(bar.toMs)];
+      const [left, right] = [position(bar.fromMs), position(bar.toMs)];
       element.style.left = `${(left * 100).toFixed(2)}%`;
       element.style.width = `${((right - left) * 100).toFixed(2)}%`;
       element.style.top = `${row * ROW_HEIGHT}px`;
-      const needed = Math.min(bar.text.length, LETTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
+      const needed = Math.min(bar.text.length, LABEL_CHARACTERS_MIN) * LETTER_WIDTH + BAR_PADDING;
       setText(element, (right - left) * width < needed ? '' : bar.text);
       setAttributes(element, { title: bar.text });
     },
@@ -54,7 +55,7 @@ function createLane(title: string, name: string): Lane {
     show(bars, window) {
       shown = window;
       width = track.clientWidth;
-      const placed = inRows(
+      const placed = assignRows(
         bars.filter(({ toMs }) => toMs > window.nowMs - window.shownMs),
         ROWS_MAX,
       );
@@ -83,7 +84,7 @@ function createPlot(host: HTMLElement): (frame: Frame, window: Window) => void {
       cursor: { show: false },
       scales: {
         x: { time: false, range: () => [-seconds, 0] },
-        y: { range: (_, __, highest) => [0, 2 * pleasantStep(Math.max(5, (highest ?? 0) / 2))] },
+        y: { range: (_, __, highest) => [0, 2 * roundStep(Math.max(5, (highest ?? 0) / 2))] },
       },
       axes: [
         {
@@ -119,7 +120,7 @@ function createPlot(host: HTMLElement): (frame: Frame, window: Window) => void {
   };
 }
 
-export function createTimeLine(): (frame: Frame) => void {
+export function createTimeline(): (frame: Frame) => void {
   const host = byId('timeline');
   const plotHost = html('div', { class: 'plot', 'aria-hidden': 'true' });
   const leaders = createLane('Leader', 'leaders');
@@ -138,7 +139,7 @@ export function createTimeLine(): (frame: Frame) => void {
     const window = { nowMs, shownMs: windowFor(nowMs - (history.samples[0]?.atMs ?? nowMs)) };
     plot(frame, window);
     leaders.show(
-      reigns(history.changes, nowMs).map(({ leader, fromMs, toMs }) => ({
+      leaderPeriods(history.changes, nowMs).map(({ leader, fromMs, toMs }) => ({
         key: `${leader} ${fromMs}`,
         text: leader,
         fromMs,

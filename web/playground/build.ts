@@ -9,14 +9,14 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { PLANTED, type PlantedMistake } from './mutations.ts';
+import { SCENE_MUTATIONS, type SourceMutation } from './mutations.ts';
 import { SCENES } from './scenes/scenes.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const TARGET = ['es2022', 'chrome109', 'firefox115', 'safari16.4'];
 
 /** An esbuild plugin that applies a mutation when its file is loaded. */
-function plant({ file, from, to }: PlantedMistake): Plugin {
+function mutationPlugin({ file, from, to }: SourceMutation): Plugin {
   return {
     name: 'mutation',
     setup: (builder) => {
@@ -61,29 +61,34 @@ export function difference(before: string, after: string): Patch {
   const shorter = Math.min(before.length, after.length);
   let at = 0;
   while (at < shorter && before[at] === after[at]) at += 1;
-  let behind = 0;
-  while (behind < shorter - at && before.at(-1 - behind) === after.at(-1 - behind)) behind += 1;
-  return { at, length: before.length - at - behind, text: after.slice(at, after.length - behind) };
+  let suffixLength = 0;
+  while (suffixLength < shorter - at && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
+    suffixLength += 1;
+  return {
+    at,
+    length: before.length - at - suffixLength,
+    text: after.slice(at, after.length - suffixLength),
+  };
 }
 
 /** The largest change that one mutation may cause in the bundle. */
 const PATCH_CHARACTERS_MAX = 1_000;
 
-async function patches(worker: string): Promise<Record<string, Patch & PlantedMistake>> {
-  const made = Array.from(PLANTED, async ([name, mistake]) => {
+async function patches(worker: string): Promise<Recording<string, Patch & SourceMutation>> {
+  const entries = Array.from(SCENE_MUTATIONS, async ([name, mutation]) => {
     // Do not minify identifiers: short names are assigned by frequency, so one changed line could change them all.
-    const patch = difference(worker, await bundle('worker.ts', [plant(mistake)], false));
+    const patch = difference(worker, await bundle('worker.ts', [mutationPlugin(mutation)], false));
     const size = patch.length + patch.text.length;
     if (size === 0 || size > PATCH_CHARACTERS_MAX)
       throw new Error(`mutation ${name} changes ${size} characters`);
-    const { file, from, to } = mistake;
+    const { file, from, to } = mutation;
     return [name, { ...patch, file, from, to }] as const;
   });
-  return Object.fromEntries(await Promise.all(made));
+  return Object.fromEntries(await Promise.all(entries));
 }
 
 /** Checks that the code can be inlined in a script element. */
-function kept(text: string): string {
+function assertInlinable(text: string): string {
   if (/<\/script|<!--/i.test(text)) throw new Error('the code would terminate its script element');
   return text;
 }
@@ -94,12 +99,12 @@ export async function buildPlayground(): Promise<string> {
     bundle('page/main.ts'),
     bundle('page/style.css'),
   ]);
-  const planted = JSON.stringify(await patches(worker)).replaceAll('<', '\\u003c');
+  const patchesJson = JSON.stringify(await patches(worker)).replaceAll('<', '\\u003c');
   // A link's interventions depend on the worker's code and the scenes' settings, but not on the page's text.
   const settings = JSON.stringify(SCENES.map(({ name, setting }) => [name, setting]));
   const version = createHash('sha256')
     .update(worker)
-    .update(planted)
+    .update(patchesJson)
     .update(settings)
     .digest('hex')
     .slice(0, 8);
@@ -111,11 +116,11 @@ export async function buildPlayground(): Promise<string> {
     .replace('<style></style>', () => `<style>${style}</style>`)
     .replace(
       '<script id="worker"></script>',
-      () => `<script id="worker" type="text/plain">${kept(worker)}</script>`,
+      () => `<script id="worker" type="text/plain">${assertInlinable(worker)}</script>`,
     )
     .replace(
       '<script id="mutations"></script>',
-      () => `<script id="mutations" type="application/json">${planted}</script>`,
+      () => `<script id="mutations" type="application/json">${patchesJson}</script>`,
     )
-    .replace('<script></script>', () => `<script>${kept(script)}</script>`);
+    .replace('<script></script>', () => `<script>${assertInlinable(script)}</script>`);
 }

@@ -4,20 +4,20 @@
 
 import { MISTAKES, type Mistake } from '../../sim/mutations/index.ts';
 
-const TITLES: Readonly<Record<string, string>> = {
+const TITLES: Readonly<Recording<string, string>> = {
   fsync: 'no fsync before the acknowledgement',
   votes: 'two votes in a term',
   reads: 'reads without ReadIndex',
   token: 'an append with a token that was current once',
 };
 
-export type PlantedMistake = Pick<Mistake, 'file' | 'from' | 'to'>;
+export type SourceMutation = Pick<Mistake, 'file' | 'from' | 'to'>;
 
 /** Keyed by the name that scenes use. */
-export const PLANTED: ReadonlyMap<string, PlantedMistake> = new Map(
+export const SCENE_MUTATIONS: ReadonlyMap<string, SourceMutation> = new Map(
   Object.entries(TITLES).map(([name, title]) => {
-    const mistake = MISTAKES.find((one) => one.title === title);
-    if (mistake === undefined) throw new Error(`sim/mutations/index.ts has no mutation "${title}"`);
-    return [name, mistake];
+    const mutation = MISTAKES.find((item) => item.title === title);
+    if (mutation === undefined) throw new Error(`sim/mutations/index.ts has no mutation "${title}"`);
+    return [name, mutation];
   }),
 );

@@ -1,28 +1,28 @@
 /** The messages between the page and its worker. */
 
-import type { Act, Intervention } from './world/interventions.ts';
+import type { Action, Intervention } from './world/interventions.ts';
 import type { Start } from './world/setting.ts';
-import type { News } from './world/view.ts';
+import type { Update } from './world/view.ts';
 
-export type Sought = 'step' | 'moment';
+export type SeekTarget = 'step' | 'highlight';
 
 export type ToWorker =
   /** Starts the worker's only run and advances it to `untilMs`. */
   | { readonly type: 'start'; readonly start: Start; readonly untilMs: number }
   | { readonly type: 'play'; readonly untilMs: number }
-  /** Advances to the next non-routine change (`step`) or the next entry in the event list (`moment`). */
-  | { readonly type: 'seek'; readonly sought: Sought; readonly untilMs: number }
+  /** Advances to the next non-routine change (`step`) or the next entry in the event list (`highlight`). */
+  | { readonly type: 'seek'; readonly seekTarget: SeekTarget; readonly untilMs: number }
   /** Applies all actions at the same simulated time. */
-  | { readonly type: 'act'; readonly acts: readonly Act[] };
+  | { readonly type: 'act'; readonly actions: readonly Action[] };
 
 export interface FromWorker {
   /** True if the target time was reached; false in a progress report. */
-  readonly isThere: boolean;
+  readonly isDone: boolean;
   /** The number of commands received since `start`. Later commands may still be in flight. */
-  readonly orders: number;
+  readonly commands: number;
   readonly nowMs: number;
   readonly trace: string;
   readonly end: { readonly failure: string | null } | null;
   readonly interventions: readonly Intervention[];
-  readonly news: readonly News[];
+  readonly updates: readonly Update[];
 }

@@ -19,10 +19,10 @@ const scope = globalThis as unknown as {
   onmessage: ((event: { readonly data: ToWorker }) => void) | null;
 };
 
-let toldAt = 0;
+let reportedAt = 0;
 const runner = new Runner((message) => {
   scope.postMessage(message);
-  toldAt = performance.now();
+  reportedAt = performance.now();
 }, null);
 
 const { port1, port2 } = new MessageChannel();
@@ -30,15 +30,15 @@ for (let count = 0; count < STEPS_PER_MESSAGE; count++)
   port1.addEventListener('message', () => runner.step());
 port1.addEventListener('message', () => {
   if (!runner.isBusy) return;
-  if (performance.now() - toldAt > PROGRESS_MS) runner.tell();
+  if (performance.now() - reportedAt > PROGRESS_MS) runner.report();
   port2.postMessage(null);
 });
 port1.start();
 
 scope.onmessage = ({ data }) => {
   const wasBusy = runner.isBusy;
-  runner.hear(data);
+  runner.handle(data);
   if (wasBusy || !runner.isBusy) return;
-  toldAt = performance.now();
+  reportedAt = performance.now();
   port2.postMessage(null);
 };

@@ -74,22 +74,22 @@ export function keyedList<Item, Kept extends Element>(
   create: (item: Item) => Kept,
   update: (element: Kept, item: Item) => void,
 ): (items: readonly Item[]) => void {
-  const kept = new Map<string, Kept>();
+  const elements = new Map<string, Kept>();
   return (items) => {
     const wanted = new Set(items.map(key));
-    for (const [name, element] of kept) {
+    for (const [name, element] of elements) {
       if (wanted.has(name)) continue;
       element.remove();
-      kept.delete(name);
+      elements.delete(name);
     }
-    for (const [at, item] of items.entries()) {
+    for (const [index, item] of items.entries()) {
       const name = key(item);
-      let element = kept.get(name);
+      let element = elements.get(name);
       if (element === undefined) {
         element = create(item);
-        kept.set(name, element);
+        elements.set(name, element);
       }
-      if (parent.children[at] !== element) parent.insertBefore(element, parent.children[at] ?? null);
+      if (parent.children[index] !== element) parent.insertBefore(element, parent.children[index] ?? null);
       update(element, item);
     }
   };

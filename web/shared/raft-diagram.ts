@@ -4,57 +4,57 @@
  */
 
 import { shortName } from '../console/format.ts';
-import { areApart, type Box, boxOf, type Point, pointOn, type Words } from '../console/ring.ts';
+import { areDisjoint, type Box, boundingBox, type Point, pointOn, type TextBlock } from '../console/ring.ts';
 import { html, setAttributes, setText, svg } from './dom.ts';
 import {
-  type Chosen,
+  type DiagramClient,
+  type DiagramServer,
+  type DiagramState,
   type Flight,
+  type HostPosition,
+  linkSegment,
   type MessageKind,
-  type Pictured,
-  type PicturedClient,
-  type PicturedServer,
-  type Placed,
   SERVER_RADIUS,
-  wayFrom,
+  type Selection,
 } from './raft-view.ts';
 
-export interface PictureOptions {
+export interface RaftDiagramOptions {
   /** The diagram's size in SVG units. The browser scales it to the page. */
   readonly width: number;
   readonly height: number;
   /** Servers first. */
-  readonly places: ReadonlyMap<string, Placed>;
+  readonly positions: ReadonlyMap<string, HostPosition>;
   /** If absent, nothing is selectable. */
-  readonly choose?: (choice: Chosen) => void;
+  readonly select?: (choice: Selection) => void;
   /** Called when the user drags a link far enough to cut it. */
-  readonly pull?: (from: string, to: string) => void;
+  readonly onCut?: (from: string, to: string) => void;
   /** Whether to keep showing a server's vote after the election. */
   readonly keepsVotes?: boolean;
 }
 
 const TIMER_RADIUS = SERVER_RADIUS + 8;
 const TIMER_LENGTH = 2 * Math.PI * TIMER_RADIUS;
-const ASIDE = 8;
+const MESSAGE_OFFSET = 8;
 /** The point on a link where a lost message disappears. */
 const LOST_AT = 0.5;
 /** The drag distance that cuts a link. */
-const TEARS_AT = 40;
+const CUT_DISTANCE = 40;
 const LABELS_MAX = 8;
 /** The offsets of a server's status line from its centre, and of a label below a message from one above it. */
 const NOTE_BELOW = SERVER_RADIUS + 24;
 const LABEL_FLIP = 35;
 const BOLD_LETTER_WIDTH = 8.4;
 
-const boldBoxOf = (words: Words): Box => boxOf(words, BOLD_LETTER_WIDTH);
+const boldTextBox = (text: TextBlock): Box => boundingBox(text, BOLD_LETTER_WIDTH);
 
 const disc = (radius: number): string =>
   `M${-radius} 0a1 1 0 0 0 ${2 * radius} 0a1 1 0 0 0 ${-2 * radius} 0Z`;
-const PARCEL = 'M-7 -6H3L8 0L3 6H-7Z';
+const ENTRIES_SHAPE = 'M-7 -6H3L8 0L3 6H-7Z';
 /** Each shape points right. Shapes convey the kind without colour, and the direction while playback is paused. */
 const SHAPES: Readonly<Record<MessageKind, string>> = {
   vote: 'M9 0L-8 -7L-4 0L-8 7Z',
-  entries: PARCEL,
-  snapshot: PARCEL,
+  entries: ENTRIES_SHAPE,
+  snapshot: ENTRIES_SHAPE,
   client: disc(7),
   heartbeat: disc(4.5),
   hello: disc(4.5),
@@ -75,34 +75,34 @@ const STATES = {
   unknown: 'no trace',
 } as const;
 
-interface Drawn {
+interface HostElements {
   readonly group: SVGGElement;
   readonly lines: readonly SVGTextElement[];
   readonly timer: SVGCircleElement | null;
 }
 
 interface Link {
-  readonly from: Placed;
-  readonly to: Placed;
+  readonly from: HostPosition;
+  readonly to: HostPosition;
   readonly group: SVGGElement;
   readonly wire: SVGPathElement;
   readonly bars: readonly [SVGLineElement, SVGLineElement];
 }
 
-export class Picture {
+export class RaftDiagram {
   readonly element: SVGSVGElement;
-  readonly #options: PictureOptions;
-  readonly #places: ReadonlyMap<string, Placed>;
+  readonly #options: RaftDiagramOptions;
+  readonly #positions: ReadonlyMap<string, HostPosition>;
   readonly #links: Link[] = [];
-  readonly #hosts = new Map<string, Drawn>();
+  readonly #hosts = new Map<string, HostElements>();
   readonly #flights = svg('g', { class: 'flights' });
   readonly #labels = svg('g', { class: 'labels' });
 
-  constructor(options: PictureOptions) {
-    const { places, width, height } = options;
-    const names = [...places.keys()];
+  constructor(options: RaftDiagramOptions) {
+    const { positions, width, height } = options;
+    const names = [...positions.keys()];
     this.#options = options;
-    this.#places = places;
+    this.#positions = positions;
     this.element = svg('svg', {
       viewBox: `0 0 ${width} ${height}`,
       role: 'group',
@@ -110,7 +110,7 @@ export class Picture {
     });
     const links = svg('g');
     for (const [at, from] of names.entries()) {
-      if (places.get(from)?.isClient) continue;
+      if (positions.get(from)?.isClient) continue;
       for (const to of names.slice(at + 1)) links.append(this.#link(from, to));
     }
     const hosts = names.map((name) => this.#host(name));
@@ -120,9 +120,9 @@ export class Picture {
   // --- links ---------------------------------------------------------------------------------------------------------
 
   #link(fromName: string, toName: string): SVGGElement {
-    const from = this.#places.get(fromName) as Placed;
-    const to = this.#places.get(toName) as Placed;
-    const [start, end] = wayFrom(from, to, 0);
+    const from = this.#positions.get(fromName) as HostPosition;
+    const to = this.#positions.get(toName) as HostPosition;
+    const [start, end] = linkSegment(from, to, 0);
     const straight = `M${start.x} ${start.y}L${end.x} ${end.y}`;
     const wire = svg('path', { class: 'wire', d: straight });
     const bars = [svg('line', { class: 'bar' }), svg('line', { class: 'bar' })] as const;
@@ -136,67 +136,67 @@ export class Picture {
     const link = { from, to, group, wire, bars };
     this.#links.push(link);
     this.#placeBars(link);
-    this.#offer(group, { type: 'link', from: fromName, to: toName }, to.isClient ? -1 : 0);
-    if (this.#options.pull !== undefined) this.#listenToPull(link, straight);
+    this.#makeSelectable(group, { type: 'link', from: fromName, to: toName }, to.isClient ? -1 : 0);
+    if (this.#options.onCut !== undefined) this.#listenToDrag(link, straight);
     return group;
   }
 
   /** Makes an element a button if the diagram is selectable. */
-  #offer(group: SVGGElement, choice: Chosen, tabindex: number): void {
-    const { choose } = this.#options;
-    if (choose === undefined) return;
+  #makeSelectable(group: SVGGElement, choice: Selection, tabindex: number): void {
+    const { select } = this.#options;
+    if (select === undefined) return;
     setAttributes(group, { role: 'button', tabindex });
-    onPress(group, () => choose(choice));
+    onPress(group, () => select(choice));
   }
 
   #pressed(isPressed: boolean): string | null {
-    return this.#options.choose === undefined ? null : String(isPressed);
+    return this.#options.select === undefined ? null : String(isPressed);
   }
 
   /** A bar for each direction, on the side where its messages travel. */
   #placeBars({ from, to, bars }: Link): void {
-    for (const [bar, one, other] of [
+    for (const [bar, item, other] of [
       [bars[0], from, to],
       [bars[1], to, from],
     ] as const) {
-      const inner = pointOn(wayFrom(one, other, ASIDE - 9) as [Point, Point], LOST_AT);
-      const outer = pointOn(wayFrom(one, other, ASIDE + 9) as [Point, Point], LOST_AT);
+      const inner = pointOn(linkSegment(item, other, MESSAGE_OFFSET - 9) as [Point, Point], LOST_AT);
+      const outer = pointOn(linkSegment(item, other, MESSAGE_OFFSET + 9) as [Point, Point], LOST_AT);
       setAttributes(bar, { x1: inner.x, y1: inner.y, x2: outer.x, y2: outer.y });
     }
   }
 
   /** Lets the user drag a link sideways like a rubber band. Dragging far enough cuts it. */
-  #listenToPull({ from, to, group, wire }: Link, straight: string): void {
+  #listenToDrag({ from, to, group, wire }: Link, straight: string): void {
     let begin: Point | null = null;
-    let pulled = 0;
-    const [start, end] = wayFrom(from, to, 0);
+    let dragDistance = 0;
+    const [start, end] = linkSegment(from, to, 0);
     const middle = pointOn([start, end], 0.5);
     group.addEventListener('pointerdown', (event) => {
-      begin = this.#pointOf(event);
-      pulled = 0;
+      begin = this.#toSvgPoint(event);
+      dragDistance = 0;
       group.setPointerCapture(event.pointerId);
     });
     group.addEventListener('pointermove', (event) => {
       if (begin === null) return;
-      const point = this.#pointOf(event);
+      const point = this.#toSvgPoint(event);
       const [dx, dy] = [point.x - begin.x, point.y - begin.y];
-      pulled = Math.hypot(dx, dy);
+      dragDistance = Math.hypot(dx, dy);
       const control = { x: middle.x + 2 * dx, y: middle.y + 2 * dy };
       setAttributes(wire, { d: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}` });
-      group.classList.toggle('tearing', pulled > TEARS_AT);
+      group.classList.toggle('tearing', dragDistance > CUT_DISTANCE);
     });
-    const letGo = (): void => {
+    const endDrag = (): void => {
       if (begin === null) return;
       begin = null;
       setAttributes(wire, { d: straight });
       group.classList.remove('tearing');
-      if (pulled > TEARS_AT) this.#options.pull?.(from.name, to.name);
+      if (dragDistance > CUT_DISTANCE) this.#options.onCut?.(from.name, to.name);
     };
-    group.addEventListener('pointerup', letGo);
-    group.addEventListener('pointercancel', letGo);
+    group.addEventListener('pointerup', endDrag);
+    group.addEventListener('pointercancel', endDrag);
   }
 
-  #pointOf({ clientX, clientY }: PointerEvent): Point {
+  #toSvgPoint({ clientX, clientY }: PointerEvent): Point {
     const box = this.element.getBoundingClientRect();
     const { width, height } = this.#options;
     return { x: ((clientX - box.x) / box.width) * width, y: ((clientY - box.y) / box.height) * height };
@@ -205,7 +205,7 @@ export class Picture {
   // --- servers and clients -------------------------------------------------------------------------------------------
 
   #host(name: string): SVGGElement {
-    const { center, radius, isClient } = this.#places.get(name) as Placed;
+    const { center, radius, isClient } = this.#positions.get(name) as HostPosition;
     const { x, y } = center;
     const timer = isClient
       ? null
@@ -241,60 +241,68 @@ export class Picture {
       ...lines,
     );
     setText(lines[0] as SVGTextElement, name);
-    this.#offer(group, { type: 'host', name }, 0);
+    this.#makeSelectable(group, { type: 'host', name }, 0);
     this.#hosts.set(name, { group, lines, timer });
     return group;
   }
 
-  draw(glance: Pictured, flights: readonly Flight[], chosen: Chosen | null): void {
-    const isChosen = (name: string): boolean => chosen?.type === 'host' && chosen.name === name;
-    for (const [name, view] of glance.servers) this.#drawServer(name, view, glance.at, isChosen(name));
-    for (const [name, view] of glance.clients) {
-      const lock = glance.locks?.locks.find((one) => one.lock === view.held?.lock);
-      const isTrue = lock?.holders.some(({ token }) => token === view.held?.token) === true;
-      this.#drawClient(name, view, { isChosen: isChosen(name), isTrue });
+  draw(cluster: DiagramState, flights: readonly Flight[], selection: Selection | null): void {
+    const isSelected = (name: string): boolean => selection?.type === 'host' && selection.name === name;
+    for (const [name, view] of cluster.servers) this.#drawServer(name, view, cluster.at, isSelected(name));
+    for (const [name, view] of cluster.clients) {
+      const lock = cluster.locks?.locks.find((item) => item.lock === view.held?.lock);
+      const isHolder = lock?.holders.some(({ token }) => token === view.held?.token) === true;
+      this.#drawClient(name, view, { isSelected: isSelected(name), isHolder });
     }
     for (const { from, to, group, bars } of this.#links) {
-      const there = glance.cuts.has(`${from.name}>${to.name}`);
-      const back = glance.cuts.has(`${to.name}>${from.name}`);
-      const isPressed = chosen?.type === 'link' && chosen.from === from.name && chosen.to === to.name;
-      setAttributes(bars[0], { visibility: there ? 'visible' : 'hidden' });
-      setAttributes(bars[1], { visibility: back ? 'visible' : 'hidden' });
-      group.classList.toggle('cut', there && back);
+      const isCutForward = cluster.cuts.has(`${from.name}>${to.name}`);
+      const isCutBackward = cluster.cuts.has(`${to.name}>${from.name}`);
+      const isPressed =
+        selection?.type === 'link' && selection.from === from.name && selection.to === to.name;
+      setAttributes(bars[0], { visibility: isCutForward ? 'visible' : 'hidden' });
+      setAttributes(bars[1], { visibility: isCutBackward ? 'visible' : 'hidden' });
+      group.classList.toggle('cut', isCutForward && isCutBackward);
       const state =
-        there && back ? 'cut' : there ? `cut from ${from.name}` : back ? `cut from ${to.name}` : 'open';
+        isCutForward && isCutBackward
+          ? 'cut'
+          : isCutForward
+            ? `cut from ${from.name}`
+            : isCutBackward
+              ? `cut from ${to.name}`
+              : 'open';
       setAttributes(group, {
         'aria-pressed': this.#pressed(isPressed),
         'aria-label': `Link between ${from.name} and ${to.name}: ${state}`,
       });
     }
-    this.#drawFlights(glance.at, flights);
+    this.#drawFlights(cluster.at, flights);
   }
 
-  #drawServer(name: string, view: PicturedServer, at: number, isChosen: boolean): void {
-    const drawn = this.#hosts.get(name);
-    if (drawn === undefined) return;
+  #drawServer(name: string, view: DiagramServer, at: number, isSelected: boolean): void {
+    const elements = this.#hosts.get(name);
+    if (elements === undefined) return;
     const { state, timerFrom = 0, timerUntil = 0 } = view;
     const role = state === 'up' ? ROLES[view.role] : STATES[state];
     const term = state === 'unknown' ? '' : `term ${view.term}`;
-    const note = this.#noteOf(view);
-    for (const [index, words] of [shortName(name), role, term, note].entries())
-      setText(drawn.lines[index] as SVGTextElement, words);
-    setAttributes(drawn.group, {
+    const note = this.#statusLine(view);
+    for (const [index, text] of [shortName(name), role, term, note].entries())
+      setText(elements.lines[index] as SVGTextElement, text);
+    setAttributes(elements.group, {
       class: `server ${state} ${state === 'up' ? view.role : ''} ${view.isDiskFull ? 'full' : ''} ${name.length > 5 ? 'long' : ''}`,
-      'aria-pressed': this.#pressed(isChosen),
-      'aria-label': `${name}: ${[role, term, note].filter((words) => words !== '').join(', ')}`,
+      'aria-pressed': this.#pressed(isSelected),
+      'aria-label': `${name}: ${[role, term, note].filter((text) => text !== '').join(', ')}`,
     });
-    const whole = timerUntil - timerFrom;
-    const left = whole <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (timerUntil - at) / whole));
-    setAttributes(drawn.timer as SVGCircleElement, {
+    const timeoutMs = timerUntil - timerFrom;
+    const left =
+      timeoutMs <= 0 || state === 'down' ? 0 : Math.max(0, Math.min(1, (timerUntil - at) / timeoutMs));
+    setAttributes(elements.timer as SVGCircleElement, {
       'stroke-dasharray': `${(left * TIMER_LENGTH).toFixed(1)} ${TIMER_LENGTH}`,
     });
-    drawn.timer?.classList.toggle('short', left < 0.35);
+    elements.timer?.classList.toggle('short', left < 0.35);
   }
 
   /** The status line below a server. */
-  #noteOf({ state, role, leader, votedFor, isDiskFull }: PicturedServer): string {
+  #statusLine({ state, role, leader, votedFor, isDiskFull }: DiagramServer): string {
     const isVoting = state === 'up' && votedFor !== '' && role !== 'leader' && leader === '';
     if (isVoting) return `votes for ${shortName(votedFor)}`;
     if (isDiskFull) return 'disk full';
@@ -305,73 +313,75 @@ export class Picture {
   /** `isHolder`: the client really holds the lock that it believes it holds. */
   #drawClient(
     name: string,
-    view: PicturedClient,
-    { isChosen, isTrue }: { readonly isChosen: boolean; readonly isTrue: boolean },
+    view: DiagramClient,
+    { isSelected, isHolder }: { readonly isSelected: boolean; readonly isHolder: boolean },
   ): void {
-    const drawn = this.#hosts.get(name);
-    if (drawn === undefined) return;
+    const elements = this.#hosts.get(name);
+    if (elements === undefined) return;
     const believes = view.held?.isHeld === true;
-    const holds = believes ? `${isTrue ? 'token' : 'stale token'} ${view.held?.token}` : '';
-    const asks = view.isAsleep ? 'asleep' : (view.asks[0] ?? '');
-    const words = [holds, asks === '' ? '' : view.isAsleep ? asks : `${asks} …`]
-      .filter((one) => one !== '')
+    const holds = believes ? `${isHolder ? 'token' : 'stale token'} ${view.held?.token}` : '';
+    const pending = view.isAsleep ? 'asleep' : (view.pending[0] ?? '');
+    const text = [holds, pending === '' ? '' : view.isAsleep ? pending : `${pending} …`]
+      .filter((item) => item !== '')
       .join(' · ');
-    setText(drawn.lines[0] as SVGTextElement, name);
-    setText(drawn.lines[1] as SVGTextElement, words);
-    setAttributes(drawn.group, {
-      class: `client ${view.isAsleep ? 'asleep' : ''} ${believes ? (isTrue ? 'holder' : 'believer') : ''}`,
-      'aria-pressed': String(isChosen),
-      'aria-label': `Client ${name}${words === '' ? '' : `: ${words}`}`,
+    setText(elements.lines[0] as SVGTextElement, name);
+    setText(elements.lines[1] as SVGTextElement, text);
+    setAttributes(elements.group, {
+      class: `client ${view.isAsleep ? 'asleep' : ''} ${believes ? (isHolder ? 'holder' : 'believer') : ''}`,
+      'aria-pressed': String(isSelected),
+      'aria-label': `Client ${name}${text === '' ? '' : `: ${text}`}`,
     });
   }
 
   // --- messages ------------------------------------------------------------------------------------------------------
 
   #drawFlights(time: number, flights: readonly Flight[]): void {
-    const placed: (Words & { readonly kind: MessageKind })[] = [];
+    const placed: (TextBlock & { readonly kind: MessageKind })[] = [];
     let count = 0;
     for (const flight of flights) {
-      const from = this.#places.get(flight.from);
-      const to = this.#places.get(flight.to);
+      const from = this.#positions.get(flight.from);
+      const to = this.#positions.get(flight.to);
       if (from === undefined || to === undefined || from === to) continue;
-      const share = (time - flight.at) / (flight.until - flight.at);
-      if (flight.isLost && share > LOST_AT) continue;
-      const [start, end] = wayFrom(from, to, ASIDE);
-      const { x, y } = pointOn([start, end], share);
+      const progress = (time - flight.at) / (flight.until - flight.at);
+      if (flight.isLost && progress > LOST_AT) continue;
+      const [start, end] = linkSegment(from, to, MESSAGE_OFFSET);
+      const { x, y } = pointOn([start, end], progress);
       const degrees = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
       const dot = this.#flights.children[count] ?? this.#flights.appendChild(svg('path'));
       count += 1;
-      const isQuiet = flight.kind === 'heartbeat' || flight.kind === 'hello';
+      const isRoutine = flight.kind === 'heartbeat' || flight.kind === 'hello';
       setAttributes(dot, {
         class: `${flight.kind} ${flight.isReply ? 'reply' : ''}`,
         d: SHAPES[flight.kind],
         transform: `translate(${x.toFixed(1)} ${y.toFixed(1)}) rotate(${degrees.toFixed(0)})`,
       });
-      if (!isQuiet && placed.length < LABELS_MAX)
-        placed.push({ kind: flight.kind, lines: [flight.words], x, y: y - 12, anchor: 'middle' });
+      if (!isRoutine && placed.length < LABELS_MAX)
+        placed.push({ kind: flight.kind, lines: [flight.text], x, y: y - 12, anchor: 'middle' });
     }
     while (this.#flights.children.length > count) this.#flights.lastChild?.remove();
     this.#drawLabels(placed);
   }
 
-  #drawLabels(placed: readonly (Words & { readonly kind: MessageKind })[]): void {
-    const taken = [...this.#places.values()].flatMap(({ name, center: { x, y }, radius }) => {
+  #drawLabels(placed: readonly (TextBlock & { readonly kind: MessageKind })[]): void {
+    const occupied = [...this.#positions.values()].flatMap(({ name, center: { x, y }, radius }) => {
       const note = this.#hosts.get(name)?.lines[3]?.textContent ?? '';
       const body = { left: x - radius, right: x + radius, top: y - radius, bottom: y + radius };
       return note === ''
         ? [body]
-        : [body, boldBoxOf({ lines: [note], x, y: y + NOTE_BELOW, anchor: 'middle' })];
+        : [body, boldTextBox({ lines: [note], x, y: y + NOTE_BELOW, anchor: 'middle' })];
     });
-    const isFree = (words: Words): boolean => {
-      const box = boldBoxOf(words);
-      return box.left > 0 && box.right < this.#options.width && taken.every((other) => areApart(box, other));
+    const isFree = (text: TextBlock): boolean => {
+      const box = boldTextBox(text);
+      return (
+        box.left > 0 && box.right < this.#options.width && occupied.every((other) => areDisjoint(box, other))
+      );
     };
     // Place a label above its message if there is room, otherwise below.
     const shown = placed.flatMap((above) => {
-      const words = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
-      if (words === undefined) return [];
-      taken.push(boldBoxOf(words));
-      return [words];
+      const text = [above, { ...above, y: above.y + LABEL_FLIP }].find(isFree);
+      if (text === undefined) return [];
+      occupied.push(boldTextBox(text));
+      return [text];
     });
     for (const [at, { lines, x, y, kind }] of shown.entries()) {
       const label = (this.#labels.children[at] ?? this.#labels.appendChild(svg('text'))) as SVGTextElement;
@@ -393,7 +403,7 @@ function onPress(element: SVGElement, press: () => void): void {
   });
 }
 
-const KIND_WORDS: readonly (readonly [MessageKind, string])[] = [
+const KIND_LABELS: readonly (readonly [MessageKind, string])[] = [
   ['vote', 'votes'],
   ['entries', 'entries'],
   ['client', 'clients'],
@@ -405,10 +415,10 @@ const KIND_WORDS: readonly (readonly [MessageKind, string])[] = [
 export function makeLegend(
   parent: Element,
   changed: () => void,
-  offered: readonly MessageKind[] = KIND_WORDS.map(([kind]) => kind),
+  offered: readonly MessageKind[] = KIND_LABELS.map(([kind]) => kind),
 ): ReadonlySet<MessageKind> {
   const shown = new Set<MessageKind>(['vote', 'entries', 'client', 'heartbeat', 'snapshot']);
-  for (const [kind, words] of KIND_WORDS) {
+  for (const [kind, text] of KIND_LABELS) {
     if (!offered.includes(kind)) continue;
     const box = html('input', { type: 'checkbox', checked: shown.has(kind) });
     box.addEventListener('change', () => {
@@ -416,7 +426,7 @@ export function makeLegend(
       else shown.delete(kind);
       changed();
     });
-    parent.append(html('label', { class: kind }, box, html('i'), html('span', {}, words)));
+    parent.append(html('label', { class: kind }, box, html('i'), html('span', {}, text)));
   }
   return shown;
 }

@@ -15,10 +15,10 @@ export interface Flight {
   readonly isLost: boolean;
   readonly kind: MessageKind;
   readonly isReply: boolean;
-  readonly words: string;
+  readonly text: string;
 }
 
-export interface PicturedServer {
+export interface DiagramServer {
   /** `silent`: unresponsive for an unknown reason. `unknown`: there is no trace. */
   readonly state: 'down' | 'starting' | 'up' | 'paused' | 'silent' | 'unknown';
   readonly role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'learner';
@@ -33,32 +33,32 @@ export interface PicturedServer {
   readonly isDiskFull?: boolean;
 }
 
-export interface PicturedClient {
+export interface DiagramClient {
   readonly isAsleep: boolean;
   readonly held: { readonly lock: string; readonly token: number; readonly isHeld: boolean } | null;
-  readonly asks: readonly string[];
+  readonly pending: readonly string[];
 }
 
-interface PicturedLock {
+interface DiagramLock {
   readonly lock: string;
   readonly holders: readonly { readonly token: number }[];
 }
 
 /** The cluster at one moment. */
-export interface Pictured {
+export interface DiagramState {
   readonly at: number;
-  readonly servers: ReadonlyMap<string, PicturedServer>;
-  readonly clients: ReadonlyMap<string, PicturedClient>;
-  readonly locks: { readonly locks: readonly PicturedLock[] } | null;
+  readonly servers: ReadonlyMap<string, DiagramServer>;
+  readonly clients: ReadonlyMap<string, DiagramClient>;
+  readonly locks: { readonly locks: readonly DiagramLock[] } | null;
   /** The directions in which links are cut, each as `n1>n2`. */
   readonly cuts: ReadonlySet<string>;
 }
 
-export type Chosen =
+export type Selection =
   | { readonly type: 'host'; readonly name: string }
   | { readonly type: 'link'; readonly from: string; readonly to: string };
 
-export interface Placed {
+export interface HostPosition {
   readonly name: string;
   readonly isClient: boolean;
   readonly center: Point;
@@ -68,13 +68,13 @@ export interface Placed {
 export const SERVER_RADIUS = 43;
 
 /** The segment between two circles' edges, shifted by `offset` to the right of the direction of travel. */
-export function wayFrom(from: Placed, to: Placed, aside: number): readonly [Point, Point] {
+export function linkSegment(from: HostPosition, to: HostPosition, offset: number): readonly [Point, Point] {
   const [dx, dy] = [to.center.x - from.center.x, to.center.y - from.center.y];
   const length = Math.hypot(dx, dy) || 1;
   const [ax, ay] = [dx / length, dy / length];
   const at = (distance: number): Point => ({
-    x: from.center.x + ax * distance - ay * aside,
-    y: from.center.y + ay * distance + ax * aside,
+    x: from.center.x + ax * distance - ay * offset,
+    y: from.center.y + ay * distance + ax * offset,
   });
   return [at(from.radius), at(length - to.radius)];
 }

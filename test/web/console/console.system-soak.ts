@@ -66,19 +66,19 @@ async function leader(page: Page, accept: (id: string) => boolean = () => true):
 const link = (page: Page, one: string, other: string) =>
   page.getByRole('button', { name: new RegExp(`^Link between (${one} and ${other}|${other} and ${one}):`) });
 
-const AT_WORK = 'Waiting for the agent.';
+const PROGRESS_MESSAGE = 'Waiting for the agent.';
 
 /**
  * Presses a fault's button until the fault is injected. On a busy machine the agent's request to its server may time
  * out.
  */
-async function cause(page: Page, button: string): Promise<void> {
+async function injectFault(page: Page, button: string): Promise<void> {
   const answer = page.locator('#answer');
   const deadline = performance.now() + PATIENCE_MS;
   await page.getByRole('button', { name: button }).waitFor();
   for (;;) {
     await page.locator('#composer button').press('Enter');
-    await answer.filter({ hasText: /\S/, hasNotText: AT_WORK }).waitFor();
+    await answer.filter({ hasText: /\S/, hasNotText: PROGRESS_MESSAGE }).waitFor();
     const text = await answer.textContent();
     if (/, for \d+ (s|min)\.$/.test(text ?? '')) return;
     if (!/not (answer|respond)|unresponsive/.test(text ?? '') || performance.now() > deadline) {
@@ -118,13 +118,13 @@ test.serial(
   async (t) => {
     const page = await openConsole(t);
     const first = await leader(page);
-    const standing = page.getByRole('list', { name: 'Active faults' });
+    const activeFaults = page.getByRole('list', { name: 'Active faults' });
     const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
     for (const [at, other] of others.entries()) {
       await link(page, first, other).click();
       await page.getByText('5 min', { exact: true }).click();
-      await cause(page, `Cut ${[first, other].sort().join(' ↔ ')} for 5 min`);
-      await standing.getByRole('listitem').nth(at).waitFor();
+      await injectFault(page, `Cut ${[first, other].sort().join(' ↔ ')} for 5 min`);
+      await activeFaults.getByRole('listitem').nth(at).waitFor();
       await link(page, first, other).and(page.locator('[aria-label*=": cut · "]')).waitFor();
     }
     const second = await leader(page, (id) => id !== first);
@@ -133,7 +133,7 @@ test.serial(
     await page.screenshot({ path: artifactPath('leader-cut-off.png') });
     await replayElection(page);
     for (const other of others) {
-      await standing.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
+      await activeFaults.getByRole('button', { name: new RegExp(`^Heal: .*${other}`) }).click();
     }
     await page.getByText('No active faults.').waitFor();
     await page.getByText(/^all 3 servers are healthy/).waitFor();
@@ -148,11 +148,13 @@ test.serial(
     const others = ['n1', 'n2', 'n3'].filter((id) => id !== first);
     await page.getByRole('button', { name: 'Split in two' }).click();
     await page.getByText('5 min', { exact: true }).click();
-    await cause(page, `Split ${first} from ${others.join(', ')} for 5 min`);
+    await injectFault(page, `Split ${first} from ${others.join(', ')} for 5 min`);
     await leader(page, (id) => id !== first);
-    const standing = page.getByRole('list', { name: 'Active faults' });
-    t.is(await standing.getByRole('listitem').count(), 1);
-    await standing.getByRole('button', { name: `Heal: ${first} cut off from ${others.join(', ')}` }).click();
+    const activeFaults = page.getByRole('list', { name: 'Active faults' });
+    t.is(await activeFaults.getByRole('listitem').count(), 1);
+    await activeFaults
+      .getByRole('button', { name: `Heal: ${first} cut off from ${others.join(', ')}` })
+      .click();
     await page.getByText(/^all 3 servers are healthy/).waitFor();
   },
 );
@@ -169,7 +171,7 @@ test.serial('console: the page explains that a token is wrong, and accepts the r
   await page.getByRole('button', { name: /^Delay/ }).click();
   await page.getByText('The agent rejected this token.').waitFor();
   await page.getByLabel('Token').fill(new URLSearchParams(hash.slice(1)).get('token')!);
-  await cause(page, 'Retry with this token');
+  await injectFault(page, 'Retry with this token');
   const fault = page.getByRole('list', { name: 'Active faults' }).getByRole('listitem');
   await fault.waitFor();
   await page.screenshot({ path: artifactPath('phone-dark.png'), fullPage: true });
@@ -183,13 +185,13 @@ test.serial('console: shows a progress message while the agent is slow to respon
   await leader(page);
   const answer = page.locator('#answer');
   await page.route('**/api/faults', async (route) => {
-    await answer.filter({ hasText: AT_WORK }).waitFor();
+    await answer.filter({ hasText: PROGRESS_MESSAGE }).waitFor();
     await route.continue();
   });
   await link(page, 'n1', 'n2').click();
   await page.getByText('Double', { exact: true }).click();
   await page.getByText('10 s', { exact: true }).click();
-  await cause(page, 'Double 20 % on n1 ↔ n2 for 10 s');
+  await injectFault(page, 'Double 20 % on n1 ↔ n2 for 10 s');
   await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
   await answer.filter({ hasText: 'Healed: n1 ↔ n2 doubles 20 %.' }).waitFor();
   t.pass();
@@ -206,7 +208,7 @@ test.serial('console: healing a fault that another user has just healed still re
   await link(page, 'n1', 'n2').click();
   await page.getByText('Double', { exact: true }).click();
   await page.getByText('1 min', { exact: true }).click();
-  await cause(page, 'Double 20 % on n1 ↔ n2 for 1 min');
+  await injectFault(page, 'Double 20 % on n1 ↔ n2 for 1 min');
   await page.getByRole('button', { name: 'Heal: n1 ↔ n2 doubles 20 %' }).click();
   const answer = page.locator('#answer');
   await answer.filter({ hasText: /\S/, hasNotText: /, for |Waiting for/ }).waitFor();
@@ -233,7 +235,7 @@ test.serial('console: the keyboard alone is enough to pause the leader', async (
   }
   await page.keyboard.press('Enter');
   await page.getByRole('radio', { name: '1 min' }).press('Space');
-  await cause(page, `Pause ${first} for 1 min`);
+  await injectFault(page, `Pause ${first} for 1 min`);
   t.is(await page.locator(':focus').textContent(), `Pause ${first} for 1 min`, 'the focus is where it was');
   t.not(await leader(page, (id) => id !== first), first);
   await page.getByRole('button', { name: `Heal: ${first} paused` }).press('Enter');
@@ -301,6 +303,6 @@ test.serial('console: shows a scenario while it runs, and its verdict', async (t
   await scenario.and(page.locator('.passed')).waitFor();
   await page.screenshot({ path: artifactPath('verdict.png') });
   // The old verdict must not seem to cover the next fault.
-  await cause(page, 'Cut n1 ↔ n2 for 20 s');
+  await injectFault(page, 'Cut n1 ↔ n2 for 20 s');
   await scenario.filter({ hasText: /will be checked/ }).waitFor();
 });

@@ -1,25 +1,25 @@
 // The geometry of the console's diagrams.
 
 import test from 'ava';
-import { inRows, windowFor } from '../../../web/console/lanes.ts';
-import { cellShare, placeOfIndex, stretchOf } from '../../../web/console/log-strip.ts';
+import { assignRows, windowFor } from '../../../web/console/lanes.ts';
+import { cellFraction, indexPosition, visibleRange } from '../../../web/console/log-strip.ts';
 import {
   dotsAt,
   dotsFor,
+  dropOverlapping,
   LOST_AT,
+  layoutRing,
   leftOf,
-  ringOf,
+  segmentBetween,
+  serverLabelOffset,
+  type TextBlock,
   travelMs,
-  type Words,
-  wayBetween,
-  withRoom,
-  wordsOf,
 } from '../../../web/console/ring.ts';
-import { pleasantStep } from '../../../web/console/scale.ts';
+import { roundStep } from '../../../web/console/scale.ts';
 import { nodeView } from '../../support/cluster-view.ts';
 
 test('leftOf: a line splits the servers into the same two groups, whichever way it was drawn', (t) => {
-  const { centers } = ringOf(600, 5);
+  const { centers } = layoutRing(600, 5);
   const down = [
     { x: 400, y: 0 },
     { x: 300, y: 400 },
@@ -29,18 +29,18 @@ test('leftOf: a line splits the servers into the same two groups, whichever way 
   t.deepEqual(leftOf([down[1], down[0]], centers), [true, false, false, true, true]);
 });
 
-test('ringOf: uses the given height, and keeps the servers inside it', (t) => {
+test('layoutRing: uses the given height, and keeps the servers inside it', (t) => {
   for (const servers of [1, 2, 3, 5, 7, 9]) {
-    const { height, radius, centers } = ringOf(480, servers, 360);
+    const { height, radius, centers } = layoutRing(480, servers, 360);
     t.is(height, 360);
     t.true(centers.every(({ y }) => y - radius >= 0 && y + radius <= height));
   }
 });
 
-test('ringOf: one to nine servers fit in the picture without touching, on a phone and on a large screen', (t) => {
+test('layoutRing: one to nine servers fit in the picture without touching, on a phone and on a large screen', (t) => {
   for (const width of [300, 360, 640, 900]) {
     for (let servers = 1; servers <= 9; servers += 1) {
-      const { centers, radius, height } = ringOf(width, servers);
+      const { centers, radius, height } = layoutRing(width, servers);
       t.is(centers.length, servers);
       for (const [at, { x, y }] of centers.entries()) {
         const where = `server ${at + 1} of ${servers} at ${width}`;
@@ -54,31 +54,31 @@ test('ringOf: one to nine servers fit in the picture without touching, on a phon
   }
 });
 
-test('wordsOf: a server’s label lies inside the picture, and not on a link', (t) => {
+test('serverLabelOffset: a server’s label lies inside the picture, and not on a link', (t) => {
   for (const width of [300, 360, 640, 900]) {
     for (let servers = 1; servers <= 9; servers += 1) {
-      const ring = ringOf(width, servers);
+      const ring = layoutRing(width, servers);
       for (const [at, { y }] of ring.centers.entries()) {
-        const baseline = y + wordsOf(ring, at);
+        const baseline = y + serverLabelOffset(ring, at);
         t.true(baseline >= 10 && baseline <= ring.height, `server ${at + 1} of ${servers} at ${width}`);
       }
     }
-    const triangle = ringOf(width, 3);
-    t.true(wordsOf(triangle, 0) < -triangle.radius, 'from the top server links lead down');
-    t.true(wordsOf(triangle, 1) > triangle.radius, 'from the others they lead up');
+    const triangle = layoutRing(width, 3);
+    t.true(serverLabelOffset(triangle, 0) < -triangle.radius, 'from the top server links lead down');
+    t.true(serverLabelOffset(triangle, 1) > triangle.radius, 'from the others they lead up');
   }
 });
 
-test('wayBetween: the two directions of a link run side by side, each on its right', (t) => {
+test('segmentBetween: the two directions of a link run side by side, each on its right', (t) => {
   const [a, b] = [
     { x: 0, y: 0 },
     { x: 100, y: 0 },
   ];
-  t.deepEqual(wayBetween(a, b, 10, 5), [
+  t.deepEqual(segmentBetween(a, b, 10, 5), [
     { x: 10, y: 5 },
     { x: 90, y: 5 },
   ]);
-  t.deepEqual(wayBetween(b, a, 10, 5), [
+  t.deepEqual(segmentBetween(b, a, 10, 5), [
     { x: 90, y: -5 },
     { x: 10, y: -5 },
   ]);
@@ -95,7 +95,7 @@ test('dotsAt: dots vanish in proportion to the loss, and a lost dot stays invisi
   t.true(lost > 60 && lost < 140, `${lost} of ${arrived + lost} lost`);
   for (let share = 0; share < 1; share += 0.01) {
     const [dot] = dotsAt(share, 1, 1);
-    if (dot!.share >= LOST_AT) t.is(dot!.opacity, 0);
+    if (dot!.progress >= LOST_AT) t.is(dot!.opacity, 0);
   }
 });
 
@@ -105,31 +105,31 @@ test('dotsFor, travelMs: an idle link has no dots, more traffic has more, and hi
   t.true(travelMs(0.4) < travelMs(100));
 });
 
-test('stretchOf: shows the newest entries, and as many more as the slowest server lacks', (t) => {
-  const even = stretchOf([nodeView('n1'), nodeView('n2')]);
+test('intervalIndex: shows the newest entries, and as many more as the slowest server lacks', (t) => {
+  const even = visibleRange([nodeView('n1'), nodeView('n2')]);
   t.deepEqual(even, { from: 52, to: 102, step: 10 });
-  t.is(cellShare(even), 1 / 50);
-  t.is(placeOfIndex(even, 77), 0.5);
-  const young = stretchOf([nodeView('n1', { lastIndex: 4, commitIndex: 3 })]);
-  t.deepEqual([placeOfIndex(young, 0), placeOfIndex(young, 5)], [0, 0.1]);
-  const uneven = stretchOf([nodeView('n1', { lastIndex: 10_000 }), nodeView('n2')]);
+  t.is(cellFraction(even), 1 / 50);
+  t.is(indexPosition(even, 77), 0.5);
+  const young = visibleRange([nodeView('n1', { lastIndex: 4, commitIndex: 3 })]);
+  t.deepEqual([indexPosition(young, 0), indexPosition(young, 5)], [0, 0.1]);
+  const uneven = visibleRange([nodeView('n1', { lastIndex: 10_000 }), nodeView('n2')]);
   t.true(uneven.from <= 100 && uneven.to > 10_000);
-  t.is(cellShare(uneven), null);
+  t.is(cellFraction(uneven), null);
 });
 
-test('pleasantStep: returns a whole number between the minimum and twice the minimum', (t) => {
+test('roundStep: returns a whole number between the minimum and twice the minimum', (t) => {
   for (let least = 1; least < 5_000; least += 7) {
-    const step = pleasantStep(least);
+    const step = roundStep(least);
     t.true(Number.isInteger(step) && step >= least && step <= least * 2, `${least}: ${step}`);
   }
-  t.deepEqual([1, 11, 65, 140].map(pleasantStep), [1, 15, 75, 150]);
+  t.deepEqual([1, 11, 65, 140].map(roundStep), [1, 15, 75, 150]);
 });
 
-test('inRows: overlapping bars get separate rows until the rows run out', (t) => {
+test('assignRows: overlapping bars get separate rows until the rows run out', (t) => {
   const bar = (key: string, fromMs: number, toMs: number) => ({ key, text: key, fromMs, toMs });
   const rows = (max: number): Record<string, number> =>
     Object.fromEntries(
-      inRows([bar('c', 5, 9), bar('a', 0, 6), bar('b', 1, 4), bar('d', 6, 7)], max).map((one) => [
+      assignRows([bar('c', 5, 9), bar('a', 0, 6), bar('b', 1, 4), bar('d', 6, 7)], max).map((one) => [
         one.bar.key,
         one.row,
       ]),
@@ -138,13 +138,13 @@ test('inRows: overlapping bars get separate rows until the rows run out', (t) =>
   t.deepEqual(rows(1), { a: 0, b: 0, c: 0, d: 0 });
 });
 
-test('inRows: bars with negative times, from before the page was opened, need no extra rows', (t) => {
+test('assignRows: bars with negative times, from before the page was opened, need no extra rows', (t) => {
   const bars = [
     { key: 'a', text: 'a', fromMs: -90, toMs: -40 },
     { key: 'b', text: 'b', fromMs: -40, toMs: 10 },
   ];
   t.deepEqual(
-    inRows(bars, 4).map(({ row }) => row),
+    assignRows(bars, 4).map(({ row }) => row),
     [0, 0],
   );
 });
@@ -153,12 +153,12 @@ test('windowFor: grows with the length of the history, up to two minutes', (t) =
   t.deepEqual([0, 30_001, 61_000, 9e9].map(windowFor), [30_000, 60_000, 120_000, 120_000]);
 });
 
-test('withRoom: drops a label that would cover an earlier label or a server', (t) => {
-  const words = (line: string, x: number): Words => ({ lines: [line], x, y: 50, anchor: 'middle' });
+test('dropOverlapping: drops a label that would cover an earlier label or a server', (t) => {
+  const words = (line: string, x: number): TextBlock => ({ lines: [line], x, y: 50, anchor: 'middle' });
   const all = [words('one', 50), words('two', 60), words('three', 200), words('four', 300)];
   const server = { left: 280, right: 320, top: 30, bottom: 70 };
   t.deepEqual(
-    withRoom(all, [server]).map(({ lines }) => lines[0]),
+    dropOverlapping(all, [server]).map(({ lines }) => lines[0]),
     ['one', 'three'],
   );
 });

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import type { Happening } from '../../../agent/api.ts';
-import { NO_ROWS, type Rows, withHappening } from '../../../web/console/event-rows.ts';
-import { eventWords } from '../../../web/console/event-text.ts';
-import { sliceOf } from '../../../web/console/slice.ts';
+import { addEvent, NO_ROWS, type Rows } from '../../../web/console/event-rows.ts';
+import { describeEvent } from '../../../web/console/event-text.ts';
+import { visibleSlice } from '../../../web/console/slice.ts';
 import { faultView } from '../../support/cluster-view.ts';
 
 const SECOND = 1_000;
@@ -26,10 +26,10 @@ const refused = (seconds: number, client: string, token = seconds): Timed => {
 };
 
 const rowsOf = (events: readonly Timed[]): Rows =>
-  events.reduce((rows, { happening, atMs }) => withHappening(rows, happening, atMs) ?? rows, NO_ROWS);
+  events.reduce((rows, { happening, atMs }) => addEvent(rows, happening, atMs) ?? rows, NO_ROWS);
 
 const shown = ({ rows }: Rows): string[] =>
-  rows.map(({ happening, times }) => `${happening.late?.client ?? happening.text} ${times}`);
+  rows.map(({ event: happening, times }) => `${happening.late?.client ?? happening.text} ${times}`);
 
 test('rows: an hour of refused writes by one client takes one row, and the first leader is still listed', (t) => {
   const loop = Array.from({ length: 7_200 }, (_, at) => refused(10 + at / 2, 'loop.py'));
@@ -50,7 +50,7 @@ test('rows: an hour of refused writes by one client takes one row, and the first
     'n3 leads, term 1 1',
   ]);
   t.like(rows.rows[0], { firstMs: 10 * SECOND, lastMs: (10 + 7_199 / 2) * SECOND });
-  t.is(rows.rows[0]?.happening.late?.token, 10 + 7_199 / 2, 'the newest token');
+  t.is(rows.rows[0]?.event.late?.token, 10 + 7_199 / 2, 'the newest token');
 });
 
 test('rows: two clients that repeat at the same time keep their rows, each with its own count', (t) => {
@@ -73,11 +73,11 @@ test('rows: the number of rows is limited, and repeating events never push out o
   const leaders = Array.from({ length: 2_100 }, (_, second) => at(second, { text: `leader ${second}` }));
   const loops = Array.from({ length: 600 }, (_, one) => refused(3_000, `client ${one}`));
   const { rows } = rowsOf([...leaders, ...loops]);
-  t.is(rows.filter(({ happening }) => happening.kind === 'leader').length, 2_000);
-  t.is(rows.filter(({ happening }) => happening.kind === 'append-refused').length, 500);
+  t.is(rows.filter(({ event: happening }) => happening.kind === 'leader').length, 2_000);
+  t.is(rows.filter(({ event: happening }) => happening.kind === 'append-refused').length, 500);
 });
 
-test('eventWords: names the client of a fenced write, its token, and the current token', (t) => {
+test('describeEvent: names the client of a fenced write, its token, and the current token', (t) => {
   const late = {
     lock: 'files',
     token: 2_466,
@@ -87,7 +87,7 @@ test('eventWords: names the client of a fenced write, its token, and the current
     times: 1,
   };
   const words = (changes: Partial<typeof late> | { currentToken: null }): string =>
-    eventWords({ ...refused(1, '').happening, late: { ...late, ...changes } });
+    describeEvent({ ...refused(1, '').happening, late: { ...late, ...changes } });
   t.is(
     words({}),
     'A stale write by backup.sh with token 2,466 was rejected: alice holds “files” with token 2,467.',
@@ -98,9 +98,9 @@ test('eventWords: names the client of a fenced write, its token, and the current
   );
 });
 
-test('eventWords: formats faults, leader loss, unresponsive nodes and verdicts as sentences', (t) => {
+test('describeEvent: formats faults, leader loss, unresponsive nodes and verdicts as sentences', (t) => {
   const words = (kind: Happening['kind'], text: string, changes: Partial<Happening> = {}): string =>
-    eventWords({ id: 1, kind, node: null, text, msAgo: 0, ...changes });
+    describeEvent({ id: 1, kind, node: null, text, msAgo: 0, ...changes });
   t.is(words('healed', 'over: n1 killed', { fault: faultView({ kind: 'kill' }) }), 'Ended: n1 killed');
   t.is(words('fault', 'the holder of a lock is paused'), 'The holder of a lock is paused');
   t.is(words('no-leader', 'no leader (n1 killed)'), 'No leader (n1 killed)');
@@ -109,12 +109,12 @@ test('eventWords: formats faults, leader loss, unresponsive nodes and verdicts a
   t.is(words('verdict', 'rolling-crash: passed'), 'Verdict on rolling-crash: passed');
 });
 
-test('sliceOf: draws only the visible rows, and reserves space for the others', (t) => {
+test('visibleSlice: draws only the visible rows, and reserves space for the others', (t) => {
   const heights = Array.from({ length: 2_000 }, () => 30);
-  const slice = sliceOf(heights, 30_015, 300);
+  const slice = visibleSlice(heights, 30_015, 300);
   t.true(slice.from < 1_000 && slice.to > 1_010 && slice.to - slice.from < 30);
   t.is(slice.above + slice.below + 30 * (slice.to - slice.from), 60_000);
   t.like(slice, { top: 1_000, hidden: 15 });
-  t.deepEqual(sliceOf([], 0, 300), { from: 0, to: 0, above: 0, below: 0, top: 0, hidden: 0 });
-  t.is(sliceOf(heights, 59_700, 300).below, 0, 'the last row can be reached');
+  t.deepEqual(visibleSlice([], 0, 300), { from: 0, to: 0, above: 0, below: 0, top: 0, hidden: 0 });
+  t.is(visibleSlice(heights, 59_700, 300).below, 0, 'the last row can be reached');
 });

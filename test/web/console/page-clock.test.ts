@@ -22,7 +22,7 @@ function scene() {
     },
     /** `lateMs`: the view's delay. */
     view({ lateMs = 0, isFresh = false } = {}): void {
-      clock.heard(agentMs - lateMs, isFresh);
+      clock.observe(agentMs - lateMs, isFresh);
     },
   };
 }

@@ -31,7 +31,7 @@ async function take(page: Page, name: string, lastSection: string): Promise<void
 
 const leader = (page: Page) => page.locator('.headline').filter({ hasText: 'leads' }).textContent();
 
-async function makeLeaderDeaf(address: string, token: string): Promise<void> {
+async function dropLeaderInbound(address: string, token: string): Promise<void> {
   const api = new URL('/api/', address);
   const { leader: node } = (await (await fetch(new URL('status', api))).json()) as { leader: string };
   const deaf: FaultRequest = {
@@ -94,7 +94,7 @@ async function takeAll(): Promise<void> {
   await lab.line(/"event":"workload"/);
   await sleep(CALM_MS);
 
-  await makeLeaderDeaf(address, readFileSync(tokenFile, 'utf8').trim());
+  await dropLeaderInbound(address, readFileSync(tokenFile, 'utf8').trim());
   await phone.getByRole('list', { name: 'Active faults' }).getByRole('listitem').waitFor();
   await sleep((FAULT_SECONDS / 4) * 1_000);
   const successor = await leader(phone);

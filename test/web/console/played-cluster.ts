@@ -3,7 +3,7 @@
 import type { ClusterView, FaultRequest, FaultView, Happening, LockView } from '../../../agent/api.ts';
 import { cutsOf } from '../../../agent/faults/plan/sides.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
-import type { Stand, StandOptions } from './stand.ts';
+import type { FakeAgent, FakeAgentOptions } from './stand.ts';
 
 export const MARKUP = '<img src=x onerror="document.title=1">';
 export const IDS = ['n1', 'n2', 'n3', 'n4', 'n5'];
@@ -20,7 +20,7 @@ export const FILES: LockView = {
 };
 export const VERDICT = 'nothing acknowledged got lost';
 
-export function five(changes: Partial<ClusterView> = {}): ClusterView {
+export function fiveServers(changes: Partial<ClusterView> = {}): ClusterView {
   return clusterView({
     nodes: IDS.map((id) => nodeView(id)),
     locks: [FILES],
@@ -52,10 +52,10 @@ export const refusal = (msAgo: number, token: number): Happening =>
   });
 
 /** A fake agent handler that accepts every request to inject or heal a fault. */
-export function obliging(stand: () => Stand): NonNullable<StandOptions['answer']> {
+export function acceptAllRequests(stand: () => FakeAgent): NonNullable<FakeAgentOptions['answer']> {
   return (method, _, body) => {
     if (method === 'DELETE') {
-      stand().show(five());
+      stand().show(fiveServers());
       return { status: 200, body: { faults: [] } };
     }
     const request = body as FaultRequest;
@@ -63,12 +63,12 @@ export function obliging(stand: () => Stand): NonNullable<StandOptions['answer']
     const { ttlSeconds = 20, sides } = request;
     const base = { ...faultView(request as Partial<FaultView>), expiresInMs: ttlSeconds * 1_000 };
     if (sides === undefined) {
-      stand().show(five({ faults: [base] }));
+      stand().show(fiveServers({ faults: [base] }));
       return { status: 201, body: base };
     }
     const cuts = cutsOf({ id: 'split-abcde', sides }, ttlSeconds);
     const faults = cuts.map((cut, at) => ({ ...base, ...cut, id: `${cut.node}-${at}` }) as FaultView);
-    stand().show(five({ faults }));
+    stand().show(fiveServers({ faults }));
     return { status: 201, body: { ...faults[0], id: 'split-abcde' } };
   };
 }

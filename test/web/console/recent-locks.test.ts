@@ -14,7 +14,7 @@ test('RecentLocks: a released lock keeps its place as free for a while, and then
   const recent = new RecentLocks();
   const shown = (atMs: number, names: readonly string[]): string[] =>
     recent
-      .of(clusterView({ locks: names.map(held) }), atMs, 12)
+      .update(clusterView({ locks: names.map(held) }), atMs, 12)
       .map(({ name, holders }) => (holders.length > 0 ? name : `(${name})`));
   t.deepEqual(shown(0, ['a', 'b']), ['a', 'b']);
   t.deepEqual(shown(300, ['b']), ['(a)', 'b']);
@@ -26,7 +26,7 @@ test('RecentLocks: a released lock keeps its place as free for a while, and then
 test('RecentLocks: when there are more locks than the list holds, it keeps showing the same ones', (t) => {
   const recent = new RecentLocks();
   const shown = (atMs: number, names: readonly string[]): string[] =>
-    recent.of(clusterView({ locks: names.map(held) }), atMs, 3).map(({ name }) => name);
+    recent.update(clusterView({ locks: names.map(held) }), atMs, 3).map(({ name }) => name);
   t.deepEqual(shown(0, ['a', 'b', 'c']), ['a', 'b', 'c']);
   t.deepEqual(shown(300, ['b', 'c', 'd']), ['a', 'b', 'c']);
   t.deepEqual(shown(600, ['a', 'd', 'e']), ['a', 'b', 'c']);
@@ -35,7 +35,7 @@ test('RecentLocks: when there are more locks than the list holds, it keeps showi
 test('RecentLocks: shows no lock as free while no leader reports', (t) => {
   for (const changes of [{ leader: null }, { nodes: [nodeView('n1', { role: 'unknown' })] }]) {
     const recent = new RecentLocks();
-    recent.of(clusterView({ locks: [held('a')] }), 0, 12);
-    t.deepEqual(recent.of(clusterView(changes), 300, 12), []);
+    recent.update(clusterView({ locks: [held('a')] }), 0, 12);
+    t.deepEqual(recent.update(clusterView(changes), 300, 12), []);
   }
 });

@@ -7,35 +7,35 @@ import type { ClusterView, Happening, Recording } from '../../../agent/api.ts';
 import { consolePage } from '../../../agent/pages/pages.ts';
 import type { Teardown } from '../../support/processes.ts';
 
-export interface Stand {
+export interface FakeAgent {
   readonly address: string;
   /** The page's mutating requests, as `POST /api/faults {…}`. */
-  readonly asked: readonly string[];
+  readonly requests: readonly string[];
   show(view: ClusterView): void;
-  tell(...happenings: readonly Happening[]): void;
+  emit(...happenings: readonly Happening[]): void;
   /** Stops listening at the address. */
   stop(): void;
   /** Resumes listening at the same address. */
-  again(): Promise<void>;
+  restart(): Promise<void>;
 }
 
-export interface StandOptions {
+export interface FakeAgentOptions {
   readonly view: ClusterView;
   readonly happenings?: readonly Happening[];
   readonly recording?: Recording;
   /** The command that restarts the lab. */
   readonly lab?: string;
   /** Handles a mutating request. By default every request succeeds. */
-  readonly answer?: (method: string, path: string, body: unknown) => { status: number; body: unknown };
+  readonly respond?: (method: string, path: string, body: unknown) => { status: number; body: unknown };
 }
 
-const done: NonNullable<StandOptions['answer']> = (_, __, body) => ({ status: 201, body: body ?? {} });
+const done: NonNullable<FakeAgentOptions['respond']> = (_, __, body) => ({ status: 201, body: body ?? {} });
 
-export async function standConsole(t: Teardown, options: StandOptions): Promise<Stand> {
-  const { lab, answer = done } = options;
+export async function startFakeAgent(t: Teardown, options: FakeAgentOptions): Promise<FakeAgent> {
+  const { lab, respond = done } = options;
   const readers = new Set<ServerResponse>();
-  const asked: string[] = [];
-  const told = [...(options.happenings ?? [])];
+  const requests: string[] = [];
+  const backlog = [...(options.happenings ?? [])];
   let { view } = options;
   const began = performance.now();
   const viewEvent = (): string => {
@@ -48,7 +48,7 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     response.write('retry: 200\n\n');
     if (lab !== undefined) response.write(`event: lab\ndata: ${JSON.stringify({ again: lab })}\n\n`);
-    response.write(viewEvent() + told.map(happeningEvent).join(''));
+    response.write(viewEvent() + backlog.map(happeningEvent).join(''));
     readers.add(response);
     response.on('close', () => readers.delete(response));
   };
@@ -58,8 +58,8 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
       return;
     }
     const text = Buffer.concat(await request.toArray()).toString();
-    asked.push(`${request.method} ${request.url} ${text}`.trim());
-    const { status, body } = answer(request.method!, request.url!, text === '' ? null : JSON.parse(text));
+    requests.push(`${request.method} ${request.url} ${text}`.trim());
+    const { status, body } = respond(request.method!, request.url!, text === '' ? null : JSON.parse(text));
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   };
   const page = await consolePage();
@@ -85,17 +85,17 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
   });
   return {
     address: `http://127.0.0.1:${port}/`,
-    asked,
+    requests,
     show(next) {
       view = next;
       sendView();
     },
-    tell(...happenings) {
-      told.push(...happenings);
+    emit(...happenings) {
+      backlog.push(...happenings);
       for (const reader of readers) reader.write(happenings.map(happeningEvent).join(''));
     },
     stop,
-    async again() {
+    async restart() {
       server.listen(port, '127.0.0.1');
       await once(server, 'listening');
     },
@@ -104,5 +104,5 @@ export async function standConsole(t: Teardown, options: StandOptions): Promise<
 
 /** Resolves to the page's address. */
 export async function serveConsole(t: Teardown, view: ClusterView): Promise<string> {
-  return (await standConsole(t, { view })).address;
+  return (await startFakeAgent(t, { view })).address;
 }

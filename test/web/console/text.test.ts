@@ -4,27 +4,35 @@ import test from 'ava';
 import type { FaultKind } from '../../../agent/api.ts';
 import { faultWords } from '../../../agent/faults/describe.ts';
 import { conflict } from '../../../agent/faults/plan/combine.ts';
-import { detailsOf } from '../../../web/console/details.ts';
+import { describeTarget } from '../../../web/console/details.ts';
 import {
-  actsOn,
-  gravestFirst,
+  affectsLink,
+  injectLabel,
   LINK_FAULTS,
-  orderOf,
+  replaceFaultIds,
   SERVER_FAULTS,
-  withoutIds,
+  sortBySeverity,
 } from '../../../web/console/fault-kinds.ts';
-import { ago, count, countdown, counted, percent, span, unbroken } from '../../../web/console/format.ts';
-import { summarize, withoutLocks } from '../../../web/console/summary.ts';
+import {
+  ago,
+  countdown,
+  formatCount,
+  formatDuration,
+  percent,
+  pluralize,
+  protectUnits,
+} from '../../../web/console/format.ts';
+import { emptyLocksMessage, summarize } from '../../../web/console/summary.ts';
 import { clusterView, faultView, nodeView } from '../../support/cluster-view.ts';
 
 /** Replaces non-breaking spaces with plain ones. */
 const plain = (text: string): string => text.replaceAll('\u00a0', ' ');
 
 test('format: picks the unit that keeps a figure short, and joins the two with a non-breaking space', (t) => {
-  t.is(span(42), '42\u00a0ms');
-  t.is(unbroken('n1 → n2 delayed by 40 ± 5 ms'), 'n1 → n2 delayed by 40 ± 5\u00a0ms');
+  t.is(formatDuration(42), '42\u00a0ms');
+  t.is(protectUnits('n1 → n2 delayed by 40 ± 5 ms'), 'n1 → n2 delayed by 40 ± 5\u00a0ms');
   t.deepEqual(
-    [0.38, 9.99, 42.4, 999.6, 1_900, 12_300, 130_000, 7_200_000].map((ms) => plain(span(ms))),
+    [0.38, 9.99, 42.4, 999.6, 1_900, 12_300, 130_000, 7_200_000].map((ms) => plain(formatDuration(ms))),
     ['0.4 ms', '10 ms', '42 ms', '1.0 s', '1.9 s', '12 s', '2 min', '2 h'],
   );
   t.deepEqual(
@@ -32,7 +40,7 @@ test('format: picks the unit that keeps a figure short, and joins the two with a
     ['0 %', '< 1 %', '20 %', '100 %'],
   );
   t.deepEqual(
-    [count(12_345), counted(1, 'server'), counted(3, 'server')],
+    [formatCount(12_345), pluralize(1, 'server'), pluralize(3, 'server')],
     ['12,345', '1 server', '3 servers'],
   );
   t.deepEqual([ago(200), plain(ago(4_000))], ['just now', '4 s ago']);
@@ -45,7 +53,7 @@ test('countdown: shows 0 only when the time is over', (t) => {
   );
 });
 
-test('faultWords, orderOf: every kind of fault has a distinct label', (t) => {
+test('faultWords, injectLabel: every kind of fault has a distinct label', (t) => {
   const faults = [
     ...LINK_FAULTS.map(({ kind, amount }) =>
       faultView({ kind, ...(amount && { [amount.field]: amount.preset }) }),
@@ -55,18 +63,18 @@ test('faultWords, orderOf: every kind of fault has a distinct label', (t) => {
     ),
   ];
   t.is(new Set(faults.map(faultWords)).size, faults.length);
-  t.is(new Set(faults.map(orderOf)).size, faults.length);
-  t.is(orderOf(faultView({ direction: 'out' })), 'Cut n1 → n2');
-  t.is(orderOf(faultView({ peer: null })), 'Cut n1 off');
-  t.is(orderOf(faultView({ peer: null, direction: 'in' })), 'Cut all → n1');
-  t.is(plain(orderOf(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Lose 20 % on n2 → n1');
+  t.is(new Set(faults.map(injectLabel)).size, faults.length);
+  t.is(injectLabel(faultView({ direction: 'out' })), 'Cut n1 → n2');
+  t.is(injectLabel(faultView({ peer: null })), 'Cut n1 off');
+  t.is(injectLabel(faultView({ peer: null, direction: 'in' })), 'Cut all → n1');
+  t.is(plain(injectLabel(faultView({ kind: 'loss', percent: 20, direction: 'in' }))), 'Lose 20 % on n2 → n1');
 });
 
-test('actsOn: a fault’s direction is relative to its node, and a fault without a peer affects all its links', (t) => {
+test('affectsLink: a fault’s direction is relative to its node, and a fault without a peer affects all its links', (t) => {
   const ways = (fault: Parameters<typeof faultView>[0]): string[] =>
     ['n1 n2', 'n2 n1', 'n1 n3', 'n2 n3'].filter((way) => {
       const [from, to] = way.split(' ') as [string, string];
-      return actsOn(faultView(fault), from, to);
+      return affectsLink(faultView(fault), from, to);
     });
   t.deepEqual(ways({ direction: 'both' }), ['n1 n2', 'n2 n1']);
   t.deepEqual(ways({ direction: 'out' }), ['n1 n2']);
@@ -126,38 +134,38 @@ test('summarize: reports a partitioned server that cannot reach the leader', (t)
   t.regex(details, /^n2: cannot reach a leader · /);
 });
 
-test('detailsOf: describes each direction of a link in its own sentence', (t) => {
+test('describeTarget: describes each direction of a link in its own sentence', (t) => {
   const link = { from: 'n1', to: 'n2', roundTripMs: 0.4, loss: 0.2, sentPerSecond: 60, reachable: true };
   const back = { ...link, from: 'n2', to: 'n1', roundTripMs: null, loss: 0, sentPerSecond: 0 };
   t.is(
-    plain(detailsOf(clusterView({ links: [link, back] }), { type: 'link', from: 'n1', to: 'n2' })),
+    plain(describeTarget(clusterView({ links: [link, back] }), { type: 'link', from: 'n1', to: 'n2' })),
     'n1 → n2: 60 datagrams/s, 20 % loss, round trip 0.4 ms. n2 → n1: idle.',
   );
 });
 
-test('gravestFirst: puts a cut or a pause before milder faults, even if those came first', (t) => {
+test('sortBySeverity: puts a cut or a pause before milder faults, even if those came first', (t) => {
   const kinds = (...all: readonly FaultKind[]) =>
-    gravestFirst(all.map((kind) => faultView({ kind }))).map(({ kind }) => kind);
+    sortBySeverity(all.map((kind) => faultView({ kind }))).map(({ kind }) => kind);
   t.deepEqual(kinds('duplicate', 'reorder', 'partition'), ['partition', 'duplicate', 'reorder']);
   t.deepEqual(kinds('slow-disk', 'pause'), ['pause', 'slow-disk']);
 });
 
-test('withoutIds: an error describes the conflicting fault instead of giving its id', (t) => {
+test('replaceFaultIds: an error describes the conflicting fault instead of giving its id', (t) => {
   const cut = faultView({ id: 'n1-8k2vq' });
   const refusal = conflict({ ...faultView({ peer: null }), ttlSeconds: 20 }, [cut]) ?? '';
   t.true(refusal.includes(cut.id));
   t.is(
-    withoutIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
+    replaceFaultIds(refusal, [faultView({ id: 'n2-00000', node: 'n2', peer: null }), cut]),
     refusal.replace(cut.id, faultWords(cut)),
   );
 });
 
-test('withoutLocks: says that no lock is held only if the leader says so', (t) => {
-  t.is(withoutLocks(clusterView()), 'No lock is held.');
-  t.regex(withoutLocks(clusterView({ leader: null })), /^There is no leader/);
+test('emptyLocksMessage: says that no lock is held only if the leader says so', (t) => {
+  t.is(emptyLocksMessage(clusterView()), 'No lock is held.');
+  t.regex(emptyLocksMessage(clusterView({ leader: null })), /^There is no leader/);
   const killed = { nodes: [nodeView('n1', { role: 'unknown' })], faults: [faultView({ kind: 'kill' })] };
-  t.regex(withoutLocks(clusterView(killed)), /^There is no leader/, 'as the headline says');
+  t.regex(emptyLocksMessage(clusterView(killed)), /^There is no leader/, 'as the headline says');
   for (const changes of [{ agent: null }, { role: 'unknown' }] as const) {
-    t.regex(withoutLocks(clusterView({ nodes: [nodeView('n1', changes)] })), /^Only the agent of n1/);
+    t.regex(emptyLocksMessage(clusterView({ nodes: [nodeView('n1', changes)] })), /^Only the agent of n1/);
   }
 });

@@ -41,8 +41,8 @@ export interface Box {
 const WORDS = `(one) => (one.getAttribute('aria-label') ?? one.textContent).replace(/\\s+/g, ' ').trim()`;
 
 /** An expression for the list of a target's elements. */
-function all([selector, words = '']: Target): string {
-  const fits = typeof words === 'string' ? `text.includes(${JSON.stringify(words)})` : `${words}.test(text)`;
+function all([selector, texts = '']: Target): string {
+  const fits = typeof texts === 'string' ? `text.includes(${JSON.stringify(texts)})` : `${texts}.test(text)`;
   return `[...document.querySelectorAll(${JSON.stringify(selector)})]
     .filter((one) => one.checkVisibility({ visibilityProperty: true }) && one.getClientRects().length > 0)
     .filter((one) => ((text) => ${fits})((${WORDS})(one)))`;
@@ -56,7 +56,7 @@ const SMALLEST = `Math.min(...[...(document.querySelector('dialog[open]') ?? doc
   .filter((one) => one.checkVisibility() && one.getClientRects().length > 0 && !one.closest('.spoken, script, style, option'))
   .map((one) => Number.parseFloat(getComputedStyle(one).fontSize) * (one.getScreenCTM?.().a ?? 1)))`;
 
-export class Person {
+export class User {
   readonly tab: Tab;
 
   constructor(tab: Tab) {
@@ -86,7 +86,7 @@ export class Person {
     await this.until(`${all(target)}.length === 0`, `${target.join(' with ')} is gone`);
   }
 
-  words(target: Target): Promise<string[]> {
+  texts(target: Target): Promise<string[]> {
     return this.read(`${all(target)}.map(${WORDS})`);
   }
 
@@ -144,7 +144,7 @@ export class Person {
   }
 
   /** Whether an element lies completely within the window. */
-  async isInSight(target: Target): Promise<boolean> {
+  async isInViewport(target: Target): Promise<boolean> {
     const { x, y, width, height } = await this.box(target);
     return this.read(
       `${x} > -1 && ${y} > -1 && ${x + width} < innerWidth + 1 && ${y + height} < innerHeight + 1`,
@@ -155,7 +155,7 @@ export class Person {
     return this.read('document.documentElement.scrollWidth > innerWidth');
   }
 
-  smallestLetters(): Promise<number> {
+  smallestFontSize(): Promise<number> {
     return this.read(SMALLEST);
   }
 }

@@ -19,7 +19,7 @@ interface Picture {
   /** How many tasks are done before the picture, if not all. */
   readonly tasks?: number;
   /** The instant to show: this long after the latest event that contains this text. */
-  readonly after?: readonly [words: string, ms: number];
+  readonly after?: readonly [text: string, ms: number];
   /** An entry to choose in the logs. */
   readonly entry?: string;
 }
@@ -56,9 +56,9 @@ async function take(browser: Browser, address: string, picture: Picture): Promis
   const { page } = visitor;
   await visitor.playScene(scene, tasks);
   if (after !== undefined) {
-    const words = JSON.stringify(after[0]);
-    const moment = `playground.player.record.moments.findLast(({ words }) => words.includes(${words}))`;
-    await page.evaluate(`playground.seek(${moment}.at + ${after[1]})`);
+    const text = JSON.stringify(after[0]);
+    const highlight = `playground.player.recording.highlights.findLast(({ text }) => text.includes(${text}))`;
+    await page.evaluate(`playground.seek(${highlight}.at + ${after[1]})`);
   }
   if (entry !== undefined) await page.getByRole('button', { name: entry }).first().click();
   await page.locator('#speed').selectOption('1/20');

@@ -76,13 +76,13 @@ function traceInNode(scene: Scene): Promise<string> {
 }
 
 for (const scene of SCENES) {
-  const { name, title, mistake } = scene;
+  const { name, title, mutation } = scene;
   test.serial(`playground: ${title}: is played to its end with the page's own buttons`, async (t) => {
     const visitor = await Visitor.open(browser, `${address}#scene=${name}`);
     await visitor.playScene(name);
     t.true(await visitor.page.locator('.end').isVisible());
     // This process runs the code without mutations.
-    if (mistake === undefined)
+    if (mutation === undefined)
       t.is(await visitor.page.evaluate('playground.player.trace'), await traceInNode(scene));
     t.deepEqual(visitor.errors, []);
     await visitor.page.screenshot({ path: artifactPath(`playground-${name}.png`) });
@@ -99,7 +99,7 @@ test.serial(
     await page.locator('#speed').selectOption('real time');
     await page.locator('#play').click();
     await visitor.until('!playground.player.isPlaying');
-    await visitor.rest();
+    await visitor.waitUntilIdle();
     t.regex(await page.locator('#event-list li').first().innerText(), /^A: x is A1/);
     for (const press of [
       ['Cut all power', ''],

@@ -9,18 +9,18 @@ import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import { settle } from '#sim/cli/run-seed.ts';
 import { SCENES } from '../../../web/playground/scenes/scenes.ts';
-import { STORIES } from '../../../web/playground/scenes/stories.ts';
+import { TUTORIAL_SCENES } from '../../../web/playground/scenes/stories.ts';
 import { formatInterventions, parseInterventions } from '../../../web/playground/world/interventions.ts';
-import { StagePlay } from '../../../web/playground/world/play.ts';
+import { SceneDriver } from '../../../web/playground/world/play.ts';
 import { Progress } from '../../../web/playground/world/progress.ts';
-import { Record } from '../../../web/playground/world/record.ts';
+import { Recording } from '../../../web/playground/world/record.ts';
 import { simulated } from '../../sim/cluster.ts';
 import { Student } from '../../support/playground.ts';
 import { scale } from '../../support/scale.ts';
 
 const STUDENTS = fileURLToPath(new URL('students.ts', import.meta.url));
 
-for (const scene of STORIES) {
+for (const scene of TUTORIAL_SCENES) {
   test.serial(`${scene.name}: its link repeats the run, with all tasks done`, async (t) => {
     await simulated(() => {
       const student = new Student(scene, new Prng(1));
@@ -30,13 +30,13 @@ for (const scene of STORIES) {
 
       const repeated = parseInterventions(formatInterventions(interventions));
       t.deepEqual(repeated, interventions);
-      const again = new StagePlay(scene.setting, repeated ?? [], settle);
+      const again = new SceneDriver(scene.setting, repeated ?? [], settle);
       while (again.step(timeMs));
-      const record = new Record();
-      record.add(again.take());
-      t.deepEqual(record.glance(timeMs).clients, student.glance.clients);
-      t.deepEqual(record.moments, student.player.record.moments);
-      const progress = new Progress(scene.tasks, record, scene.beginsAtMs);
+      const recording = new Recording();
+      recording.add(again.take());
+      t.deepEqual(recording.stateAt(timeMs).clients, student.cluster.clients);
+      t.deepEqual(recording.highlights, student.player.recording.highlights);
+      const progress = new Progress(scene.tasks, recording, scene.beginsAtMs);
       progress.follow();
       t.is(progress.doneAt.length, scene.tasks.length);
     });

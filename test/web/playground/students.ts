@@ -7,7 +7,7 @@
 
 import { registerHooks } from 'node:module';
 import process from 'node:process';
-import { PLANTED } from '../../../web/playground/mutations.ts';
+import { SCENE_MUTATIONS } from '../../../web/playground/mutations.ts';
 import { SCENES } from '../../../web/playground/scenes/scenes.ts';
 import { MOVES } from '../../support/playground-moves.ts';
 
@@ -17,13 +17,13 @@ const TALK_MS = 40_000;
 const [name = '', count = '1', first = '1'] = process.argv.slice(2);
 const scene = SCENES.find((one) => one.name === name);
 if (scene === undefined) throw new Error(`there is no scene ${name}`);
-const mistake = PLANTED.get(scene.mistake?.name ?? '');
+const mutation = SCENE_MUTATIONS.get(scene.mutation?.name ?? '');
 
 registerHooks({
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
-    if (mistake === undefined || !url.endsWith(`/${mistake.file}`)) return loaded;
-    return { ...loaded, source: String(loaded.source).split(mistake.from).join(mistake.to) };
+    if (mutation === undefined || !url.endsWith(`/${mutation.file}`)) return loaded;
+    return { ...loaded, source: String(loaded.source).split(mutation.from).join(mutation.to) };
   },
 });
 

@@ -3,9 +3,9 @@
 // Invariants: every flight corresponds to a traced message. A flight is marked lost only if the receiver would have
 // traced its arrival. If only one end traced it, the flight gets the median latency.
 
-import { sayBrief } from '../../shared/raft-labels.ts';
+import { describeRaftMessage } from '../../shared/raft-labels.ts';
 import type { Flight } from '../../shared/raft-view.ts';
-import { FLIGHT_MS_MIN, keyOf, type Note, notesOf, type Track } from './tracks.ts';
+import { FLIGHT_MS_MIN, messageKey, type TraceEvent, type Track, traceEvents } from './tracks.ts';
 
 /**
  * After a heartbeat or append, a server traces no other message of that type for this long
@@ -13,32 +13,35 @@ import { FLIGHT_MS_MIN, keyOf, type Note, notesOf, type Track } from './tracks.t
  */
 const GAP_MS = 40;
 /** The latency to assume if no message was traced at both ends. */
-const USUAL_MS = 0.5;
+const DEFAULT_LATENCY_MS = 0.5;
 /** The clock skew that may remain after correction. */
-const EARLY_MS_MAX = 2;
+const SKEW_MS_MAX = 2;
 /** A message sent this close to the end of the receiver's trace may still have been in flight. */
-const UNDER_WAY_MS = 100;
+const IN_FLIGHT_MS = 100;
 
-interface Found {
+interface Match {
   readonly from: string;
   readonly to: string;
-  readonly note: Note;
+  readonly event: TraceEvent;
   readonly sentMs: number | null;
   readonly receivedMs: number | null;
   readonly isLost: boolean;
 }
 
 /** Matches each receive event with the latest unmatched, equal send event before it. */
-function partnersOf(sent: readonly Note[], received: readonly Note[]): Map<Note, Note> {
-  const waiting = new Map<string, Note>();
-  const partners = new Map<Note, Note>();
+function matchEvents(
+  sent: readonly TraceEvent[],
+  received: readonly TraceEvent[],
+): Map<TraceEvent, TraceEvent> {
+  const waiting = new Map<string, TraceEvent>();
+  const partners = new Map<TraceEvent, TraceEvent>();
   let next = 0;
-  for (const note of received) {
-    for (; (sent[next]?.atMs ?? Number.POSITIVE_INFINITY) <= note.atMs + EARLY_MS_MAX; next++)
-      waiting.set(keyOf(sent[next]!), sent[next]!);
-    const partner = waiting.get(keyOf(note));
-    if (partner !== undefined) partners.set(partner, note);
-    waiting.delete(keyOf(note));
+  for (const event of received) {
+    for (; (sent[next]?.atMs ?? Number.POSITIVE_INFINITY) <= event.atMs + SKEW_MS_MAX; next++)
+      waiting.set(messageKey(sent[next]!), sent[next]!);
+    const partner = waiting.get(messageKey(event));
+    if (partner !== undefined) partners.set(partner, event);
+    waiting.delete(messageKey(event));
   }
   return partners;
 }
@@ -50,64 +53,65 @@ function covers(track: Track | undefined, atMs: number): boolean {
     ({ fault: { kind }, fromMs, untilMs }) => kind === 'kill' && fromMs <= atMs && atMs < (untilMs ?? 1e9),
   );
   const isSilent = track.silences.some(
-    ({ fromMs, untilMs }) => fromMs - UNDER_WAY_MS <= atMs && atMs < (untilMs ?? 1e9),
+    ({ fromMs, untilMs }) => fromMs - IN_FLIGHT_MS <= atMs && atMs < (untilMs ?? 1e9),
   );
-  return stopped || (!isSilent && atMs < track.untilMs - UNDER_WAY_MS);
+  return stopped || (!isSilent && atMs < track.untilMs - IN_FLIGHT_MS);
 }
 
-interface Way {
+interface Channel {
   readonly from: string;
   readonly to: string;
   readonly message: string;
 }
 
-function foundOn({ from, to, message }: Way, tracks: ReadonlyMap<string, Track>): Found[] {
-  const sent = notesOf(tracks.get(from), { way: 'sent', peer: to, message });
-  const received = notesOf(tracks.get(to), { way: 'received', peer: from, message });
-  const partners = partnersOf(sent, received);
+function matchChannel({ from, to, message }: Channel, tracks: ReadonlyMap<string, Track>): Match[] {
+  const sent = traceEvents(tracks.get(from), { way: 'sent', peer: to, message });
+  const received = traceEvents(tracks.get(to), { way: 'received', peer: from, message });
+  const partners = matchEvents(sent, received);
   const paired = new Set(partners.values());
-  const found: Found[] = received
-    .filter((note) => !paired.has(note))
-    .map((note) => ({ from, to, note, sentMs: null, receivedMs: note.atMs, isLost: false }));
+  const matches: Match[] = received
+    .filter((event) => !paired.has(event))
+    .map((event) => ({ from, to, note: event, sentMs: null, receivedMs: event.atMs, isLost: false }));
   // Iterate backwards, so that the next message's arrival time is known.
   let nextArrivalMs = Number.POSITIVE_INFINITY;
   let before = received.length - 1;
-  for (const note of sent.toReversed()) {
-    const receivedMs = partners.get(note)?.atMs ?? null;
+  for (const event of sent.toReversed()) {
+    const receivedMs = partners.get(event)?.atMs ?? null;
     nextArrivalMs = receivedMs ?? nextArrivalMs;
-    const limitMs = Math.min(nextArrivalMs, note.atMs + 1_000);
+    const limitMs = Math.min(nextArrivalMs, event.atMs + 1_000);
     while (before >= 0 && received[before]!.atMs >= limitMs) before--;
     // The message may have arrived in the sampling gap after another one, which then represents both.
-    const isInGap = sayBrief(note).kind !== 'vote' && (received[before]?.atMs ?? -1e9) + GAP_MS > note.atMs;
+    const isInGap =
+      describeRaftMessage(event).kind !== 'vote' && (received[before]?.atMs ?? -1e9) + GAP_MS > event.atMs;
     if (receivedMs === null && isInGap) continue;
-    const isLost = receivedMs === null && covers(tracks.get(to), note.atMs);
-    found.push({ from, to, note, sentMs: note.atMs, receivedMs, isLost });
+    const isLost = receivedMs === null && covers(tracks.get(to), event.atMs);
+    matches.push({ from, to, event, sentMs: event.atMs, receivedMs, isLost });
   }
-  return found;
+  return matches;
 }
 
 /** Sorted by send time. */
-export function flightsOf(all: readonly Track[]): Flight[] {
+export function reconstructFlights(all: readonly Track[]): Flight[] {
   const tracks = new Map(all.map((track) => [track.node, track]));
-  const ways = new Map<string, Way>();
+  const channels = new Map<string, Channel>();
   for (const { node, series } of all) {
     for (const { way, peer, message } of series) {
       const [from, to] = way === 'sent' ? [node, peer] : [peer, node];
-      ways.set(`${from} ${to} ${message}`, { from, to, message });
+      channels.set(`${from} ${to} ${message}`, { from, to, message });
     }
   }
-  const found = [...ways.values()].flatMap((way) => foundOn(way, tracks));
+  const matches = [...channels.values()].flatMap((way) => matchChannel(way, tracks));
   const times = Float64Array.from(
-    found.flatMap(({ sentMs, receivedMs }) =>
+    matches.flatMap(({ sentMs, receivedMs }) =>
       sentMs === null || receivedMs === null ? [] : [receivedMs - sentMs],
     ),
   ).sort();
-  const usualMs = Math.max(FLIGHT_MS_MIN, times[times.length >> 1] ?? USUAL_MS);
-  return found
-    .map(({ from, to, note, sentMs, receivedMs, isLost }): Flight => {
-      const at = sentMs ?? (receivedMs as number) - usualMs;
-      const until = Math.max(at + FLIGHT_MS_MIN, receivedMs ?? at + usualMs);
-      return { from, to, at, until, isLost, ...sayBrief(note) };
+  const medianMs = Math.max(FLIGHT_MS_MIN, times[times.length >> 1] ?? DEFAULT_LATENCY_MS);
+  return matches
+    .map(({ from, to, event, sentMs, receivedMs, isLost }): Flight => {
+      const at = sentMs ?? (receivedMs as number) - medianMs;
+      const until = Math.max(at + FLIGHT_MS_MIN, receivedMs ?? at + medianMs);
+      return { from, to, at, until, isLost, ...describeRaftMessage(event) };
     })
-    .sort((one, other) => one.at - other.at);
+    .sort((item, other) => item.at - other.at);
 }

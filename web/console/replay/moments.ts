@@ -5,17 +5,17 @@ import { faultWords } from '../../../agent/faults/describe.ts';
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Track } from './tracks.ts';
 
-export interface Moment {
+export interface ReplayEvent {
   readonly atMs: number;
   readonly kind: 'fault' | 'vote' | 'leader' | 'calm';
-  readonly words: string;
+  readonly text: string;
 }
 
 export interface Election {
   readonly term: number;
   readonly leader: string;
   /** When the first vote request was sent. */
-  readonly askedMs: number;
+  readonly startedMs: number;
   /** When the first server learned the winner. */
   readonly wonMs: number;
 }
@@ -23,68 +23,73 @@ export interface Election {
 /** A partitioned server campaigns for as long as the partition lasts. Only this final part counts as the election. */
 const ELECTION_MS_MAX = 1_500;
 
-function changeOf(node: string, before: RecordedState, now: RecordedState): Omit<Moment, 'atMs'> | null {
+function describeChange(
+  node: string,
+  before: RecordedState,
+  now: RecordedState,
+): Omit<ReplayEvent, 'atMs'> | null {
   const { role, term, leader, votedFor } = now;
   const isNewTerm = term !== before.term;
   if (role !== before.role || isNewTerm) {
     if (role === 'leader')
-      return { kind: 'leader', words: `${node} wins a majority and becomes leader of term ${term}.` };
+      return { kind: 'leader', text: `${node} wins a majority and becomes leader of term ${term}.` };
     if (role === 'candidate')
-      return { kind: 'vote', words: `${node} starts term ${term}, votes for itself and requests votes.` };
+      return { kind: 'vote', text: `${node} starts term ${term}, votes for itself and requests votes.` };
     if (role === 'pre-candidate')
       return {
         kind: 'vote',
-        words: `${node} times out waiting for a leader and starts a pre-vote.`,
+        text: `${node} times out waiting for a leader and starts a pre-vote.`,
       };
   }
   if (votedFor !== '' && (isNewTerm || votedFor !== before.votedFor))
-    return { kind: 'vote', words: `${node} votes for ${votedFor} in term ${term}.` };
+    return { kind: 'vote', text: `${node} votes for ${votedFor} in term ${term}.` };
   if (leader !== '' && (isNewTerm || leader !== before.leader))
-    return { kind: 'calm', words: `${node} follows ${leader} in term ${term}.` };
-  if (before.role === 'leader' && role !== 'leader') return { kind: 'vote', words: `${node} steps down.` };
-  return isNewTerm ? { kind: 'vote', words: `${node} advances to term ${term}.` } : null;
+    return { kind: 'calm', text: `${node} follows ${leader} in term ${term}.` };
+  if (before.role === 'leader' && role !== 'leader') return { kind: 'vote', text: `${node} steps down.` };
+  return isNewTerm ? { kind: 'vote', text: `${node} advances to term ${term}.` } : null;
 }
 
 /** A two-sided partition appears in several traces, but is reported once. */
-function faultMoments(tracks: readonly Track[]): Moment[] {
-  const told = new Map<string, Moment>();
-  const spans = tracks.flatMap(({ faults }) => faults).sort((one, other) => one.fromMs - other.fromMs);
+function faultEvents(tracks: readonly Track[]): ReplayEvent[] {
+  const eventsById = new Map<string, ReplayEvent>();
+  const spans = tracks.flatMap(({ faults }) => faults).sort((item, other) => item.fromMs - other.fromMs);
   for (const { fault, fromMs, untilMs } of spans) {
     const id = fault.split?.id ?? fault.id;
-    if (!told.has(id)) told.set(id, { atMs: fromMs, kind: 'fault', words: `${faultWords(fault)}.` });
+    if (!eventsById.has(id))
+      eventsById.set(id, { atMs: fromMs, kind: 'fault', text: `${faultWords(fault)}.` });
     if (untilMs !== null)
-      told.set(`${id} over`, { atMs: untilMs, kind: 'calm', words: `Ended: ${faultWords(fault)}.` });
+      eventsById.set(`${id} over`, { atMs: untilMs, kind: 'calm', text: `Ended: ${faultWords(fault)}.` });
   }
-  return [...told.values()];
+  return [...eventsById.values()];
 }
 
 /** Oldest first. */
-export function momentsOf(tracks: readonly Track[]): Moment[] {
+export function replayEvents(tracks: readonly Track[]): ReplayEvent[] {
   const changes = tracks.flatMap(({ node, states }) =>
     states.slice(1).flatMap((state, at) => {
-      const change = changeOf(node, states[at]!, state);
+      const change = describeChange(node, states[at]!, state);
       return change === null ? [] : [{ atMs: state.atMs, ...change }];
     }),
   );
-  return [...faultMoments(tracks), ...changes].sort((one, other) => one.atMs - other.atMs);
+  return [...faultEvents(tracks), ...changes].sort((item, other) => item.atMs - other.atMs);
 }
 
 /** The elections that produced a leader, oldest first. The winner itself may have no trace. */
-export function electionsOf(tracks: readonly Track[], flights: readonly Flight[]): Election[] {
-  const led = tracks
+export function findElections(tracks: readonly Track[], flights: readonly Flight[]): Election[] {
+  const statesWithLeader = tracks
     .flatMap(({ states }) => states.filter(({ leader }) => leader !== ''))
-    .sort((one, other) => one.atMs - other.atMs);
-  const asks = flights.filter(({ kind, isReply }) => kind === 'vote' && !isReply);
+    .sort((item, other) => item.atMs - other.atMs);
+  const voteRequests = flights.filter(({ kind, isReply }) => kind === 'vote' && !isReply);
   const elections: Election[] = [];
   let newestTerm = 0;
-  for (const { term, leader, atMs: wonMs } of led) {
+  for (const { term, leader, atMs: wonMs } of statesWithLeader) {
     if (term <= newestTerm) continue;
     newestTerm = term;
     const previousMs = elections.at(-1)?.wonMs ?? Number.NEGATIVE_INFINITY;
-    const since = asks.filter(({ at }) => at > previousMs && at <= wonMs);
+    const since = voteRequests.filter(({ at }) => at > previousMs && at <= wonMs);
     // With slow disks, even the last request may be older than the limit.
     const first = since.find(({ at }) => at > wonMs - ELECTION_MS_MAX) ?? since.at(-1);
-    if (first !== undefined) elections.push({ term, leader, askedMs: first.at, wonMs });
+    if (first !== undefined) elections.push({ term, leader, startedMs: first.at, wonMs });
   }
   return elections;
 }

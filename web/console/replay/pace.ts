@@ -5,12 +5,12 @@
 
 import type { Flight } from '../../shared/raft-view.ts';
 import type { Election } from './moments.ts';
-import { type Film, flightsWithin } from './recording.ts';
+import { flightsWithin, type Playback } from './recording.ts';
 
 /** The playback speed, relative to real time, while no message is in flight. */
-const QUIET_SPEED = 1 / 15;
+const IDLE_SPEED = 1 / 15;
 /** How long a message stays on screen, in milliseconds. */
-const SEEN_MS = { vote: 1_600, other: 450 };
+const VISIBLE_MS = { vote: 1_600, other: 450 };
 /** Padding before and after an election. The lead-in shows the old leader's last heartbeats. */
 const BEFORE_MS = 350;
 const AFTER_MS = 120;
@@ -18,23 +18,23 @@ const AFTER_MS = 120;
 const CAUSE_MS_MAX = 1_200;
 
 /** The playback position after `elapsedMs` of viewing. `flights` are the visible messages. */
-export function advanced(flights: readonly Flight[], fromMs: number, passedMs: number): number {
-  const near = flightsWithin(flights, fromMs, fromMs + passedMs * QUIET_SPEED);
+export function advancePlayback(flights: readonly Flight[], fromMs: number, elapsedMs: number): number {
+  const near = flightsWithin(flights, fromMs, fromMs + elapsedMs * IDLE_SPEED);
   let ms = fromMs;
-  for (let leftMs = passedMs; ; ) {
+  for (let remainingMs = elapsedMs; ; ) {
     const speeds = flightsWithin(near, ms).map(
-      ({ at, until, kind }) => (until - at) / (kind === 'vote' ? SEEN_MS.vote : SEEN_MS.other),
+      ({ at, until, kind }) => (until - at) / (kind === 'vote' ? VISIBLE_MS.vote : VISIBLE_MS.other),
     );
-    const speed = Math.min(QUIET_SPEED, ...speeds);
-    const changeMs = Math.min(...near.flatMap(({ at, until }) => [at, until]).filter((one) => one > ms));
-    if (ms + leftMs * speed <= changeMs) return ms + leftMs * speed;
-    leftMs -= (changeMs - ms) / speed;
+    const speed = Math.min(IDLE_SPEED, ...speeds);
+    const changeMs = Math.min(...near.flatMap(({ at, until }) => [at, until]).filter((item) => item > ms));
+    if (ms + remainingMs * speed <= changeMs) return ms + remainingMs * speed;
+    remainingMs -= (changeMs - ms) / speed;
     ms = changeMs;
   }
 }
 
 /** The part of a recording that the slider covers. */
-export interface Part {
+export interface Segment {
   readonly election: Election | null;
   /** The step positions in order: the segment's start, each event, each vote in flight, and the segment's end. */
   readonly steps: readonly number[];
@@ -42,45 +42,46 @@ export interface Part {
   readonly knots: readonly number[];
 }
 
-function stepsOf({ flights, moments }: Film, fromMs: number, untilMs: number): number[] {
-  const steps = moments.map(({ atMs }) => atMs);
+function stepTimes({ flights, events }: Playback, fromMs: number, untilMs: number): number[] {
+  const steps = events.map(({ atMs }) => atMs);
   let lastMs = Number.NEGATIVE_INFINITY;
   const votes = flights.filter(({ kind }) => kind === 'vote');
   // Just before the midpoint, where a lost message disappears.
   const seenMs = ({ at, until }: Flight): number => at + 0.45 * (until - at);
-  for (const flight of votes.sort((one, other) => seenMs(one) - seenMs(other))) {
+  for (const flight of votes.sort((item, other) => seenMs(item) - seenMs(other))) {
     // Concurrent votes share one step.
     if (lastMs > flight.at + 0.1 * (flight.until - flight.at)) continue;
     lastMs = seenMs(flight);
     steps.push(lastMs);
   }
-  const within = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((one, other) => one - other);
+  const within = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((item, other) => item - other);
   return [...new Set([fromMs, ...within, untilMs])];
 }
 
 /** Returns the segment for `election`, or the whole recording if `election` is null. */
-export function partOf(film: Film, election: Election | null): Part {
-  const { fromMs, untilMs } = film;
-  if (election === null) return { election, steps: stepsOf(film, fromMs, untilMs), knots: [fromMs, untilMs] };
-  const { askedMs, wonMs } = election;
+export function buildSegment(playback: Playback, election: Election | null): Segment {
+  const { fromMs, untilMs } = playback;
+  if (election === null)
+    return { election, steps: stepTimes(playback, fromMs, untilMs), knots: [fromMs, untilMs] };
+  const { startedMs, wonMs } = election;
   const endMs = Math.max(wonMs, Math.min(untilMs, wonMs + AFTER_MS));
-  const cause = film.moments.findLast(
-    ({ kind, atMs }) => kind === 'fault' && atMs < askedMs && atMs > askedMs - CAUSE_MS_MAX,
+  const cause = playback.events.findLast(
+    ({ kind, atMs }) => kind === 'fault' && atMs < startedMs && atMs > startedMs - CAUSE_MS_MAX,
   );
-  const beginMs = Math.min(askedMs - BEFORE_MS, (cause?.atMs ?? askedMs) - AFTER_MS);
-  const steps = stepsOf(film, Math.max(fromMs, beginMs), endMs);
+  const beginMs = Math.min(startedMs - BEFORE_MS, (cause?.atMs ?? startedMs) - AFTER_MS);
+  const steps = stepTimes(playback, Math.max(fromMs, beginMs), endMs);
   return { election, steps, knots: steps };
 }
 
 /** The time at a slider position in [0, 1]. */
-export function timeAt({ knots }: Part, share: number): number {
-  const place = share * (knots.length - 1);
-  const [low, high] = [knots[Math.floor(place)]!, knots[Math.ceil(place)]!];
-  return low + (high - low) * (place % 1);
+export function timeAt({ knots }: Segment, fraction: number): number {
+  const position = fraction * (knots.length - 1);
+  const [low, high] = [knots[Math.floor(position)]!, knots[Math.ceil(position)]!];
+  return low + (high - low) * (position % 1);
 }
 
 /** The slider position of a time, in [0, 1]. */
-export function shareOf({ knots }: Part, ms: number): number {
+export function sliderPosition({ knots }: Segment, ms: number): number {
   const next = knots.findIndex((knot) => knot > ms);
   if (next <= 0) return next === 0 ? 0 : 1;
   const [low, high] = [knots[next - 1]!, knots[next]!];

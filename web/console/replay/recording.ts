@@ -1,59 +1,59 @@
 // The last minutes of a cluster, prepared for playback. Times are milliseconds relative to the freeze.
 
 import type { Recording } from '../../../agent/api.ts';
-import type { Flight, Pictured, PicturedServer } from '../../shared/raft-view.ts';
-import { actsOn } from '../fault-kinds.ts';
-import { type Absence, absencesOf } from './absences.ts';
-import { flightsOf } from './flights.ts';
-import { type Election, electionsOf, type Moment, momentsOf } from './moments.ts';
-import { type Track, tracksOf } from './tracks.ts';
+import type { DiagramServer, DiagramState, Flight } from '../../shared/raft-view.ts';
+import { affectsLink } from '../fault-kinds.ts';
+import { findOutages, type Outage } from './absences.ts';
+import { reconstructFlights } from './flights.ts';
+import { type Election, findElections, type ReplayEvent, replayEvents } from './moments.ts';
+import { alignTracks, type Track } from './tracks.ts';
 
-export interface Film {
+export interface Playback {
   /** Sorted. */
   readonly nodes: readonly string[];
   /** The servers that have no trace. */
   readonly unrecorded: readonly string[];
   readonly fromMs: number;
   readonly untilMs: number;
-  readonly tracks: ReadonlyMap<string, Track & { readonly absences: readonly Absence[] }>;
+  readonly tracks: ReadonlyMap<string, Track & { readonly outages: readonly Outage[] }>;
   readonly flights: readonly Flight[];
-  readonly moments: readonly Moment[];
+  readonly events: readonly ReplayEvent[];
   readonly elections: readonly Election[];
 }
 
-const UNKNOWN: PicturedServer = { state: 'unknown', role: 'follower', term: 0, leader: '', votedFor: '' };
+const UNKNOWN: DiagramServer = { state: 'unknown', role: 'follower', term: 0, leader: '', votedFor: '' };
 
 /** `members`: all servers, with or without a trace. Returns null if none has a trace. */
-export function filmOf(recording: Recording, members: readonly string[]): Film | null {
-  const tracks = tracksOf(recording);
+export function buildPlayback(recording: Recording, members: readonly string[]): Playback | null {
+  const tracks = alignTracks(recording);
   const recorded = tracks.filter(({ states }) => states.length > 0);
   if (recorded.length === 0) return null;
-  const flights = flightsOf(tracks);
+  const flights = reconstructFlights(tracks);
   const nodes = [...new Set([...members, ...recorded.map(({ node }) => node)])].sort();
-  const answering = recorded.filter(({ silences }) => silences.at(-1)?.untilMs !== null);
+  const responsive = recorded.filter(({ silences }) => silences.at(-1)?.untilMs !== null);
   const fromMs = Math.min(...recorded.map((track) => track.fromMs));
   return {
     nodes,
     unrecorded: nodes.filter((id) => !recorded.some(({ node }) => node === id)),
     fromMs,
-    untilMs: answering.length === 0 ? 0 : Math.min(...answering.map(({ untilMs }) => untilMs)),
-    tracks: new Map(tracks.map((track) => [track.node, { ...track, absences: absencesOf(track, flights) }])),
+    untilMs: responsive.length === 0 ? 0 : Math.min(...responsive.map(({ untilMs }) => untilMs)),
+    tracks: new Map(tracks.map((track) => [track.node, { ...track, outages: findOutages(track, flights) }])),
     flights,
-    moments: momentsOf(tracks).filter(({ atMs }) => atMs >= fromMs),
-    elections: electionsOf(tracks, flights),
+    events: replayEvents(tracks).filter(({ atMs }) => atMs >= fromMs),
+    elections: findElections(tracks, flights),
   };
 }
 
-function serverAt({ tracks }: Film, node: string, ms: number): PicturedServer {
+function serverAt({ tracks }: Playback, node: string, ms: number): DiagramServer {
   const track = tracks.get(node);
-  const known = track?.states.findLast(({ atMs }) => atMs <= ms);
-  if (track === undefined || known === undefined) return UNKNOWN;
-  const absence = track.absences.find(({ fromMs, untilMs }) => fromMs < ms && ms < untilMs);
-  return { ...known, state: absence?.state ?? 'up' };
+  const recordedState = track?.states.findLast(({ atMs }) => atMs <= ms);
+  if (track === undefined || recordedState === undefined) return UNKNOWN;
+  const outage = track.outages.find(({ fromMs, untilMs }) => fromMs < ms && ms < untilMs);
+  return { ...recordedState, state: outage?.state ?? 'up' };
 }
 
-export function picturedAt(film: Film, ms: number): Pictured {
-  const { nodes, tracks } = film;
+export function diagramStateAt(playback: Playback, ms: number): DiagramState {
+  const { nodes, tracks } = playback;
   const partitions = [...tracks.values()]
     .flatMap(({ faults }) => faults)
     .filter(
@@ -65,10 +65,10 @@ export function picturedAt(film: Film, ms: number): Pictured {
     );
   const cuts = nodes.flatMap((from) =>
     nodes
-      .filter((to) => partitions.some(({ fault }) => actsOn(fault, from, to)))
+      .filter((to) => partitions.some(({ fault }) => affectsLink(fault, from, to)))
       .map((to) => `${from}>${to}`),
   );
-  const servers = new Map(nodes.map((node) => [node, serverAt(film, node, ms)]));
+  const servers = new Map(nodes.map((node) => [node, serverAt(playback, node, ms)]));
   return { at: ms, servers, clients: new Map(), locks: null, cuts: new Set(cuts) };
 }
 

@@ -1,23 +1,23 @@
 // Renders one instant of a replay: the diagram, the latest events, the clock, and the marks above the slider.
 
 import { byId, html, keyedList, setAttributes, setText } from '../../shared/dom.ts';
-import { Picture } from '../../shared/raft-diagram.ts';
-import { type Flight, type Placed, SERVER_RADIUS } from '../../shared/raft-view.ts';
-import { measure } from '../format.ts';
-import type { Moment } from './moments.ts';
-import { type Part, shareOf } from './pace.ts';
-import { type Film, flightsWithin, picturedAt } from './recording.ts';
+import { RaftDiagram } from '../../shared/raft-diagram.ts';
+import { type Flight, type HostPosition, SERVER_RADIUS } from '../../shared/raft-view.ts';
+import { withUnit } from '../format.ts';
+import type { ReplayEvent } from './moments.ts';
+import { type Segment, sliderPosition } from './pace.ts';
+import { diagramStateAt, flightsWithin, type Playback } from './recording.ts';
 
 /** The diagram's minimum size in SVG units. */
-const LEAST = { width: 460, height: 480 };
+const SIZE_MIN = { width: 460, height: 480 };
 /** A wider ring would look flat. */
 const ASPECT_MAX = 1.7;
-const MOMENTS_SHOWN = 5;
+const EVENTS_SHOWN = 5;
 
 /** Uses the live diagram's order: the first server at the top, the others clockwise. */
-function placesIn(nodes: readonly string[], width: number, height: number): Map<string, Placed> {
+function layoutServers(nodes: readonly string[], width: number, height: number): Map<string, HostPosition> {
   const start = nodes.length === 2 ? Math.PI : -Math.PI / 2;
-  const angles = nodes.map((_, at) => start + (2 * Math.PI * at) / nodes.length);
+  const angles = nodes.map((_, index) => start + (2 * Math.PI * index) / nodes.length);
   const spread = (values: readonly number[], from: number, to: number): number[] => {
     const [low, high] = [Math.min(...values), Math.max(...values)];
     return values.map(
@@ -28,77 +28,82 @@ function placesIn(nodes: readonly string[], width: number, height: number): Map<
   // Leave room for the vote label below each server.
   const ys = spread(angles.map(Math.sin), SERVER_RADIUS + 6, height - SERVER_RADIUS - 32);
   return new Map(
-    nodes.map((name, at) => [
+    nodes.map((name, index) => [
       name,
-      { name, isClient: false, center: { x: xs[at]!, y: ys[at]! }, radius: SERVER_RADIUS },
+      { name, isClient: false, center: { x: xs[index]!, y: ys[index]! }, radius: SERVER_RADIUS },
     ]),
   );
 }
 
-function clockWords({ election }: Part, ms: number): string {
-  if (election === null) return `${measure(Math.max(0, -ms / 1_000).toFixed(3), 's')} before the freeze`;
-  const sinceMs = ms - election.askedMs;
-  return `${measure(Math.abs(sinceMs).toFixed(1), 'ms')} ${sinceMs < 0 ? 'before' : 'into'} the election`;
+function formatClock({ election }: Segment, ms: number): string {
+  if (election === null) return `${withUnit(Math.max(0, -ms / 1_000).toFixed(3), 's')} before the freeze`;
+  const sinceMs = ms - election.startedMs;
+  return `${withUnit(Math.abs(sinceMs).toFixed(1), 'ms')} ${sinceMs < 0 ? 'before' : 'into'} the election`;
 }
 
-export interface Shown {
-  readonly film: Film;
-  readonly part: Part;
+export interface ReplayView {
+  readonly playback: Playback;
+  readonly segment: Segment;
   /** The messages of the kinds that the user has enabled. */
   readonly flights: readonly Flight[];
   readonly ms: number;
 }
 
-function drawMarks({ film, part }: Shown): void {
-  const within = film.moments.filter(
-    ({ atMs, kind }) => kind !== 'calm' && atMs >= part.steps[0]! && atMs <= part.steps.at(-1)!,
+function drawMarks({ playback, segment }: ReplayView): void {
+  const within = playback.events.filter(
+    ({ atMs, kind }) => kind !== 'calm' && atMs >= segment.steps[0]! && atMs <= segment.steps.at(-1)!,
   );
   const marks = within.map(({ atMs, kind }) => {
     const mark = html('i', { class: kind });
-    mark.style.left = `${100 * shareOf(part, atMs)}%`;
+    mark.style.left = `${100 * sliderPosition(segment, atMs)}%`;
     return mark;
   });
   byId('marks').replaceChildren(...marks);
 }
 
-export function createScreen(): (shown: Shown) => void {
+export function createScreen(): (view: ReplayView) => void {
   const host = byId('picture');
   const slider = byId<HTMLInputElement>('moment');
-  let drawn: { readonly key: string; readonly picture: Picture } | null = null;
-  let marked: Part | null = null;
-  const showMoments = keyedList<Moment, HTMLLIElement>(
+  let drawn: { readonly key: string; readonly picture: RaftDiagram } | null = null;
+  let marked: Segment | null = null;
+  const showEvents = keyedList<ReplayEvent, HTMLLIElement>(
     byId('moments'),
-    ({ atMs, words }) => `${atMs} ${words}`,
-    ({ kind, words }) => html('li', { class: kind }, words),
+    ({ atMs, text }) => `${atMs} ${text}`,
+    ({ kind, text }) => html('li', { class: kind }, text),
     () => {},
   );
-  const pictureOf = (nodes: readonly string[]): Picture => {
+  const getDiagram = (nodes: readonly string[]): RaftDiagram => {
     const [across, down] = [Math.max(1, host.clientWidth), Math.max(1, host.clientHeight)];
     const key = `${nodes.join()} ${across} ${down}`;
     if (drawn?.key === key) return drawn.picture;
-    const zoom = Math.min(across / LEAST.width, down / LEAST.height);
+    const zoom = Math.min(across / SIZE_MIN.width, down / SIZE_MIN.height);
     const height = Math.min(down / zoom, (ASPECT_MAX * across) / zoom);
     const width = Math.min(across / zoom, ASPECT_MAX * height);
-    const picture = new Picture({ width, height, places: placesIn(nodes, width, height), keepsVotes: true });
+    const picture = new RaftDiagram({
+      width,
+      height,
+      positions: layoutServers(nodes, width, height),
+      keepsVotes: true,
+    });
     host.replaceChildren(picture.element);
     drawn = { key, picture };
     return picture;
   };
-  return (shown) => {
-    const { film, part, flights, ms } = shown;
-    if (marked !== part) drawMarks(shown);
-    marked = part;
+  return (view) => {
+    const { playback, segment, flights, ms } = view;
+    if (marked !== segment) drawMarks(view);
+    marked = segment;
     // Start an election's event list at the fault that caused it, not at the previous election.
-    const oldestMs = part.election === null ? film.fromMs : part.steps[0]! - 1_000;
-    showMoments(
-      film.moments
+    const oldestMs = segment.election === null ? playback.fromMs : segment.steps[0]! - 1_000;
+    showEvents(
+      playback.events
         .filter(({ atMs }) => atMs >= oldestMs && atMs <= ms)
-        .slice(-MOMENTS_SHOWN)
+        .slice(-EVENTS_SHOWN)
         .reverse(),
     );
-    setText(byId('clock'), clockWords(part, ms));
-    slider.value = String(shareOf(part, ms) * Number(slider.max));
-    setAttributes(slider, { 'aria-valuetext': clockWords(part, ms) });
-    pictureOf(film.nodes).draw(picturedAt(film, ms), flightsWithin(flights, ms), null);
+    setText(byId('clock'), formatClock(segment, ms));
+    slider.value = String(sliderPosition(segment, ms) * Number(slider.max));
+    setAttributes(slider, { 'aria-valuetext': formatClock(segment, ms) });
+    getDiagram(playback.nodes).draw(diagramStateAt(playback, ms), flightsWithin(flights, ms), null);
   };
 }

@@ -5,43 +5,46 @@
 // heartbeat or vote arrives before it was sent.
 
 import type { RecordedSeries, RecordedSpan, Recording, ServerRecording } from '../../../agent/api.ts';
-import type { Brief } from '../../shared/raft-labels.ts';
+import type { MessageSummary } from '../../shared/raft-labels.ts';
 
-export interface Note extends Brief {
+export interface TraceEvent extends MessageSummary {
   readonly atMs: number;
 }
 
 export interface Track extends Omit<ServerRecording, 'clockMs' | 'series'> {
-  readonly series: readonly (Omit<RecordedSeries, 'notes'> & { readonly notes: readonly Note[] })[];
+  readonly series: readonly (Omit<RecordedSeries, 'notes'> & { readonly notes: readonly TraceEvent[] })[];
 }
 
 /** The minimum message latency. */
 export const FLIGHT_MS_MIN = 0.02;
 /** Clocks drift, so each interval of this length gets its own correction. */
-const STRETCH_MS = 2_000;
+const INTERVAL_MS = 2_000;
 /** These messages are never retransmitted, so two equal trace events refer to the same message. */
 const UNIQUE = ['heartbeat', 'heartbeat-reply', 'vote'];
 
 /** Identifies a message in both the sender's and the receiver's trace. */
-export const keyOf = ({ term, first, last }: Note): string => `${term} ${first} ${last}`;
+export const messageKey = ({ term, first, last }: TraceEvent): string => `${term} ${first} ${last}`;
 
-export function notesOf(track: Track | undefined, wanted: Omit<RecordedSeries, 'notes'>): readonly Note[] {
+export function traceEvents(
+  track: Track | undefined,
+  wanted: Omit<RecordedSeries, 'notes'>,
+): readonly TraceEvent[] {
   const found = track?.series.find(
     ({ way, peer, message }) => way === wanted.way && peer === wanted.peer && message === wanted.message,
   );
   return found?.notes ?? [];
 }
 
-function trackOf({ clockMs: _, series, ...rest }: ServerRecording): Track {
-  const unpacked = ({ message, notes }: RecordedSeries): Note[] =>
+function toTrack({ clockMs: _, series, ...rest }: ServerRecording): Track {
+  const unpacked = ({ message, notes }: RecordedSeries): TraceEvent[] =>
     Array.from({ length: notes.length >> 2 }, (_, at) => {
       const [atMs, term, first, last] = notes.slice(4 * at, 4 * at + 4) as [number, number, number, number];
       return { message, atMs, term, first, last };
     });
-  return { ...rest, series: series.map((one) => ({ ...one, notes: unpacked(one) })) };
+  return { ...rest, series: series.map((item) => ({ ...item, notes: unpacked(item) })) };
 }
 
-function moved(track: Track, move: (ms: number) => number): Track {
+function shiftTrack(track: Track, move: (ms: number) => number): Track {
   const point = <Item extends { readonly atMs: number }>(item: Item): Item => ({
     ...item,
     atMs: move(item.atMs),
@@ -56,64 +59,66 @@ function moved(track: Track, move: (ms: number) => number): Track {
     fromMs: move(track.fromMs),
     untilMs: move(track.untilMs),
     states: track.states.map(point),
-    series: track.series.map((one) => ({ ...one, notes: one.notes.map(point) })),
+    series: track.series.map((item) => ({ ...item, notes: item.notes.map(point) })),
     silences: track.silences.map(span),
     faults: track.faults.map(span),
   };
 }
 
-interface Crossing {
+interface Delivery {
   readonly from: string;
   readonly to: string;
   readonly sentMs: number;
   readonly receivedMs: number;
 }
 
-function crossingsOf(tracks: readonly Track[]): Crossing[] {
+function findDeliveries(tracks: readonly Track[]): Delivery[] {
   return tracks.flatMap(({ node: to, series }) =>
     series.flatMap(({ way, peer: from, message, notes }) => {
       if (way !== 'received' || !UNIQUE.includes(message)) return [];
       const sender = tracks.find(({ node }) => node === from);
-      const sent = notesOf(sender, { way: 'sent', peer: to, message });
-      const times = new Map(sent.toReversed().map((note) => [keyOf(note), note.atMs]));
-      return notes.flatMap((note) => {
-        const sentMs = times.get(keyOf(note));
-        return sentMs === undefined ? [] : [{ from, to, sentMs, receivedMs: note.atMs }];
+      const sent = traceEvents(sender, { way: 'sent', peer: to, message });
+      const times = new Map(sent.toReversed().map((event) => [messageKey(event), event.atMs]));
+      return notes.flatMap((event) => {
+        const sentMs = times.get(messageKey(event));
+        return sentMs === undefined ? [] : [{ from, to, sentMs, receivedMs: event.atMs }];
       });
     }),
   );
 }
 
-const stretchOf = (ms: number): number => Math.floor(ms / STRETCH_MS);
+const intervalIndex = (ms: number): number => Math.floor(ms / INTERVAL_MS);
 
 /** Each server's clock correction for each interval in which a message arrived, oldest first. */
-function shiftsOf(tracks: readonly Track[]): { stretch: number; shifts: Map<string, number> }[] {
-  const byStretch = new Map<number, Crossing[]>();
-  for (const crossing of crossingsOf(tracks)) {
-    const stretch = stretchOf(crossing.receivedMs);
-    if (byStretch.get(stretch)?.push(crossing) === undefined) byStretch.set(stretch, [crossing]);
+function clockShifts(tracks: readonly Track[]): { interval: number; shifts: Map<string, number> }[] {
+  const byInterval = new Map<number, Delivery[]>();
+  for (const delivery of findDeliveries(tracks)) {
+    const interval = intervalIndex(delivery.receivedMs);
+    if (byInterval.get(interval)?.push(delivery) === undefined) byInterval.set(interval, [delivery]);
   }
   const shifts = new Map<string, number>();
-  return [...byStretch]
-    .sort(([one], [other]) => one - other)
-    .map(([stretch, crossings]) => {
+  return [...byInterval]
+    .sort(([item], [other]) => item - other)
+    .map(([interval, deliveries]) => {
       // Correcting one server may require correcting another, but no chain is longer than the number of servers.
       for (const _ of tracks) {
-        for (const { from, to, sentMs, receivedMs } of crossings) {
+        for (const { from, to, sentMs, receivedMs } of deliveries) {
           const needed = sentMs + (shifts.get(from) ?? 0) + FLIGHT_MS_MIN - receivedMs;
           if (needed > (shifts.get(to) ?? 0)) shifts.set(to, needed);
         }
       }
-      return { stretch, shifts: new Map(shifts) };
+      return { stretch: interval, shifts: new Map(shifts) };
     });
 }
 
-export function tracksOf({ servers }: Recording): Track[] {
+export function alignTracks({ servers }: Recording): Track[] {
   const frozenMs = Math.max(...servers.map(({ clockMs }) => clockMs));
-  const rough = servers.map((server) => moved(trackOf(server), (ms) => ms + (server.clockMs - frozenMs)));
-  const all = shiftsOf(rough);
-  if (all.every(({ shifts }) => shifts.size === 0)) return rough;
+  const uncorrected = servers.map((server) =>
+    shiftTrack(toTrack(server), (ms) => ms + (server.clockMs - frozenMs)),
+  );
+  const all = clockShifts(uncorrected);
+  if (all.every(({ shifts }) => shifts.size === 0)) return uncorrected;
   const shiftsAt = (ms: number) =>
-    (all.findLast(({ stretch }) => stretch <= stretchOf(ms)) ?? all[0])?.shifts;
-  return rough.map((track) => moved(track, (ms) => ms + (shiftsAt(ms)?.get(track.node) ?? 0)));
+    (all.findLast(({ interval }) => interval <= intervalIndex(ms)) ?? all[0])?.shifts;
+  return uncorrected.map((track) => shiftTrack(track, (ms) => ms + (shiftsAt(ms)?.get(track.node) ?? 0)));
 }

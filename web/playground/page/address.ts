@@ -2,7 +2,7 @@
 
 import { formatInterventions, type Intervention, parseInterventions } from '../world/interventions.ts';
 
-export interface Place {
+export interface UrlState {
   /** The playground version that produced the run, or '' if the URL has none. */
   readonly version: string;
   /** A scene name, or '' for a simulator seed. */
@@ -13,16 +13,16 @@ export interface Place {
   /** Null: the beginning of the scene, or the end of a failing seed. */
   readonly timeMs: number | null;
   /** Whether the scene runs without its injected bug. */
-  readonly isRepaired: boolean;
+  readonly isFixed: boolean;
 }
 
-export function formatPlace(place: Place): string {
-  const { version, scene, seed, faults, interventions, timeMs, isRepaired } = place;
+export function formatUrlState(urlState: UrlState): string {
+  const { version, scene, seed, faults, interventions, timeMs, isFixed } = urlState;
   const parts = [
     ...(scene === '' ? [] : [`scene=${scene}`]),
     ...(seed === null ? [] : [`seed=${seed}`]),
     ...(faults === null ? [] : [`faults=${faults.join('.') || 'none'}`]),
-    ...(isRepaired ? ['repaired=yes'] : []),
+    ...(isFixed ? ['repaired=yes'] : []),
     ...(timeMs === null ? [] : [`t=${timeMs.toFixed(3)}`]),
     ...(interventions.length === 0 ? [] : [`did=${formatInterventions(interventions)}`]),
     `v=${version}`,
@@ -30,25 +30,25 @@ export function formatPlace(place: Place): string {
   return `#${parts.join('&')}`;
 }
 
-const whole = (text: string | null): number | null =>
+const parseInteger = (text: string | null): number | null =>
   text !== null && /^\d{1,15}$/.test(text) ? Number(text) : null;
 
 function parseFaults(text: string | null): readonly number[] | null {
   if (text === null) return null;
-  return text === 'none' ? [] : text.split('.').map((part) => whole(part) ?? 0);
+  return text === 'none' ? [] : text.split('.').map((part) => parseInteger(part) ?? 0);
 }
 
 /** Parses any fragment. Invalid parameters are treated as absent. */
-export function parsePlace(hash: string): Place {
-  const given = new URLSearchParams(hash.replace(/^#/, ''));
-  const time = given.get('t');
+export function parseUrlState(hash: string): UrlState {
+  const parameters = new URLSearchParams(hash.replace(/^#/, ''));
+  const time = parameters.get('t');
   return {
-    version: given.get('v') ?? '',
-    scene: given.get('scene') ?? '',
-    seed: whole(given.get('seed')),
-    faults: parseFaults(given.get('faults')),
-    interventions: parseInterventions(given.get('did') ?? '') ?? [],
+    version: parameters.get('v') ?? '',
+    scene: parameters.get('scene') ?? '',
+    seed: parseInteger(parameters.get('seed')),
+    faults: parseFaults(parameters.get('faults')),
+    interventions: parseInterventions(parameters.get('did') ?? '') ?? [],
     timeMs: time !== null && /^\d{1,9}(\.\d{1,3})?$/.test(time) ? Number(time) : null,
-    isRepaired: given.get('repaired') === 'yes',
+    isFixed: parameters.get('repaired') === 'yes',
   };
 }

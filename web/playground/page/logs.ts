@@ -2,7 +2,7 @@
 
 import { html, setAttributes, setText } from '../../shared/dom.ts';
 import type { Choice } from '../world/offers.ts';
-import type { Glance, Record } from '../world/record.ts';
+import type { ClusterState, Recording } from '../world/record.ts';
 import type { ServerView } from '../world/view.ts';
 
 /** As many as fit the width of a tablet. */
@@ -15,14 +15,14 @@ export class Logs {
   /** The entries that the cells show, by cell. */
   readonly #shown = new Map<HTMLButtonElement, Choice>();
 
-  constructor(parent: Element, servers: readonly string[], choose: (choice: Choice) => void) {
+  constructor(parent: Element, servers: readonly string[], select: (choice: Choice) => void) {
     parent.replaceChildren(
       ...servers.map((node) => {
         const cells = Array.from({ length: CELLS }, () => {
           const cell = html('button', { type: 'button', class: 'cell' }, html('b'), html('small'));
           cell.addEventListener('click', () => {
             const choice = this.#shown.get(cell);
-            if (choice !== undefined) choose(choice);
+            if (choice !== undefined) select(choice);
           });
           return cell;
         });
@@ -37,26 +37,26 @@ export class Logs {
     );
   }
 
-  draw(glance: Glance, record: Record, chosen: Choice | null): void {
-    const last = Math.max(0, ...Array.from(glance.servers.values(), ({ lastIndex }) => lastIndex));
+  draw(cluster: ClusterState, recording: Recording, selection: Choice | null): void {
+    const last = Math.max(0, ...Array.from(cluster.servers.values(), ({ lastIndex }) => lastIndex));
     const from = Math.max(1, last - CELLS + 1);
-    for (const [node, view] of glance.servers) {
-      for (const [at, cell] of (this.#rows.get(node) ?? []).entries())
-        this.#drawCell({ glance, cell, view, index: from + at, record, chosen });
+    for (const [node, view] of cluster.servers) {
+      for (const [index, cell] of (this.#rows.get(node) ?? []).entries())
+        this.#drawCell({ cluster, cell, view, index: from + index, recording, selection });
     }
   }
 
   #drawCell(options: {
-    readonly glance: Glance;
+    readonly cluster: ClusterState;
     readonly cell: HTMLButtonElement;
     readonly view: ServerView;
     readonly index: number;
-    readonly record: Record;
-    readonly chosen: Choice | null;
+    readonly recording: Recording;
+    readonly selection: Choice | null;
   }): void {
-    const { cell, glance, view, index, record, chosen } = options;
+    const { cell, cluster, view, index, recording, selection } = options;
     const term = view.log.terms[index - view.log.from];
-    const entry = term === undefined ? null : record.entry(index, term);
+    const entry = term === undefined ? null : recording.entry(index, term);
     if (term === undefined || entry === null) {
       this.#shown.delete(cell);
       setAttributes(cell, {
@@ -72,16 +72,16 @@ export class Logs {
     this.#shown.set(cell, { type: 'entry', index, term });
     const isDurable = view.durableIndex >= index;
     const isCommitted = view.commitIndex >= index;
-    const isChosen = chosen?.type === 'entry' && chosen.index === index && chosen.term === term;
-    const isRefused = entry.refusedAt !== null && entry.refusedAt <= glance.at && isCommitted;
+    const isSelected = selection?.type === 'entry' && selection.index === index && selection.term === term;
+    const isRefused = entry.refusedAt !== null && entry.refusedAt <= cluster.at && isCommitted;
     const isApplied = view.appliedIndex >= index;
     const state = `${isRefused ? 'rejected when applied, ' : ''}${isDurable ? 'on disk' : 'not on disk'}, ${isCommitted ? 'committed' : 'not committed'}`;
     setAttributes(cell, {
       class: `cell term-${term % COLOURS} ${isDurable ? 'durable' : ''} ${isCommitted ? 'committed' : ''} ${isApplied ? 'applied' : ''} ${isRefused ? 'refused' : ''}`,
       disabled: false,
-      'aria-pressed': String(isChosen),
-      title: `${entry.words} (${state})`,
-      'aria-label': `Entry ${index} of term ${term}: ${entry.words}; ${state}`,
+      'aria-pressed': String(isSelected),
+      title: `${entry.text} (${state})`,
+      'aria-label': `Entry ${index} of term ${term}: ${entry.text}; ${state}`,
     });
     setText(cell.children[0] as Element, entry.short);
     setText(cell.children[1] as Element, `${index} · t${term}`);

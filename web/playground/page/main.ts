@@ -1,66 +1,68 @@
 /** The playground's entry point: opens a run and renders it at the playback position. */
 
 import { byId, html, keyedList, setText } from '../../shared/dom.ts';
-import { makeLegend, Picture } from '../../shared/raft-diagram.ts';
-import { leaderOf, type Scene } from '../scenes/scene.ts';
+import { makeLegend, RaftDiagram } from '../../shared/raft-diagram.ts';
+import { currentLeader, type Scene } from '../scenes/scene.ts';
 import { SCENES } from '../scenes/scenes.ts';
-import type { Act } from '../world/interventions.ts';
-import { type Choice, pullLink } from '../world/offers.ts';
-import { countUpTo, type Glance, type Record } from '../world/record.ts';
+import type { Action } from '../world/interventions.ts';
+import { type Choice, toggleLink } from '../world/offers.ts';
+import { type ClusterState, countUpTo, type Recording } from '../world/record.ts';
 import type { Start } from '../world/setting.ts';
-import { formatPlace, type Place, parsePlace } from './address.ts';
+import { formatUrlState, parseUrlState, type UrlState } from './address.ts';
 import { Guide } from './guide.ts';
 import { Logs } from './logs.ts';
 import { Panel } from './panel.ts';
-import { HEIGHT, placesOf, WIDTH } from './places.ts';
-import { Player, rounded, type WorkerPort } from './player.ts';
-import { type PlantedLine, Story } from './story.ts';
-import { Transport } from './transport.ts';
+import { HEIGHT, layoutHosts, WIDTH } from './places.ts';
+import { Player, roundUpToMicros, type WorkerPort } from './player.ts';
+import { type MutatedLine, Story } from './story.ts';
+import { PlaybackControls } from './transport.ts';
 
 const VERSION = document.documentElement.dataset.version ?? '';
-const MOMENTS_SHOWN = 9;
+const HIGHLIGHTS_SHOWN = 9;
 /** A failing seed opens this long before the failure. */
 const BEFORE_FAILURE_MS = 50;
 /** An upper bound on the length of a simulator run. */
 const SEED_MS_MAX = 3_600_000;
 
-type Patched = PlantedLine & { readonly at: number; readonly length: number; readonly text: string };
+type MutationPatch = MutatedLine & { readonly at: number; readonly length: number; readonly text: string };
 
 const program = byId('worker').textContent ?? '';
-const mistakes = JSON.parse(byId('mutations').textContent ?? '{}') as { readonly [name: string]: Patched };
+const mutations = JSON.parse(byId('mutations').textContent ?? '{}') as {
+  readonly [name: string]: MutationPatch;
+};
 
-function makeWorker(mistake: Patched | null): WorkerPort {
+function makeWorker(mutation: MutationPatch | null): WorkerPort {
   const text =
-    mistake === null
+    mutation === null
       ? program
-      : program.slice(0, mistake.at) + mistake.text + program.slice(mistake.at + mistake.length);
+      : program.slice(0, mutation.at) + mutation.text + program.slice(mutation.at + mutation.length);
   const url = URL.createObjectURL(new Blob([text], { type: 'text/javascript' }));
   const worker = new Worker(url);
   worker.addEventListener('error', (event) =>
-    tellNotice(`The cluster’s worker has failed: ${event.message}`),
+    showNotice(`The cluster’s worker has failed: ${event.message}`),
   );
   URL.revokeObjectURL(url);
   return worker as unknown as WorkerPort;
 }
 
-function tellNotice(words: string): void {
+function showNotice(text: string): void {
   const notice = byId('notice');
-  setText(notice, words);
-  notice.hidden = words === '';
+  setText(notice, text);
+  notice.hidden = text === '';
 }
 
 /** The open run: its parameters and the components that render it. */
-interface Opened {
+interface OpenRun {
   readonly scene: Scene | null;
-  readonly place: Place;
+  readonly urlState: UrlState;
   readonly player: Player;
   readonly story: Story | null;
-  readonly picture: Picture;
+  readonly diagram: RaftDiagram;
   readonly logs: Logs;
   readonly guide: Guide | null;
 }
 
-let opened: Opened | null = null;
+let run: OpenRun | null = null;
 let choice: Choice | null = null;
 let isStale = true;
 const redraw = (): void => {
@@ -73,65 +75,65 @@ function choose(next: Choice | null): void {
   redraw();
 }
 
-function act(acts: readonly Act[]): void {
-  opened?.player.act(...acts);
+function act(actions: readonly Action[]): void {
+  run?.player.act(...actions);
   redraw();
 }
 
 const panel = new Panel(byId('chosen'), { act, close: () => choose(null) });
-const transport = new Transport({
-  player: () => opened?.player ?? null,
+const controls = new PlaybackControls({
+  player: () => run?.player ?? null,
   changed: redraw,
-  settled: keepAddress,
+  settled: updateUrl,
 });
 
 // --- opening a run -----------------------------------------------------------------------------------------------------
 
-function startOf(scene: Scene | null, place: Place): Start {
+function startParameters(scene: Scene | null, urlState: UrlState): Start {
   return scene === null
-    ? { type: 'seed', seed: place.seed ?? 1, faults: place.faults }
-    : { type: 'stage', setting: scene.setting, interventions: place.interventions };
+    ? { type: 'seed', seed: urlState.seed ?? 1, faults: urlState.faults }
+    : { type: 'stage', setting: scene.setting, interventions: urlState.interventions };
 }
 
-function open(place: Place): void {
-  opened?.player.close();
+function open(urlState: UrlState): void {
+  run?.player.close();
   const scene =
-    place.seed !== null && place.scene === ''
+    urlState.seed !== null && urlState.scene === ''
       ? null
-      : (SCENES.find(({ name }) => name === place.scene) ?? SCENES[0]!);
-  const mistake = scene?.mistake === undefined ? null : (mistakes[scene.mistake.name] ?? null);
+      : (SCENES.find(({ name }) => name === urlState.scene) ?? SCENES[0]!);
+  const mutation = scene?.mutation === undefined ? null : (mutations[scene.mutation.name] ?? null);
   const begin = scene?.beginsAtMs ?? 0;
   const player = new Player(
-    () => makeWorker(place.isRepaired ? null : mistake),
-    startOf(scene, place),
-    place.timeMs ?? (scene === null ? SEED_MS_MAX : begin),
+    () => makeWorker(urlState.isFixed ? null : mutation),
+    startParameters(scene, urlState),
+    urlState.timeMs ?? (scene === null ? SEED_MS_MAX : begin),
   );
-  transport.begin(begin);
+  controls.begin(begin);
   choice = null;
   const clients = scene?.setting.clients ?? ['c1', 'c2', 'c3', 'c4'];
-  const count = scene?.setting.servers ?? ((place.seed ?? 1) % 6 === 0 ? 6 : 4);
+  const count = scene?.setting.servers ?? ((urlState.seed ?? 1) % 6 === 0 ? 6 : 4);
   const servers = Array.from({ length: count }, (_, at) => `n${at + 1}`);
-  const picture = new Picture({
+  const diagram = new RaftDiagram({
     width: WIDTH,
     height: HEIGHT,
-    places: placesOf(servers, clients),
-    choose,
-    pull: (from, to) => act(pullLink(player.record.glance(player.timeMs), from, to)),
+    positions: layoutHosts(servers, clients),
+    select: choose,
+    onCut: (from, to) => act(toggleLink(player.recording.stateAt(player.timeMs), from, to)),
   });
-  byId('picture').replaceChildren(picture.element);
-  const story = scene === null ? null : tellStory(scene, place, mistake);
-  if (scene === null) tellSeed(place);
-  opened = {
+  byId('picture').replaceChildren(diagram.element);
+  const story = scene === null ? null : showStory(scene, urlState, mutation);
+  if (scene === null) showSeed(urlState);
+  run = {
     scene,
-    place,
+    urlState,
     player,
     story,
-    picture,
+    diagram,
     guide: scene === null ? null : new Guide(scene, player),
     logs: new Logs(byId('strips'), servers, choose),
   };
-  player.onNews = () => {
-    if (scene === null && place.timeMs === null && player.end !== null && player.timeMs === player.knownMs)
+  player.onUpdate = () => {
+    if (scene === null && urlState.timeMs === null && player.end !== null && player.timeMs === player.knownMs)
       player.seek(player.knownMs - BEFORE_FAILURE_MS);
     redraw();
   };
@@ -139,19 +141,19 @@ function open(place: Place): void {
   redraw();
 }
 
-function tellStory(scene: Scene, place: Place, mistake: Patched | null): Story {
+function showStory(scene: Scene, urlState: UrlState, mutation: MutationPatch | null): Story {
   const next = SCENES[SCENES.indexOf(scene) + 1];
   return new Story(byId('story'), {
     scene,
-    planted: mistake,
-    isRepaired: place.isRepaired,
-    repair: (isRepaired) => show({ scene: scene.name, isRepaired }),
-    again: () => show({ scene: scene.name, isRepaired: place.isRepaired }),
+    mutation: mutation,
+    isFixed: urlState.isFixed,
+    setFixed: (isFixed) => show({ scene: scene.name, isFixed }),
+    restart: () => show({ scene: scene.name, isFixed: urlState.isFixed }),
     next: next === undefined ? null : () => show({ scene: next.name }),
   });
 }
 
-function tellSeed({ seed, faults }: Place): void {
+function showSeed({ seed, faults }: UrlState): void {
   const only =
     faults === null ? '' : `, with only these faults from its schedule: ${faults.join(', ') || 'none'}`;
   byId('story').replaceChildren(
@@ -164,61 +166,61 @@ function tellSeed({ seed, faults }: Place): void {
   );
 }
 
-const NOWHERE: Place = {
+const DEFAULT_URL_STATE: UrlState = {
   version: VERSION,
   scene: '',
   seed: null,
   faults: null,
   interventions: [],
   timeMs: null,
-  isRepaired: false,
+  isFixed: false,
 };
 
 /** Opens a scene from its beginning. */
-function show(place: Partial<Place>): void {
-  const whole = { ...NOWHERE, ...place };
-  tellNotice('');
-  history.pushState(null, '', formatPlace(whole));
-  open(whole);
+function show(urlState: Partial<UrlState>): void {
+  const fullState = { ...DEFAULT_URL_STATE, ...urlState };
+  showNotice('');
+  history.pushState(null, '', formatUrlState(fullState));
+  open(fullState);
 }
 
 /** Opens the run that the URL names. A link from another version cannot be replayed, because the run would differ. */
-function openAddress(): void {
-  const place = parsePlace(location.hash);
-  const isOther = place.version !== '' && place.version !== VERSION;
-  const isReplay = place.interventions.length > 0 || place.timeMs !== null;
-  tellNotice(
-    isOther && isReplay
-      ? `This link was created with playground version ${place.version}, but this page has version ${VERSION}. It cannot replay the link’s actions, so it starts from the beginning.`
+function openUrl(): void {
+  const urlState = parseUrlState(location.hash);
+  const isOtherVersion = urlState.version !== '' && urlState.version !== VERSION;
+  const isReplay = urlState.interventions.length > 0 || urlState.timeMs !== null;
+  showNotice(
+    isOtherVersion && isReplay
+      ? `This link was created with playground version ${urlState.version}, but this page has version ${VERSION}. It cannot replay the link’s actions, so it starts from the beginning.`
       : '',
   );
-  open(isOther ? { ...place, interventions: [], timeMs: null } : place);
+  open(isOtherVersion ? { ...urlState, interventions: [], timeMs: null } : urlState);
 }
 
 // --- the URL -----------------------------------------------------------------------------------------------------------
 
-function presentPlace(): Place | null {
-  if (opened === null) return null;
-  const { scene, place, player } = opened;
+function currentUrlState(): UrlState | null {
+  if (run === null) return null;
+  const { scene, urlState, player } = run;
   const { timeMs, interventions } = player;
   return {
-    ...place,
+    ...urlState,
     version: VERSION,
     scene: scene?.name ?? '',
-    timeMs: rounded(timeMs),
+    timeMs: roundUpToMicros(timeMs),
     interventions: interventions.filter(({ nowMs }) => nowMs <= timeMs),
   };
 }
 
-function keepAddress(): void {
-  const place = presentPlace();
-  if (place !== null) history.replaceState(null, '', formatPlace(place));
+function updateUrl(): void {
+  const urlState = currentUrlState();
+  if (urlState !== null) history.replaceState(null, '', formatUrlState(urlState));
 }
 
 byId('share').addEventListener('click', () => {
-  keepAddress();
-  const done = (words: string): void => {
-    setText(byId('share'), words);
+  updateUrl();
+  const done = (text: string): void => {
+    setText(byId('share'), text);
     setTimeout(() => setText(byId('share'), 'Copy link'), 2_000);
   };
   navigator.clipboard?.writeText(location.href).then(
@@ -233,20 +235,20 @@ const fillState = keyedList<readonly [string, string], HTMLDivElement>(
   byId('state'),
   ([name]) => name,
   ([name]) => html('div', {}, html('dt', {}, name), html('dd')),
-  (element, [, words]) => setText(element.lastElementChild as Element, words),
+  (element, [, text]) => setText(element.lastElementChild as Element, text),
 );
 
-function drawState({ locks, clients, at }: Glance): void {
+function drawState({ locks, clients, at }: ClusterState): void {
   const held = (locks?.locks ?? []).filter(({ holders, queue }) => holders.length + queue.length > 0);
   const lines = held.map(({ lock, holders, queue }): readonly [string, string] => {
-    const words = holders.map(({ client, token }) => {
+    const text = holders.map(({ client, token }) => {
       const until = clients.get(client)?.held?.until ?? 0;
       const left = until > at ? `, for ${((until - at) / 1_000).toFixed(1)} s more` : '';
       return `${client} with token ${token}${left}`;
     });
     return [
       `Lock ${lock}`,
-      `${words.join('; ') || 'free'}${queue.length === 0 ? '' : ` · waiting: ${queue.join(', ')}`}`,
+      `${text.join('; ') || 'free'}${queue.length === 0 ? '' : ` · waiting: ${queue.join(', ')}`}`,
     ];
   });
   fillState([
@@ -256,63 +258,63 @@ function drawState({ locks, clients, at }: Glance): void {
   ]);
 }
 
-const fillMoments = keyedList<Record['moments'][number], HTMLLIElement>(
+const fillHighlights = keyedList<Recording['highlights'][number], HTMLLIElement>(
   byId('event-list'),
-  ({ at, words }) => `${at} ${words}`,
-  ({ at, kind, words }) => {
-    const go = html('button', { type: 'button', class: 'quiet' }, transport.clockOf(at));
+  ({ at, text }) => `${at} ${text}`,
+  ({ at, kind, text }) => {
+    const go = html('button', { type: 'button', class: 'quiet' }, controls.formatTime(at));
     go.addEventListener('click', () => {
-      opened?.player.seek(at);
+      run?.player.seek(at);
       redraw();
     });
-    return html('li', { class: kind }, words, go);
+    return html('li', { class: kind }, text, go);
   },
   () => {},
 );
 
 function draw(): void {
-  if (opened === null) return;
-  const { player, picture, logs, story, scene } = opened;
-  const { record, timeMs } = player;
-  const glance = record.glance(timeMs);
-  const flights = record.underWay(timeMs).filter(({ kind }) => shownKinds.has(kind));
-  picture.draw(glance, flights, choice?.type === 'entry' ? null : choice);
-  logs.draw(glance, record, choice);
-  panel.draw(glance, record, choice, scene !== null);
-  drawState(glance);
+  if (run === null) return;
+  const { player, diagram, logs, story, scene } = run;
+  const { recording, timeMs } = player;
+  const cluster = recording.stateAt(timeMs);
+  const flights = recording.inFlight(timeMs).filter(({ kind }) => shownKinds.has(kind));
+  diagram.draw(cluster, flights, choice?.type === 'entry' ? null : choice);
+  logs.draw(cluster, recording, choice);
+  panel.draw(cluster, recording, choice, scene !== null);
+  drawState(cluster);
   const begin = scene?.beginsAtMs ?? 0;
-  const known = countUpTo(record.moments, ({ at }) => at, timeMs);
-  fillMoments(
-    record.moments
-      .slice(Math.max(0, known - MOMENTS_SHOWN), known)
+  const highlightCount = countUpTo(recording.highlights, ({ at }) => at, timeMs);
+  fillHighlights(
+    recording.highlights
+      .slice(Math.max(0, highlightCount - HIGHLIGHTS_SHOWN), highlightCount)
       .filter(({ at }) => at >= begin)
       .reverse(),
   );
-  const { done = 0, missed = null } = opened.guide?.state ?? {};
+  const { done = 0, missed = null } = run.guide?.state ?? {};
   // With the bug fixed, the scene's tasks cannot be completed, so show no hint.
-  story?.draw(done, opened.place.isRepaired ? null : missed);
-  transport.draw();
+  story?.draw(done, run.urlState.isFixed ? null : missed);
+  controls.draw();
 }
 
-let framedAt = performance.now();
+let lastFrameAt = performance.now();
 function frame(now: number): void {
-  if (opened !== null) {
-    const { player, guide } = opened;
+  if (run !== null) {
+    const { player, guide } = run;
     const before = player.timeMs;
-    (guide ?? player).frame(now - framedAt);
+    (guide ?? player).frame(now - lastFrameAt);
     if (isStale || player.timeMs !== before) {
       isStale = false;
       draw();
-    } else if (player.replayed !== null) transport.draw();
+    } else if (player.replayProgress !== null) controls.draw();
   }
-  framedAt = now;
+  lastFrameAt = now;
   requestAnimationFrame(frame);
 }
 
 function fillScenes(): void {
   const groups = [
-    ['How it works', SCENES.filter(({ mistake }) => mistake === undefined)],
-    ['Break it', SCENES.filter(({ mistake }) => mistake !== undefined)],
+    ['How it works', SCENES.filter(({ mutation }) => mutation === undefined)],
+    ['Break it', SCENES.filter(({ mutation }) => mutation !== undefined)],
   ] as const;
   const select = byId<HTMLSelectElement>('scenes');
   select.append(
@@ -327,22 +329,22 @@ function fillScenes(): void {
 Object.assign(globalThis, {
   playground: {
     get player() {
-      return opened?.player;
+      return run?.player;
     },
-    state: () => opened?.player.record.glance(opened.player.timeMs),
+    state: () => run?.player.recording.stateAt(run.player.timeMs),
     seek: (timeMs: number) => {
-      opened?.player.seek(timeMs);
+      run?.player.seek(timeMs);
       redraw();
     },
     leader: () => {
-      const player = opened?.player;
-      return player === undefined ? null : leaderOf(player.record.glance(player.timeMs));
+      const player = run?.player;
+      return player === undefined ? null : currentLeader(player.recording.stateAt(player.timeMs));
     },
   },
 });
 
 fillScenes();
-addEventListener('hashchange', openAddress);
-addEventListener('popstate', openAddress);
-openAddress();
+addEventListener('hashchange', openUrl);
+addEventListener('popstate', openUrl);
+openUrl();
 requestAnimationFrame(frame);

@@ -1,62 +1,65 @@
 /** The panel that shows the actions and “why?” explanations for the current selection. */
 
 import { html, setText } from '../../shared/dom.ts';
-import type { Act } from '../world/interventions.ts';
-import { type Choice, contentOf, type Offer } from '../world/offers.ts';
-import type { Glance, Record } from '../world/record.ts';
+import type { Action } from '../world/interventions.ts';
+import { type ActionButton, type Choice, panelContent } from '../world/offers.ts';
+import type { ClusterState, Recording } from '../world/record.ts';
 
 export class Panel {
   readonly #title = html('h2');
-  readonly #whole: HTMLButtonElement;
+  readonly #deselectButton: HTMLButtonElement;
   readonly #note = html('p', { class: 'note' });
-  readonly #offers = html('div', { class: 'offers' });
+  readonly #buttons = html('div', { class: 'offers' });
   readonly #answers = html('dl', { class: 'why' });
-  readonly #act: (acts: readonly Act[]) => void;
+  readonly #act: (actions: readonly Action[]) => void;
   #shown = '';
 
-  constructor(parent: Element, { act, close }: { act: (acts: readonly Act[]) => void; close: () => void }) {
+  constructor(
+    parent: Element,
+    { act, close }: { act: (actions: readonly Action[]) => void; close: () => void },
+  ) {
     this.#act = act;
-    this.#whole = html(
+    this.#deselectButton = html(
       'button',
       { type: 'button', class: 'quiet', 'aria-label': 'Whole cluster', title: 'The whole cluster' },
       'All',
     );
-    this.#whole.addEventListener('click', close);
+    this.#deselectButton.addEventListener('click', close);
     parent.replaceChildren(
-      html('div', { class: 'doing' }, this.#title, this.#offers, this.#whole),
+      html('div', { class: 'doing' }, this.#title, this.#buttons, this.#deselectButton),
       this.#note,
       this.#answers,
     );
   }
 
-  draw(glance: Glance, record: Record, choice: Choice | null, mayAct: boolean): void {
-    const { title, note, offers, answers } = contentOf(glance, record, choice);
+  draw(cluster: ClusterState, recording: Recording, choice: Choice | null, mayAct: boolean): void {
+    const { title, note, buttons, answers } = panelContent(cluster, recording, choice);
     setText(this.#title, title);
-    this.#whole.hidden = choice === null;
+    this.#deselectButton.hidden = choice === null;
     setText(this.#note, note);
-    const wanted = mayAct ? offers : [];
-    const shown = JSON.stringify(wanted);
+    const available = mayAct ? buttons : [];
+    const shown = JSON.stringify(available);
     if (shown !== this.#shown) {
       this.#shown = shown;
-      this.#fill(wanted);
+      this.#fill(available);
     }
     const texts = answers.flatMap(({ question, answer }) => [question, answer]);
     while (this.#answers.children.length > texts.length) this.#answers.lastChild?.remove();
-    for (const [at, text] of texts.entries()) {
+    for (const [index, text] of texts.entries()) {
       const element =
-        this.#answers.children[at] ?? this.#answers.appendChild(html(at % 2 === 0 ? 'dt' : 'dd'));
+        this.#answers.children[index] ?? this.#answers.appendChild(html(index % 2 === 0 ? 'dt' : 'dd'));
       setText(element, text);
     }
   }
 
   /** Reuses button elements by position, so that keyboard focus is preserved. */
-  #fill(offers: readonly Offer[]): void {
-    while (this.#offers.children.length > offers.length) this.#offers.lastChild?.remove();
-    for (const [at, { words, acts }] of offers.entries()) {
-      const button = (this.#offers.children[at] ??
-        this.#offers.appendChild(html('button', { type: 'button' }))) as HTMLButtonElement;
-      setText(button, words);
-      button.onclick = () => this.#act(acts);
+  #fill(buttons: readonly ActionButton[]): void {
+    while (this.#buttons.children.length > buttons.length) this.#buttons.lastChild?.remove();
+    for (const [index, { text, actions }] of buttons.entries()) {
+      const button = (this.#buttons.children[index] ??
+        this.#buttons.appendChild(html('button', { type: 'button' }))) as HTMLButtonElement;
+      setText(button, text);
+      button.onclick = () => this.#act(actions);
     }
   }
 }

@@ -3,7 +3,7 @@
 import { html, setText } from '../../shared/dom.ts';
 import type { Scene } from '../scenes/scene.ts';
 
-export interface PlantedLine {
+export interface MutatedLine {
   readonly file: string;
   readonly from: string;
   readonly to: string;
@@ -12,11 +12,11 @@ export interface PlantedLine {
 export interface StoryOptions {
   readonly scene: Scene;
   /** The mutated source line, if the scene has one. */
-  readonly planted: PlantedLine | null;
-  readonly isRepaired: boolean;
+  readonly mutation: MutatedLine | null;
+  readonly isFixed: boolean;
   /** Restarts the scene with or without the bug. */
-  readonly repair: (isRepaired: boolean) => void;
-  readonly again: () => void;
+  readonly setFixed: (isFixed: boolean) => void;
+  readonly restart: () => void;
   readonly next: (() => void) | null;
 }
 
@@ -24,15 +24,15 @@ export class Story {
   readonly #items: readonly HTMLLIElement[];
   readonly #end: HTMLElement;
   readonly #missed = html('p');
-  readonly #again: HTMLElement;
+  readonly #restart: HTMLElement;
   #done = -1;
 
-  constructor(parent: Element, { scene, planted, isRepaired, repair, again, next }: StoryOptions) {
-    this.#items = scene.tasks.map(({ words }) => html('li', {}, words));
+  constructor(parent: Element, { scene, mutation, isFixed, setFixed, restart, next }: StoryOptions) {
+    this.#items = scene.tasks.map(({ text }) => html('li', {}, text));
     this.#end = html('div', { class: 'end', hidden: true }, html('p', {}, scene.end));
-    const begin = html('button', { type: 'button' }, 'Restart scene');
-    begin.addEventListener('click', again);
-    this.#again = html('div', { class: 'missed', hidden: true }, this.#missed, begin);
+    const restartButton = html('button', { type: 'button' }, 'Restart scene');
+    restartButton.addEventListener('click', restart);
+    this.#restart = html('div', { class: 'missed', hidden: true }, this.#missed, restartButton);
     if (next !== null) {
       const button = html('button', { type: 'button', class: 'main' }, 'Next scene');
       button.addEventListener('click', next);
@@ -40,48 +40,44 @@ export class Story {
     }
     parent.replaceChildren(
       html('h2', {}, scene.title),
-      ...(planted === null || scene.mistake === undefined
+      ...(mutation === null || scene.mutation === undefined
         ? []
-        : [plantedLine(scene.mistake.words, { planted, isRepaired, repair })]),
-      ...scene.words.map((words) => html('p', {}, words)),
+        : [renderMutation(scene.mutation.text, { mutation, isFixed, setFixed })]),
+      ...scene.intro.map((text) => html('p', {}, text)),
       html('ol', { class: 'tasks' }, ...this.#items),
-      this.#again,
+      this.#restart,
       this.#end,
     );
   }
 
   /** `done`: the number of completed tasks. `missed`: why the next task can no longer be done. */
   draw(done: number, missed: string | null): void {
-    this.#again.hidden = missed === null;
+    this.#restart.hidden = missed === null;
     if (missed !== null) setText(this.#missed, missed);
     if (done === this.#done) return;
     this.#done = done;
-    for (const [at, item] of this.#items.entries()) {
-      item.className = at < done ? 'done' : at === done ? 'now' : '';
-      if (at === done) item.setAttribute('aria-current', 'step');
+    for (const [index, item] of this.#items.entries()) {
+      item.className = index < done ? 'done' : index === done ? 'now' : '';
+      if (index === done) item.setAttribute('aria-current', 'step');
       else item.removeAttribute('aria-current');
     }
     this.#end.hidden = done < this.#items.length;
   }
 }
 
-function plantedLine(
-  words: string,
-  { planted, isRepaired, repair }: Pick<StoryOptions, 'isRepaired' | 'repair'> & { planted: PlantedLine },
+function renderMutation(
+  text: string,
+  { mutation, isFixed, setFixed }: Pick<StoryOptions, 'isFixed' | 'repair'> & { mutation: MutatedLine },
 ): HTMLElement {
-  const button = html('button', { type: 'button' }, isRepaired ? 'Run with the bug' : 'Run without the bug');
-  button.addEventListener('click', () => repair(!isRepaired));
-  const right = html('ins', {}, planted.from.trim());
-  const wrong = html('del', {}, planted.to.trim());
+  const button = html('button', { type: 'button' }, isFixed ? 'Run with the bug' : 'Run without the bug');
+  button.addEventListener('click', () => setFixed(!isFixed));
+  const right = html('ins', {}, mutation.from.trim());
+  const wrong = html('del', {}, mutation.to.trim());
   return html(
     'div',
     { class: 'mutation' },
-    html(
-      'p',
-      {},
-      isRepaired ? 'This run uses the correct code.' : `One line of the server has a bug. ${words}`,
-    ),
-    html('pre', {}, html('small', {}, planted.file), ...(isRepaired ? [right] : [right, wrong])),
+    html('p', {}, isFixed ? 'This run uses the correct code.' : `One line of the server has a bug. ${text}`),
+    html('pre', {}, html('small', {}, mutation.file), ...(isFixed ? [right] : [right, wrong])),
     button,
   );
 }

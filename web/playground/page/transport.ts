@@ -11,12 +11,12 @@ const SPEEDS: readonly (readonly [number, string])[] = [
   [1 / 4, '1/4'],
   [1, 'real time'],
 ];
-const USUAL = 1 / 20;
+const DEFAULT_SPEED = 1 / 20;
 /** The slider's minimum range, so that its thumb does not race at the start of a run. */
 const RANGE_MS_MIN = 1_000;
 const MARKED = new Set(['leader', 'fault', 'bad']);
 
-export interface TransportOptions {
+export interface PlaybackControlsOptions {
   readonly player: () => Player | null;
   /** Called when the playback position may have changed. */
   readonly changed: () => void;
@@ -24,25 +24,25 @@ export interface TransportOptions {
   readonly settled: () => void;
 }
 
-export class Transport {
-  readonly #options: TransportOptions;
+export class PlaybackControls {
+  readonly #options: PlaybackControlsOptions;
   readonly #slider = byId<HTMLInputElement>('time');
   readonly #speed = byId<HTMLSelectElement>('speed');
   #beginMs = 0;
   #marks = '';
   #wasPlaying = false;
 
-  constructor(options: TransportOptions) {
+  constructor(options: PlaybackControlsOptions) {
     this.#options = options;
-    this.#speed.append(...SPEEDS.map(([speed, words]) => html('option', { value: speed }, words)));
-    this.#speed.value = String(USUAL);
-    this.#speed.addEventListener('change', () => this.#with((player) => this.#setSpeed(player)));
+    this.#speed.append(...SPEEDS.map(([speed, text]) => html('option', { value: speed }, text)));
+    this.#speed.value = String(DEFAULT_SPEED);
+    this.#speed.addEventListener('change', () => this.#withPlayer((player) => this.#setSpeed(player)));
     byId('play').addEventListener('click', () => this.#toggle());
-    byId('step').addEventListener('click', () => this.#with((player) => player.seekNext('step')));
-    byId('skip').addEventListener('click', () => this.#with((player) => player.seekNext('moment')));
-    byId('back').addEventListener('click', () => this.#with((player) => player.stepBack()));
+    byId('step').addEventListener('click', () => this.#withPlayer((player) => player.seekNext('step')));
+    byId('skip').addEventListener('click', () => this.#withPlayer((player) => player.seekNext('highlight')));
+    byId('back').addEventListener('click', () => this.#withPlayer((player) => player.stepBack()));
     this.#slider.addEventListener('input', () =>
-      this.#with((player) => {
+      this.#withPlayer((player) => {
         player.isPlaying = false;
         player.seek(Number(this.#slider.value));
       }),
@@ -51,7 +51,7 @@ export class Transport {
     addEventListener('keydown', (event) => this.#onKey(event));
   }
 
-  #with(run: (player: Player) => void): void {
+  #withPlayer(run: (player: Player) => void): void {
     const player = this.#options.player();
     if (player !== null) run(player);
     this.#options.changed();
@@ -62,14 +62,14 @@ export class Transport {
   }
 
   #toggle(): void {
-    this.#with((player) => {
+    this.#withPlayer((player) => {
       player.isPlaying = !player.isPlaying;
       // Update the label now: the user may click again before the next frame.
-      this.#nameButton(player);
+      this.#updatePlayButton(player);
     });
   }
 
-  #nameButton({ isPlaying }: Player): void {
+  #updatePlayButton({ isPlaying }: Player): void {
     setText(byId('play'), isPlaying ? 'Pause' : 'Play');
   }
 
@@ -78,8 +78,8 @@ export class Transport {
     if (event.altKey || event.ctrlKey || event.metaKey || target.closest('input, select') !== null) return;
     if (event.key === ' ' && target.closest('button, [role="button"]') === null) this.#toggle();
     else if (event.key === 'ArrowRight')
-      this.#with((player) => player.seekNext(event.shiftKey ? 'moment' : 'step'));
-    else if (event.key === 'ArrowLeft') this.#with((player) => player.stepBack());
+      this.#withPlayer((player) => player.seekNext(event.shiftKey ? 'highlight' : 'step'));
+    else if (event.key === 'ArrowLeft') this.#withPlayer((player) => player.stepBack());
     else return;
     event.preventDefault();
   }
@@ -90,7 +90,7 @@ export class Transport {
     this.#marks = '';
   }
 
-  clockOf(timeMs: number): string {
+  formatTime(timeMs: number): string {
     return `${((timeMs - this.#beginMs) / 1_000).toFixed(3)} s`;
   }
 
@@ -98,17 +98,21 @@ export class Transport {
     const player = this.#options.player();
     if (player === null) return;
     this.#setSpeed(player);
-    const { timeMs, knownMs, isPlaying, replayed } = player;
+    const { timeMs, knownMs, isPlaying, replayProgress: replayed } = player;
     const until = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
-    setAttributes(this.#slider, { min: this.#beginMs, max: until, 'aria-valuetext': this.clockOf(timeMs) });
+    setAttributes(this.#slider, {
+      min: this.#beginMs,
+      max: until,
+      'aria-valuetext': this.formatTime(timeMs),
+    });
     this.#slider.value = String(timeMs);
-    this.#nameButton(player);
+    this.#updatePlayButton(player);
     const note =
       replayed !== null
         ? `replaying … ${Math.round(100 * replayed)} %`
-        : player.isPast
-          ? `${this.clockOf(timeMs)} of ${this.clockOf(knownMs)}`
-          : this.clockOf(timeMs);
+        : player.isRewound
+          ? `${this.formatTime(timeMs)} of ${this.formatTime(knownMs)}`
+          : this.formatTime(timeMs);
     setText(byId('clock'), note);
     this.#drawMarks(player, until);
     if (this.#wasPlaying && !isPlaying) this.#options.settled();
@@ -116,12 +120,12 @@ export class Transport {
   }
 
   /** Marks events along the slider. Uses SVG, because the Content Security Policy forbids style attributes. */
-  #drawMarks({ record }: Player, until: number): void {
-    const moments = record.moments.filter(({ kind, at }) => MARKED.has(kind) && at >= this.#beginMs);
-    const key = `${moments.length} ${until.toFixed(0)}`;
+  #drawMarks({ recording }: Player, until: number): void {
+    const highlights = recording.highlights.filter(({ kind, at }) => MARKED.has(kind) && at >= this.#beginMs);
+    const key = `${highlights.length} ${until.toFixed(0)}`;
     if (key === this.#marks) return;
     this.#marks = key;
-    const marks = moments.map(({ at, kind }) => {
+    const marks = highlights.map(({ at, kind }) => {
       const x = (1_000 * (at - this.#beginMs)) / (until - this.#beginMs);
       return `<rect class="${kind}" x="${x.toFixed(1)}" width="3" height="8"/>`;
     });

@@ -1,7 +1,7 @@
 /** The scenes that run the server with a one-line bug injected. */
 
-import type { Glance } from '../world/record.ts';
-import { BEGINS_AT_MS, countOf, isTold, leaderOf, type Scene, valueIn } from './scene.ts';
+import type { ClusterState } from '../world/record.ts';
+import { BEGINS_AT_MS, countServers, currentLeader, hasNewResult, type Scene, valueNumber } from './scene.ts';
 
 const NO_SYNC: Scene = {
   name: 'no-fsync',
@@ -13,26 +13,25 @@ const NO_SYNC: Scene = {
     script: ['n1', 'n2', 'n3'].map((at) => ({ atMs: 900, verb: 'slow-disk', at, to: '' })),
   },
   beginsAtMs: BEGINS_AT_MS,
-  mistake: { name: 'fsync', words: 'A follower acknowledges an entry before it is on disk.' },
-  words: [
+  mutation: { name: 'fsync', text: 'A follower acknowledges an entry before it is on disk.' },
+  intro: [
     'These disks are slow: each fsync takes a third of a second. The bug makes the cluster much faster. What does it cost?',
   ],
   tasks: [
     {
-      words:
-        'Let A write a value, and press Play. The run pauses when A gets its response. Dashed cells are not on disk yet.',
-      stopsThere: true,
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Let A write a value, and press Play. The run pauses when A gets its response. Dashed cells are not on disk yet.',
+      pausesWhenDone: true,
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
     {
-      words: 'Cut the power to all servers at once: “All” is beside the buttons.',
-      isDone: (now) => countOf(now, ({ state }) => state === 'down') === now.servers.size,
+      text: 'Cut the power to all servers at once: “All” is beside the buttons.',
+      isDone: (now) => countServers(now, ({ state }) => state === 'down') === now.servers.size,
     },
     {
-      words: 'Start them all, and let A read the value.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /has no value/),
+      text: 'Start them all, and let A read the value.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /has no value/),
       missed: (now, before) =>
-        isTold({ now, before, name: 'A' }, true, /^read x/)
+        hasNewResult({ now, before, name: 'A' }, true, /^read x/)
           ? 'The value survived: it reached the disks before you cut the power. Cut it as soon as A gets its response.'
           : null,
     },
@@ -47,7 +46,7 @@ const TWO_VOTES: Scene = {
     seed: 1,
     servers: 3,
     clients: ['A'],
-    isEven: true,
+    hasConstantLatency: true,
     // The followers are paused after the last heartbeat arrives and before their election timeouts expire.
     script: [
       { atMs: 960, verb: 'kill', at: 'leader', to: '' },
@@ -55,19 +54,19 @@ const TWO_VOTES: Scene = {
     ],
   },
   beginsAtMs: 2 * BEGINS_AT_MS,
-  mistake: { name: 'votes', words: 'A server grants every vote request, even twice in a term.' },
-  words: [
+  mutation: { name: 'votes', text: 'A server grants every vote request, even twice in a term.' },
+  intro: [
     'Each server has one vote per term, so two candidates cannot both win a majority. Here that rule is not enforced. It rarely matters, because two servers seldom campaign at once.',
     'But now the leader is down, and the other two have been paused for so long that both election timeouts have expired.',
   ],
   tasks: [
     {
-      words: 'Press “Start all”, so that they resume at the same moment.',
-      isDone: (now) => countOf(now, ({ state }) => state === 'paused') === 0,
+      text: 'Press “Start all”, so that they resume at the same moment.',
+      isDone: (now) => countServers(now, ({ state }) => state === 'paused') === 0,
     },
     {
-      words: 'Play slowly, and watch who becomes leader.',
-      stopsThere: true,
+      text: 'Play slowly, and watch who becomes leader.',
+      pausesWhenDone: true,
       isDone: (now) => {
         const leaders = [...now.servers.values()]
           .filter(({ role }) => role === 'leader')
@@ -75,8 +74,8 @@ const TWO_VOTES: Scene = {
         return new Set(leaders).size < leaders.length;
       },
       missed: (now) => {
-        const leader = leaderOf(now);
-        const hasFollower = leader !== null && countOf(now, (one) => one.leader === leader.node) > 1;
+        const leader = currentLeader(now);
+        const hasFollower = leader !== null && countServers(now, (item) => item.leader === leader.node) > 1;
         return hasFollower
           ? 'One server campaigned before the other. Resume both at once with “Start all”.'
           : null;
@@ -86,12 +85,12 @@ const TWO_VOTES: Scene = {
   end: 'Two leaders in one term could write different entries at the same log index. When they contact each other, an assertion fails and the server exits. Without the bug, each candidate votes only for itself, so at most one wins a majority.',
 };
 
-const isReadByB = (now: Glance, before: Glance): boolean =>
-  isTold({ now, before, name: 'B' }, true, /^read x/);
+const isReadByB = (now: ClusterState, before: ClusterState): boolean =>
+  hasNewResult({ now, before, name: 'B' }, true, /^read x/);
 
 /** Whether B's last result has an older value than A's. */
-const isOld = ({ clients }: Glance): boolean =>
-  valueIn(clients.get('B')?.told?.words) < valueIn(clients.get('A')?.told?.words);
+const isStale = ({ clients }: ClusterState): boolean =>
+  valueNumber(clients.get('B')?.lastResult?.text) < valueNumber(clients.get('A')?.lastResult?.text);
 
 const STALE_READ: Scene = {
   name: 'stale-read',
@@ -112,28 +111,29 @@ const STALE_READ: Scene = {
     ],
   },
   beginsAtMs: 1_510,
-  mistake: {
+  mutation: {
     name: 'reads',
-    words: 'The leader serves reads without confirming its leadership with a majority.',
+    text: 'The leader serves reads without confirming its leadership with a majority.',
   },
-  words: [
+  intro: [
     'A has written x = A1. A leader has the latest value, provided that it is still the leader.',
     'Now the leader is paused and the network is partitioned. B is on the leader’s side. The leader will resume unaware of any change.',
   ],
   tasks: [
     {
-      words: 'Let A write another value, and press Play. The other two elect a leader, which responds.',
-      isDone: (now, before) => leaderOf(now) !== null && isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Let A write another value, and press Play. The other two elect a leader, which responds.',
+      isDone: (now, before) =>
+        currentLeader(now) !== null && hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
     {
-      words: 'Let B read the value. Its request waits at the old leader.',
-      isDone: (now) => now.clients.get('B')?.asks.length !== 0,
+      text: 'Let B read the value. Its request waits at the old leader.',
+      isDone: (now) => now.clients.get('B')?.pending.length !== 0,
     },
     {
-      words: 'Resume the old leader.',
-      isDone: (now, before) => isReadByB(now, before) && isOld(now),
+      text: 'Resume the old leader.',
+      isDone: (now, before) => isReadByB(now, before) && isStale(now),
       missed: (now, before) =>
-        (isReadByB(now, before) && !isOld(now)) || countOf(now, ({ role }) => role === 'leader') < 2
+        (isReadByB(now, before) && !isStale(now)) || countServers(now, ({ role }) => role === 'leader') < 2
           ? 'The old leader has stepped down, or B has reached the new one. Let B read while the old leader is paused.'
           : null,
     },
@@ -151,27 +151,27 @@ const OLD_TOKEN: Scene = {
     script: [{ atMs: 800, verb: 'lock', at: 'A', to: '' }],
   },
   beginsAtMs: BEGINS_AT_MS,
-  mistake: {
+  mutation: {
     name: 'token',
-    words: 'The servers accept any fencing token that was once valid, not only the current one.',
+    text: 'The servers accept any fencing token that was once valid, not only the current one.',
   },
-  words: ['A holds the lock “files”, which guards the log. Only its holder may append.'],
+  intro: ['A holds the lock “files”, which guards the log. Only its holder may append.'],
   tasks: [
-    { words: 'Put A to sleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
+    { text: 'Put A to sleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
     {
-      words: 'Let B acquire the lock. B waits until A’s lease expires: play faster.',
+      text: 'Let B acquire the lock. B waits until A’s lease expires: play faster.',
       isDone: (now) => now.clients.get('B')?.held?.isHeld === true,
     },
     {
-      words: 'Let B append a record.',
-      isDone: (now, before) => isTold({ now, before, name: 'B' }, true, /is record/),
+      text: 'Let B append a record.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'B' }, true, /is record/),
     },
     {
-      words: 'Wake A, and let it append, too.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
+      text: 'Wake A, and let it append, too.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /is record/),
     },
   ],
   end: 'Both clients wrote, and each believed it was the only holder. The lock protected nothing. Without the bug, A’s record is rejected.',
 };
 
-export const BROKEN: readonly Scene[] = [NO_SYNC, TWO_VOTES, STALE_READ, OLD_TOKEN];
+export const BUG_SCENES: readonly Scene[] = [NO_SYNC, TWO_VOTES, STALE_READ, OLD_TOKEN];

@@ -1,17 +1,17 @@
 /** A scene consists of a cluster, an introduction, tasks and a conclusion. */
 
-import type { Glance } from '../world/record.ts';
+import type { ClusterState } from '../world/record.ts';
 import type { Setting } from '../world/setting.ts';
 import type { ServerView } from '../world/view.ts';
 
 export interface Task {
-  readonly words: string;
+  readonly text: string;
   /** Whether the task is done. `before` is the state when the previous task was completed, or at the scene's start. */
-  readonly isDone: (now: Glance, before: Glance) => boolean;
+  readonly isDone: (now: ClusterState, before: ClusterState) => boolean;
   /** Pauses playback when this task is done, because the next task is time-critical or the state is short-lived. */
-  readonly stopsThere?: true;
+  readonly pausesWhenDone?: true;
   /** Returns a hint if the task can no longer be done and the scene must be restarted; otherwise null. */
-  readonly missed?: (now: Glance, before: Glance) => string | null;
+  readonly missed?: (now: ClusterState, before: ClusterState) => string | null;
 }
 
 export interface Scene {
@@ -21,20 +21,20 @@ export interface Scene {
   readonly setting: Setting;
   /** The scene's start time. The cluster has elected a leader by then. */
   readonly beginsAtMs: number;
-  readonly words: readonly string[];
+  readonly intro: readonly string[];
   readonly tasks: readonly Task[];
   /** Shown when all tasks are done. */
   readonly end: string;
   /** The injected bug's name (web/playground/mutations.ts) and description. */
-  readonly mistake?: { readonly name: string; readonly words: string };
+  readonly mutation?: { readonly name: string; readonly text: string };
 }
 
 export const BEGINS_AT_MS = 1_000;
 
 /** The running leader with the highest term, or null. */
-export function leaderOf({
+export function currentLeader({
   servers,
-}: Pick<Glance, 'servers'>): (ServerView & { readonly node: string }) | null {
+}: Pick<ClusterState, 'servers'>): (ServerView & { readonly node: string }) | null {
   let best: (ServerView & { readonly node: string }) | null = null;
   for (const [node, view] of servers) {
     if (view.role !== 'leader' || view.state !== 'up') continue;
@@ -43,36 +43,37 @@ export function leaderOf({
   return best;
 }
 
-export function countOf({ servers }: Glance, isCounted: (server: ServerView) => boolean): number {
+export function countServers({ servers }: ClusterState, isCounted: (server: ServerView) => boolean): number {
   return [...servers.values()].filter(isCounted).length;
 }
 
 /** Whether all links between this server and the others are cut. */
-export function isAlone({ servers, cuts }: Glance, node: string): boolean {
+export function isIsolated({ servers, cuts }: ClusterState, node: string): boolean {
   const others = [...servers.keys()].filter((other) => other !== node);
   return others.every((other) => cuts.has(`${node}>${other}`) && cuts.has(`${other}>${node}`));
 }
 
 /** Whether a client has a write in flight. */
-export const isWriting = ({ clients }: Glance, name: string): boolean =>
-  clients.get(name)?.asks.some((words) => words.startsWith('write')) === true;
+export const isWriting = ({ clients }: ClusterState, name: string): boolean =>
+  clients.get(name)?.pending.some((text) => text.startsWith('write')) === true;
 
 /** The sequence number of client A's value in a result, such as 2 for “x is A2”; 0 if there is none. */
-export const valueIn = (words: string | undefined): number => Number(/ A(\d+)$/.exec(words ?? '')?.[1] ?? 0);
+export const valueNumber = (text: string | undefined): number =>
+  Number(/ A(\d+)$/.exec(text ?? '')?.[1] ?? 0);
 
-const told = ({ clients }: Glance, name: string) => clients.get(name)?.told ?? null;
+const lastResult = ({ clients }: ClusterState, name: string) => clients.get(name)?.lastResult ?? null;
 
 /** Whether a client has received a new result with this outcome that matches `pattern`. */
-export function isTold(
-  { now, before, name }: { readonly now: Glance; readonly before: Glance; readonly name: string },
-  isGood: boolean,
+export function hasNewResult(
+  { now, before, name }: { readonly now: ClusterState; readonly before: ClusterState; readonly name: string },
+  isOk: boolean,
   pattern: RegExp,
 ): boolean {
-  const answer = told(now, name);
+  const result = lastResult(now, name);
   return (
-    answer !== null &&
-    answer.number !== told(before, name)?.number &&
-    answer.isGood === isGood &&
-    pattern.test(answer.words)
+    result !== null &&
+    result.number !== lastResult(before, name)?.number &&
+    result.isOk === isOk &&
+    pattern.test(result.text)
   );
 }

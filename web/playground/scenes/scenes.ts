@@ -1,7 +1,7 @@
 /** All scenes, in menu order. */
 
-import { BROKEN } from './broken.ts';
+import { BUG_SCENES } from './broken.ts';
 import type { Scene } from './scene.ts';
-import { STORIES } from './stories.ts';
+import { TUTORIAL_SCENES } from './stories.ts';
 
-export const SCENES: readonly Scene[] = [...STORIES, ...BROKEN];
+export const SCENES: readonly Scene[] = [...TUTORIAL_SCENES, ...BUG_SCENES];

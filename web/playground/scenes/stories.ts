@@ -1,6 +1,14 @@
 /** The scenes that show how a correct cluster works. */
 
-import { BEGINS_AT_MS, countOf, isAlone, isTold, isWriting, leaderOf, type Scene } from './scene.ts';
+import {
+  BEGINS_AT_MS,
+  countServers,
+  currentLeader,
+  hasNewResult,
+  isIsolated,
+  isWriting,
+  type Scene,
+} from './scene.ts';
 
 const isUp = ({ state }: { readonly state: string }): boolean => state === 'up';
 
@@ -9,25 +17,26 @@ const ELECTION: Scene = {
   title: 'An election',
   setting: { seed: 11, servers: 3, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'Three servers replicate one log. One is the leader, and the others are followers.',
     'The ring around a follower is its election timeout. It counts down, and each heartbeat from the leader resets it.',
   ],
   tasks: [
     {
-      words: 'Select the leader in the diagram, and kill it.',
-      isDone: (now) => leaderOf(now) === null && countOf(now, ({ state }) => state === 'down') > 0,
+      text: 'Select the leader in the diagram, and kill it.',
+      isDone: (now) => currentLeader(now) === null && countServers(now, ({ state }) => state === 'down') > 0,
     },
     {
-      words: 'Press Play and wait: a timeout expires, and that server requests votes.',
-      isDone: (now) => leaderOf(now) !== null,
+      text: 'Press Play and wait: a timeout expires, and that server requests votes.',
+      isDone: (now) => currentLeader(now) !== null,
     },
     {
-      words: 'Restart the killed server.',
+      text: 'Restart the killed server.',
       isDone: (now) => {
-        const leader = leaderOf(now);
+        const leader = currentLeader(now);
         return (
-          leader !== null && countOf(now, (one) => isUp(one) && one.term === leader.term) === now.servers.size
+          leader !== null &&
+          countServers(now, (item) => isUp(item) && item.term === leader.term) === now.servers.size
         );
       },
     },
@@ -40,38 +49,38 @@ const PARTITION: Scene = {
   title: 'A network partition',
   setting: { seed: 2, servers: 5, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'When the network is partitioned, each side may think that the other has failed. Only a side with a majority, here three of five, can make progress.',
   ],
   tasks: [
     {
-      words: 'Select the leader, and isolate it from the other servers.',
-      isDone: (now) => [...now.servers].some(([node, { role }]) => role === 'leader' && isAlone(now, node)),
+      text: 'Select the leader, and isolate it from the other servers.',
+      isDone: (now) =>
+        [...now.servers].some(([node, { role }]) => role === 'leader' && isIsolated(now, node)),
     },
     {
-      words:
-        'Play until the others elect a new leader. The old one steps down when it cannot reach a majority.',
+      text: 'Play until the others elect a new leader. The old one steps down when it cannot reach a majority.',
       isDone: (now, before) => {
-        const leader = leaderOf(now);
+        const leader = currentLeader(now);
         return (
           leader !== null &&
           leader.term >
-            (leaderOf(before)?.term ?? Math.max(...[...before.servers.values()].map(({ term }) => term)))
+            (currentLeader(before)?.term ?? Math.max(...[...before.servers.values()].map(({ term }) => term)))
         );
       },
     },
     {
-      words: 'Select client A, and let it write a value.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Select client A, and let it write a value.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
     {
-      words: 'Heal all links. The isolated server is missing an entry, and catches up.',
+      text: 'Heal all links. The isolated server is missing an entry, and catches up.',
       isDone: (now) => {
-        const leader = leaderOf(now);
+        const leader = currentLeader(now);
         return (
           now.cuts.size === 0 &&
           leader !== null &&
-          countOf(now, ({ commitIndex }) => commitIndex === leader.commitIndex) === 5
+          countServers(now, ({ commitIndex }) => commitIndex === leader.commitIndex) === 5
         );
       },
     },
@@ -84,24 +93,24 @@ const LATE_HOLDER: Scene = {
   title: 'A stale lock holder',
   setting: { seed: 3, servers: 3, clients: ['A', 'B'] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'The lock “files” guards a log. Its holder has a lease and renews it. But a machine can be suspended, and then it does not notice that its lease expires.',
     'So each grant has a fencing token, a number that only increases. A client sends its token with each append.',
   ],
   tasks: [
-    { words: 'Let client A acquire the lock.', isDone: (now) => now.clients.get('A')?.held?.isHeld === true },
+    { text: 'Let client A acquire the lock.', isDone: (now) => now.clients.get('A')?.held?.isHeld === true },
     {
-      words: 'Let A append a record.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
+      text: 'Let A append a record.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /is record/),
     },
-    { words: 'Put A to sleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
+    { text: 'Put A to sleep.', isDone: (now) => now.clients.get('A')?.isAsleep === true },
     {
-      words: 'Let client B acquire the lock. B waits until A’s lease expires: play faster.',
+      text: 'Let client B acquire the lock. B waits until A’s lease expires: play faster.',
       isDone: (now) => now.clients.get('B')?.held?.isHeld === true,
     },
     {
-      words: 'Wake A, and let it append once more.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, false, /no longer the holder/),
+      text: 'Wake A, and let it append once more.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, false, /no longer the holder/),
     },
   ],
   end: 'A sent token 1, but the lock’s token is now 2. The servers rejected the record, whatever A believed. No clock could guarantee that.',
@@ -112,21 +121,22 @@ const LOST_REPLY: Scene = {
   title: 'A lost response',
   setting: { seed: 4, servers: 3, clients: ['A'], script: [{ atMs: 700, verb: 'write', at: 'A', to: '' }] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'A client sends a request and gets no response. Was the request lost, or only the response? The client cannot know, so it retries.',
   ],
   tasks: [
     {
-      words: 'Select the link between the leader and A. Cut only the direction towards A.',
-      isDone: (now) => now.cuts.has(`${leaderOf(now)?.node}>A`) && !now.cuts.has(`A>${leaderOf(now)?.node}`),
+      text: 'Select the link between the leader and A. Cut only the direction towards A.',
+      isDone: (now) =>
+        now.cuts.has(`${currentLeader(now)?.node}>A`) && !now.cuts.has(`A>${currentLeader(now)?.node}`),
     },
     {
-      words: 'Let A write a value, and watch the log: the entry is there, but A gets no response.',
+      text: 'Let A write a value, and watch the log: the entry is there, but A gets no response.',
       isDone: (now, before) => now.locks?.value !== before.locks?.value && isWriting(now, 'A'),
     },
     {
-      words: 'Watch A retry. Then heal the link.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Watch A retry. Then heal the link.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
   ],
   end: 'A sent its request several times, but the log has one entry for it. Each request has a sequence number, so the servers detect the duplicate and return the cached result.',
@@ -137,23 +147,23 @@ const MAJORITY: Scene = {
   title: 'Two of five servers fail',
   setting: { seed: 5, servers: 5, clients: ['A'] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'Five servers tolerate any two failures. Each entry is on at least three disks before it is acknowledged.',
   ],
   tasks: [
-    { words: 'Kill two servers.', isDone: (now) => countOf(now, ({ state }) => state === 'down') >= 2 },
+    { text: 'Kill two servers.', isDone: (now) => countServers(now, ({ state }) => state === 'down') >= 2 },
     {
-      words: 'Let A write a value. It succeeds: three servers are left.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Let A write a value. It succeeds: three servers are left.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
-    { words: 'Kill a third one.', isDone: (now) => countOf(now, ({ state }) => state === 'down') >= 3 },
+    { text: 'Kill a third one.', isDone: (now) => countServers(now, ({ state }) => state === 'down') >= 3 },
     {
-      words: 'Let A write again. No server can commit it.',
+      text: 'Let A write again. No server can commit it.',
       isDone: (now) => isWriting(now, 'A'),
     },
     {
-      words: 'Start any one of the dead servers.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /^x is/),
+      text: 'Start any one of the dead servers.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /^x is/),
     },
   ],
   end: 'With two servers, the cluster waited and acknowledged nothing. Any two majorities overlap, so every election includes a voter that has each committed entry.',
@@ -164,35 +174,44 @@ const FULL_DISK: Scene = {
   title: 'A full disk',
   setting: { seed: 6, servers: 3, clients: ['A'], script: [{ atMs: 800, verb: 'lock', at: 'A', to: '' }] },
   beginsAtMs: BEGINS_AT_MS,
-  words: [
+  intro: [
     'A server whose disk is full cannot make entries durable, so it should not be the leader. Client A holds the lock.',
   ],
   tasks: [
     {
-      words: 'Fill the leader’s disk. It transfers leadership.',
+      text: 'Fill the leader’s disk. It transfers leadership.',
       isDone: (now) => {
-        const leader = leaderOf(now);
-        return leader !== null && !leader.isDiskFull && countOf(now, ({ isDiskFull }) => isDiskFull) >= 1;
+        const leader = currentLeader(now);
+        return (
+          leader !== null && !leader.isDiskFull && countServers(now, ({ isDiskFull }) => isDiskFull) >= 1
+        );
       },
     },
     {
-      words: 'Let A append a record: two disks have free space.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /is record/),
+      text: 'Let A append a record: two disks have free space.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /is record/),
     },
     {
-      words: 'Fill a second disk. Play until the leader learns of it.',
-      isDone: (now) => (leaderOf(now)?.fullFollowers ?? 0) >= 2,
+      text: 'Fill a second disk. Play until the leader learns of it.',
+      isDone: (now) => (currentLeader(now)?.fullFollowers ?? 0) >= 2,
     },
     {
-      words: 'Let A append again.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, false, /disk/),
+      text: 'Let A append again.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, false, /disk/),
     },
     {
-      words: 'Let A release the lock.',
-      isDone: (now, before) => isTold({ now, before, name: 'A' }, true, /released/),
+      text: 'Let A release the lock.',
+      isDone: (now, before) => hasNewResult({ now, before, name: 'A' }, true, /released/),
     },
   ],
   end: 'Without free space on a majority, the cluster rejects new data. Locks can still be released: the servers reserve space for operations that free space or unblock other clients.',
 };
 
-export const STORIES: readonly Scene[] = [ELECTION, PARTITION, LATE_HOLDER, LOST_REPLY, MAJORITY, FULL_DISK];
+export const TUTORIAL_SCENES: readonly Scene[] = [
+  ELECTION,
+  PARTITION,
+  LATE_HOLDER,
+  LOST_REPLY,
+  MAJORITY,
+  FULL_DISK,
+];

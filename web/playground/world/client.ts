@@ -27,7 +27,7 @@ const TTL_MS = 2_000;
 /** Effectively unlimited: a client that timed out would show no result after the user heals a fault. */
 const TIMEOUT_MS = 86_400_000;
 
-export interface PersonOptions {
+export interface SimClientOptions {
   readonly world: World;
   readonly name: string;
   readonly address: string;
@@ -35,7 +35,7 @@ export interface PersonOptions {
   readonly prng: Prng;
 }
 
-export class Person {
+export class SimClient {
   readonly name: string;
   readonly life: Life;
   /** The session ids seen in this client's requests. */
@@ -43,13 +43,13 @@ export class Person {
   readonly #events: World['events'];
   readonly #clock: DriftingClock;
   readonly #client: Client;
-  readonly #asks = new Set<{ readonly words: string }>();
+  readonly #pending = new Set<{ readonly text: string }>();
   #handle: LockHandle | null = null;
-  #told: ClientView['told'] = null;
+  #lastResult: ClientView['told'] = null;
   #records = 0;
   #changes = 0;
 
-  constructor({ world, name, address, servers, prng }: PersonOptions) {
+  constructor({ world, name, address, servers, prng }: SimClientOptions) {
     this.name = name;
     this.#events = world.events;
     const life = new Life(name);
@@ -65,12 +65,12 @@ export class Person {
       socket: world.network.bind(address, name, life),
       keys: clientKeyRing(simulatedCrypto, world.key),
     });
-    this.#listen(endpoint);
+    this.#trackSessions(endpoint);
     this.#client = new Client({ endpoint, clock, entropy: prng, servers, timeoutMs: TIMEOUT_MS });
   }
 
   /** Records the client's session ids from its outgoing requests. */
-  #listen(endpoint: Endpoint): void {
+  #trackSessions(endpoint: Endpoint): void {
     const send = endpoint.send.bind(endpoint);
     endpoint.send = (to, message, onOver) => {
       if (message[0] === MESSAGE_FAMILIES.clientRequest) {
@@ -94,14 +94,14 @@ export class Person {
               isHeld: !handle.signal.aborted && handle.depth > 0,
               until: this.#clock.toWorld(handle.deadline),
             },
-      asks: Array.from(this.#asks, ({ words }) => words),
-      told: this.#told,
+      pending: Array.from(this.#pending, ({ text }) => text),
+      lastResult: this.#lastResult,
     };
   }
 
   lock(): void {
     if (this.#handle?.held === true) return;
-    this.#ask(`lock ${LOCK}`, async () => {
+    this.#request(`lock ${LOCK}`, async () => {
       this.#handle = await this.#client.lock(LOCK, { ttlMs: TTL_MS });
       return `has lock ${LOCK}, token ${this.#handle.token}`;
     });
@@ -110,7 +110,7 @@ export class Person {
   release(): void {
     const handle = this.#handle;
     if (handle === null) return;
-    this.#ask(`release ${LOCK}`, async () => {
+    this.#request(`release ${LOCK}`, async () => {
       await handle.release();
       return `released ${LOCK}`;
     });
@@ -120,7 +120,7 @@ export class Person {
     this.#records += 1;
     const data = `${this.name}${this.#records}`;
     const handle = this.#handle;
-    this.#ask(`append ${data}`, async () => {
+    this.#request(`append ${data}`, async () => {
       const fence = handle === null ? {} : { token: { lock: handle.name, token: handle.token } };
       const { offset } = await this.#client.append(LOG, `${data}\n`, fence);
       return `${data} is record ${offset} of ${LOG}`;
@@ -130,14 +130,14 @@ export class Person {
   write(): void {
     this.#changes += 1;
     const value = `${this.name}${this.#changes}`;
-    this.#ask(`write ${KEY} = ${value}`, async () => {
+    this.#request(`write ${KEY} = ${value}`, async () => {
       await this.#client.kv.put(KEY, value);
       return `${KEY} is ${value}`;
     });
   }
 
   read(): void {
-    this.#ask(`read ${KEY}`, async () => {
+    this.#request(`read ${KEY}`, async () => {
       const entry = await this.#client.kv.get(KEY);
       return entry === null ? `${KEY} has no value` : `read ${KEY} = ${entry.value}`;
     });
@@ -151,26 +151,26 @@ export class Person {
     if (this.life.isAsleep) this.#events.resume(this.life);
   }
 
-  #tell(words: string, isGood: boolean | null): void {
-    this.#told = { number: (this.#told?.number ?? 0) + 1, words, isGood };
+  #setResult(text: string, isOk: boolean | null): void {
+    this.#lastResult = { number: (this.#lastResult?.number ?? 0) + 1, text, isOk };
   }
 
   /** Runs a request as an event of the client's own process. */
-  #ask(words: string, ask: () => Promise<string>): void {
-    const asked = { words };
-    this.#asks.add(asked);
+  #request(text: string, request: () => Promise<string>): void {
+    const entry = { text };
+    this.#pending.add(entry);
     this.#events.soon(this.life, () => {
-      ask()
+      request()
         .then(
-          (answer) => {
-            this.#tell(answer, true);
+          (result) => {
+            this.#setResult(result, true);
           },
           (error: unknown) => {
             if (!(error instanceof BrambleError)) throw error;
-            this.#tell(error.message, error.definite ? false : null);
+            this.#setResult(error.message, error.definite ? false : null);
           },
         )
-        .finally(() => this.#asks.delete(asked));
+        .finally(() => this.#pending.delete(entry));
     });
   }
 }

@@ -22,7 +22,7 @@ export const VERBS = [...SERVER_VERBS, ...CLIENT_VERBS, ...LINK_VERBS] as const;
 
 export type Verb = (typeof VERBS)[number];
 
-export interface Act {
+export interface Action {
   readonly verb: Verb;
   /** A server or client. For a link, the sending host. */
   readonly at: string;
@@ -30,7 +30,7 @@ export interface Act {
   readonly to: string;
 }
 
-export interface Intervention extends Act {
+export interface Intervention extends Action {
   /** The number of events dequeued before this intervention. */
   readonly taken: number;
   readonly nowMs: number;
@@ -64,9 +64,9 @@ export function parseInterventions(text: string): readonly Intervention[] | null
   const parsed = text.split('!', INTERVENTIONS_MAX + 1).map(parse);
   if (parsed.length > INTERVENTIONS_MAX || parsed.includes(null)) return null;
   const all = parsed as Intervention[];
-  const isInOrder = all.every((one, at) => {
+  const isInOrder = all.every((item, at) => {
     const before = all[at - 1];
-    return before === undefined || (before.taken <= one.taken && before.nowMs <= one.nowMs);
+    return before === undefined || (before.taken <= item.taken && before.nowMs <= item.nowMs);
   });
   return isInOrder ? all : null;
 }

@@ -11,35 +11,35 @@ import { decodePeerMessage } from '#core/wire/peer-codec.ts';
 import { decodeRaftMessage } from '#core/wire/raft-codec.ts';
 import { briefOf } from '#core/wire/raft-trace.ts';
 import { TAG_BYTES } from '#core/wire/seal.ts';
-import { sayBrief } from '../../shared/raft-labels.ts';
+import { describeRaftMessage } from '../../shared/raft-labels.ts';
 import type { MessageKind } from './view.ts';
 
-export interface Said {
+export interface MessageLabel {
   readonly kind: MessageKind;
   readonly isReply: boolean;
-  readonly words: string;
+  readonly text: string;
 }
 
-const text = new TextDecoder();
+const decoder = new TextDecoder();
 const SHOWN_CHARACTERS_MAX = 24;
 
-function shown(data: Uint8Array | string): string {
-  const whole = (typeof data === 'string' ? data : text.decode(data)).trimEnd();
+function preview(data: Uint8Array | string): string {
+  const whole = (typeof data === 'string' ? data : decoder.decode(data)).trimEnd();
   return whole.length > SHOWN_CHARACTERS_MAX ? `${whole.slice(0, SHOWN_CHARACTERS_MAX)}…` : whole;
 }
 
-function sayOperation(operation: Operation): string {
+function describeOperation(operation: Operation): string {
   switch (operation.type) {
     case 'acquire':
       return `lock ${operation.lock}`;
     case 'release':
       return `release ${operation.lock}, token ${operation.token}`;
     case 'append':
-      return `append “${shown(operation.data)}”${operation.fence === null ? '' : `, token ${operation.fence.token}`}`;
+      return `append “${preview(operation.data)}”${operation.fence === null ? '' : `, token ${operation.fence.token}`}`;
     case 'kv-put':
-      return `write ${operation.key} = ${shown(operation.value)}`;
+      return `write ${operation.key} = ${preview(operation.value)}`;
     case 'fenced':
-      return sayOperation(operation.operation);
+      return describeOperation(operation.operation);
     case 'close-session':
       return 'close session';
     default:
@@ -48,48 +48,48 @@ function sayOperation(operation: Operation): string {
 }
 
 /** A log entry's description and its short label. */
-export function sayEntry({ type, data }: LogEntry): { readonly words: string; readonly short: string } {
-  if (type === 'no-op') return { words: 'a new leader’s no-op entry', short: 'leader' };
+export function describeEntry({ type, data }: LogEntry): { readonly text: string; readonly short: string } {
+  if (type === 'no-op') return { text: 'a new leader’s no-op entry', short: 'leader' };
   if (type === 'configuration') {
     const decoded = decodeConfiguration(data);
     const names = decoded.ok ? decoded.value.members.map(({ node }) => node).join(', ') : '';
-    return { words: `the members are ${names}`, short: 'peers' };
+    return { text: `the members are ${names}`, short: 'peers' };
   }
   const decoded = decodeCommand(data);
-  return decoded.ok ? sayCommand(decoded.value) : { words: 'a command', short: '?' };
+  return decoded.ok ? describeCommand(decoded.value) : { text: 'a command', short: '?' };
 }
 
-function sayCommand(command: Command): { readonly words: string; readonly short: string } {
+function describeCommand(command: Command): { readonly text: string; readonly short: string } {
   switch (command.type) {
     case 'bootstrap':
-      return { words: 'the cluster is bootstrapped', short: 'start' };
+      return { text: 'the cluster is bootstrapped', short: 'start' };
     case 'open-session':
-      return { words: 'a client opens a session', short: 'open' };
+      return { text: 'a client opens a session', short: 'open' };
     case 'end-session':
-      return { words: 'an unresponsive client’s session ends', short: 'end' };
+      return { text: 'an unresponsive client’s session ends', short: 'end' };
     case 'expire': {
       const ended = command.grants.map(({ lock, token }) => `${lock}, token ${token}`).join('; ');
-      return { words: `lease expired: ${ended}`, short: 'expired' };
+      return { text: `lease expired: ${ended}`, short: 'expired' };
     }
     case 'request':
-      return { words: sayOperation(command.operation), short: shortOf(command.operation) };
+      return { text: describeOperation(command.operation), short: shortLabel(command.operation) };
     default: {
-      const words = command.type.replaceAll('-', ' ');
-      return { words, short: words };
+      const text = command.type.replaceAll('-', ' ');
+      return { text, short: text };
     }
   }
 }
 
-function shortOf(operation: Operation): string {
+function shortLabel(operation: Operation): string {
   switch (operation.type) {
     case 'acquire':
       return 'lock';
     case 'append':
-      return `+${shown(operation.data)}`;
+      return `+${preview(operation.data)}`;
     case 'kv-put':
-      return `${operation.key}=${shown(operation.value)}`;
+      return `${operation.key}=${preview(operation.value)}`;
     case 'fenced':
-      return shortOf(operation.operation);
+      return shortLabel(operation.operation);
     case 'close-session':
       return 'close';
     default:
@@ -97,63 +97,63 @@ function shortOf(operation: Operation): string {
   }
 }
 
-function sayRequest(body: RequestBody): Said {
-  const words =
+function describeRequest(body: RequestBody): MessageLabel {
+  const text =
     body.type === 'operation'
-      ? sayOperation(body.operation)
+      ? describeOperation(body.operation)
       : body.type === 'kv-get'
         ? `read ${body.key}`
         : body.type === 'renew'
           ? `renew ${body.lock}, token ${body.token}`
           : body.type.replaceAll('-', ' ');
-  const isQuiet = body.type === 'ping' || body.type === 'keep-alive' || body.type === 'status';
-  return { kind: isQuiet ? 'hello' : 'client', isReply: false, words };
+  const isRoutine = body.type === 'ping' || body.type === 'keep-alive' || body.type === 'status';
+  return { kind: isRoutine ? 'hello' : 'client', isReply: false, text };
 }
 
-function sayResponse(body: ResponseBody): Said {
-  const said = (words: string): Said => ({ kind: 'client', isReply: true, words });
+function describeResponse(body: ResponseBody): MessageLabel {
+  const label = (text: string): MessageLabel => ({ kind: 'client', isReply: true, text });
   switch (body.type) {
     case 'answer':
-      return said(body.answer.code === 0 ? 'ok' : `error: ${body.answer.reason.replaceAll('-', ' ')}`);
+      return label(body.answer.code === 0 ? 'ok' : `error: ${body.answer.reason.replaceAll('-', ' ')}`);
     case 'refused':
-      return said(`error: ${body.reason.replaceAll('-', ' ')}`);
+      return label(`error: ${body.reason.replaceAll('-', ' ')}`);
     case 'ack':
-      return said('pending');
+      return label('pending');
     case 'renewed':
-      return said('renewed');
+      return label('renewed');
     case 'opened':
-      return said('session opened');
+      return label('session opened');
     case 'kv-value':
-      return said(body.entry === null ? 'no value' : `value ${shown(body.entry.value)}`);
+      return label(body.entry === null ? 'no value' : `value ${preview(body.entry.value)}`);
     case 'pong':
     case 'kept-alive':
     case 'status':
-      return { kind: 'hello', isReply: true, words: body.type.replaceAll('-', ' ') };
+      return { kind: 'hello', isReply: true, text: body.type.replaceAll('-', ' ') };
     default:
-      return said(body.type.replaceAll('-', ' '));
+      return label(body.type.replaceAll('-', ' '));
   }
 }
 
-function sayMessage(message: Uint8Array): Said | null {
+function describeMessage(message: Uint8Array): MessageLabel | null {
   switch (message[0]) {
     case MESSAGE_FAMILIES.raft: {
       const decoded = decodeRaftMessage(message);
-      return decoded.ok ? sayBrief(briefOf(decoded.value)) : null;
+      return decoded.ok ? describeRaftMessage(briefOf(decoded.value)) : null;
     }
     case MESSAGE_FAMILIES.clientRequest: {
       const decoded = decodeRequest(message);
-      return decoded.ok ? sayRequest(decoded.value.body) : null;
+      return decoded.ok ? describeRequest(decoded.value.body) : null;
     }
     case MESSAGE_FAMILIES.clientResponse: {
       const decoded = decodeResponse(message);
-      return decoded.ok ? sayResponse(decoded.value.body) : null;
+      return decoded.ok ? describeResponse(decoded.value.body) : null;
     }
     default: {
       const decoded = decodePeerMessage(message);
       if (!decoded.ok) return null;
       const { type } = decoded.value;
       const isSnapshot = type.startsWith('snapshot') || type.startsWith('records');
-      return { kind: isSnapshot ? 'snapshot' : 'hello', isReply: false, words: type.replaceAll('-', ' ') };
+      return { kind: isSnapshot ? 'snapshot' : 'hello', isReply: false, text: type.replaceAll('-', ' ') };
     }
   }
 }
@@ -162,21 +162,21 @@ function sayMessage(message: Uint8Array): Said | null {
 const KINDS: readonly MessageKind[] = ['hello', 'heartbeat', 'snapshot', 'client', 'entries', 'vote'];
 
 /** Describes a simulated datagram. The simulator's cipher leaves the payload readable. */
-export function sayDatagram(datagram: Uint8Array): Said {
-  const quiet: Said = { kind: 'hello', isReply: false, words: 'hello' };
+export function describeDatagram(datagram: Uint8Array): MessageLabel {
+  const handshake: MessageLabel = { kind: 'hello', isReply: false, text: 'hello' };
   const header = decodeHeader(datagram);
-  if (typeof header === 'string') return quiet;
-  if (header.kind !== 'data') return { ...quiet, isReply: header.kind === 'hello-reply' };
+  if (typeof header === 'string') return handshake;
+  if (header.kind !== 'data') return { ...handshake, isReply: header.kind === 'hello-reply' };
   const frames = decodeFrames(datagram.subarray(HEADER_BYTES, datagram.length - TAG_BYTES));
-  if (!frames.ok) return quiet;
-  const all = frames.value.flatMap((frame): Said[] => {
-    if (frame.type === 'fragment') return [{ kind: 'snapshot', isReply: false, words: 'message fragment' }];
-    const said = frame.type === 'message' ? sayMessage(frame.message) : null;
-    return said === null ? [] : [said];
+  if (!frames.ok) return handshake;
+  const all = frames.value.flatMap((frame): MessageLabel[] => {
+    if (frame.type === 'fragment') return [{ kind: 'snapshot', isReply: false, text: 'message fragment' }];
+    const label = frame.type === 'message' ? describeMessage(frame.message) : null;
+    return label === null ? [] : [label];
   });
   all.sort((a, b) => KINDS.indexOf(b.kind) - KINDS.indexOf(a.kind));
-  const [most] = all;
-  if (most === undefined) return { ...quiet, isReply: true, words: 'ack' };
-  const telling = all.filter(({ kind }) => kind === most.kind);
-  return { ...most, words: [...new Set(telling.map(({ words }) => words))].join(' · ') };
+  const [primary] = all;
+  if (primary === undefined) return { ...handshake, isReply: true, text: 'ack' };
+  const sameKind = all.filter(({ kind }) => kind === primary.kind);
+  return { ...primary, text: [...new Set(sameKind.map(({ text }) => text))].join(' · ') };
 }

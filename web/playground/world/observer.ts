@@ -9,18 +9,18 @@ import type { Storage } from '#core/storage/interface.ts';
 import type { Events } from '#sim/world/events.ts';
 import type { Network } from '#sim/world/network.ts';
 import { DATA, type ServerProcess } from '#sim/world/server-process.ts';
-import type { Person } from './client.ts';
+import type { SimClient } from './client.ts';
 import { KEY, LOG } from './client.ts';
-import { sayDatagram, sayEntry } from './labels.ts';
+import { describeDatagram, describeEntry } from './labels.ts';
 import { Outcomes } from './outcomes.ts';
-import type { ClientView, LocksView, LogView, MomentKind, News, ServerView } from './view.ts';
+import type { ClientView, HighlightKind, LocksView, LogView, ServerView, Update } from './view.ts';
 
 /** The page shows the newest entries only. */
 const ENTRIES_SHOWN = 60;
 /** A disk whose fsync takes at least this long is shown as slow. */
 const SLOW_MS = 100;
 const FILE = `${DATA}/files/${LOG}`;
-const text = new TextDecoder();
+const decoder = new TextDecoder();
 const NO_LOG: LogView = { from: 1, terms: [] };
 
 const DOWN: ServerView = {
@@ -45,13 +45,13 @@ export interface Observed {
   readonly events: Pick<Events, 'now' | 'latest'>;
   readonly network: Network;
   readonly servers: readonly ServerProcess[];
-  readonly people: readonly Person[];
+  readonly clients: readonly SimClient[];
   readonly cuts: ReadonlySet<string>;
   /** The names of hosts that are neither servers nor playground clients, by IP address. */
   readonly hostNames?: ReadonlyMap<string, string>;
 }
 
-interface Known {
+interface TrackedServer {
   view: ServerView;
   storage: Storage | null;
   votedFor: string;
@@ -61,14 +61,18 @@ interface Known {
   last: string;
 }
 
-type Untimed = News extends infer One ? (One extends News ? Omit<One, 'at' | 'isQuiet'> : never) : never;
+type Untimed = Update extends infer One
+  ? One extends Update
+    ? Omit<One, 'at' | 'isRoutine'>
+    : never
+  : never;
 
 export class Observer {
   /** Whether the pending updates include a non-routine change, and whether they include an entry for the event list. */
   hasStep = false;
-  hasMoment = false;
+  hasHighlight = false;
   readonly #observed: Observed;
-  readonly #known = new Map<string, Known>();
+  readonly #tracked = new Map<string, TrackedServer>();
   readonly #clients = new Map<string, string>();
   readonly #entries = new Set<string>();
   readonly #names = new Map<string, string>();
@@ -76,7 +80,7 @@ export class Observer {
   #locks = '';
   #cuts = '';
   #leader = '';
-  #news: News[] = [];
+  #updates: Update[] = [];
 
   constructor(observed: Observed) {
     this.#observed = observed;
@@ -84,70 +88,70 @@ export class Observer {
     observed.network.onSent = (datagram, { from, to }, arrivesAt) => {
       const { now } = observed.events;
       const isLost = arrivesAt === null;
-      const usualMs = observed.network.latencyMs[1];
+      const latencyMs = observed.network.latencyMs[1];
       const view = {
-        from: this.#nameOf(from),
-        to: this.#nameOf(to),
+        from: this.#hostName(from),
+        to: this.#hostName(to),
         at: now,
         isLost,
-        until: arrivesAt ?? now + usualMs,
-        ...sayDatagram(datagram),
+        until: arrivesAt ?? now + latencyMs,
+        ...describeDatagram(datagram),
       };
-      const isQuiet = view.kind === 'heartbeat' || view.kind === 'hello';
-      this.#add({ type: 'flight', view }, isQuiet);
+      const isRoutine = view.kind === 'heartbeat' || view.kind === 'hello';
+      this.#add({ type: 'flight', view }, isRoutine);
     };
   }
 
-  #nameOf(address: string): string {
-    const known = this.#names.get(address);
-    if (known !== undefined) return known;
+  #hostName(address: string): string {
+    const tracked = this.#names.get(address);
+    if (tracked !== undefined) return tracked;
     const host = address.slice(0, address.lastIndexOf(':'));
     const number = /^10\.1\.0\.(\d+)$/.exec(host)?.[1];
-    const person = this.#observed.people[Number(number) - 1];
-    const name = person?.name ?? (number === undefined ? host : `c${number}`);
+    const client = this.#observed.clients[Number(number) - 1];
+    const name = client?.name ?? (number === undefined ? host : `c${number}`);
     this.#names.set(address, name);
     return name;
   }
 
   /** Returns the updates since the last call. */
-  take(): readonly News[] {
-    const news = this.#news;
-    this.#news = [];
+  take(): readonly Update[] {
+    const updates = this.#updates;
+    this.#updates = [];
     this.hasStep = false;
-    this.hasMoment = false;
-    return news;
+    this.hasHighlight = false;
+    return updates;
   }
 
-  #add(news: Untimed, isQuiet = false): void {
+  #add(updates: Untimed, isRoutine = false): void {
     const at = this.#observed.events.now;
-    if (!isQuiet) this.hasStep = true;
-    this.#news.push(isQuiet ? { ...news, at, isQuiet } : { ...news, at });
+    if (!isRoutine) this.hasStep = true;
+    this.#updates.push(isRoutine ? { ...updates, at, isRoutine } : { ...updates, at });
   }
 
-  tell(kind: MomentKind, words: string): void {
+  highlight(kind: HighlightKind, text: string): void {
     const at = this.#observed.events.now;
-    this.#add({ type: 'moment', view: { at, kind, words } });
-    this.hasMoment = true;
+    this.#add({ type: 'highlight', view: { at, kind, text } });
+    this.hasHighlight = true;
   }
 
   /** Samples only the process that ran the last event, because nothing else can have changed. */
-  lookAtLatest(): void {
+  sampleLatest(): void {
     const { latest } = this.#observed.events;
     if (latest === null) return;
     const server = this.#observed.servers.find(({ node }) => node === latest.name);
     if (server !== undefined) {
-      this.#lookAt(server);
-      if (server.server?.inside.raft.serving === true) this.#lookAtLocks();
+      this.#sampleServer(server);
+      if (server.server?.inside.raft.serving === true) this.#sampleLocks();
     }
-    const person = this.#observed.people.find(({ name }) => name === latest.name);
-    if (person !== undefined) this.#lookAtClient(person);
+    const client = this.#observed.clients.find(({ name }) => name === latest.name);
+    if (client !== undefined) this.#sampleClient(client);
   }
 
   /** Samples everything, after an intervention. */
-  look(): void {
-    for (const server of this.#observed.servers) this.#lookAt(server);
-    for (const person of this.#observed.people) this.#lookAtClient(person);
-    this.#lookAtLocks();
+  sampleAll(): void {
+    for (const server of this.#observed.servers) this.#sampleServer(server);
+    for (const client of this.#observed.clients) this.#sampleClient(client);
+    this.#sampleLocks();
     const cuts = [...this.#observed.cuts];
     if (cuts.join() === this.#cuts) return;
     this.#cuts = cuts.join();
@@ -156,37 +160,41 @@ export class Observer {
 
   // --- servers -------------------------------------------------------------------------------------------------------
 
-  #lookAt(process: ServerProcess): void {
-    let known = this.#known.get(process.node);
-    if (known === undefined) {
-      known = { view: DOWN, storage: null, votedFor: '', electionAt: 0, timerFrom: 0, last: '' };
-      this.#known.set(process.node, known);
+  #sampleServer(process: ServerProcess): void {
+    let tracked = this.#tracked.get(process.node);
+    if (tracked === undefined) {
+      tracked = { view: DOWN, storage: null, votedFor: '', electionAt: 0, timerFrom: 0, last: '' };
+      this.#tracked.set(process.node, tracked);
       this.#add({ type: 'server', node: process.node, view: DOWN });
     }
-    if (process.storage !== null && process.storage !== known.storage)
-      this.#watchVotes(process.storage, known);
-    const view = this.#viewOf(process, known);
-    if (isSame(view, known.view)) return;
-    const isQuiet = isSame(view, { ...known.view, timerFrom: view.timerFrom, timerUntil: view.timerUntil });
-    this.#compare(process.node, known.view, view);
-    known.view = view;
-    this.#add({ type: 'server', node: process.node, view }, isQuiet);
+    if (process.storage !== null && process.storage !== tracked.storage)
+      this.#watchVotes(process.storage, tracked);
+    const view = this.#serverView(process, tracked);
+    if (isSame(view, tracked.view)) return;
+    const isRoutine = isSame(view, {
+      ...tracked.view,
+      timerFrom: view.timerFrom,
+      timerUntil: view.timerUntil,
+    });
+    this.#compare(process.node, tracked.view, view);
+    tracked.view = view;
+    this.#add({ type: 'server', node: process.node, view }, isRoutine);
   }
 
   /** Raft does not expose its vote, so intercept it on its way to disk. A vote is persisted before it is sent. */
-  #watchVotes(storage: Storage, known: Known): void {
-    const nameOf = (vote: string | null): string => vote?.split('/')[0] ?? '';
-    known.storage = storage;
-    known.votedFor = nameOf(storage.recovered.hardState.votedFor);
+  #watchVotes(storage: Storage, tracked: TrackedServer): void {
+    const hostName = (vote: string | null): string => vote?.split('/')[0] ?? '';
+    tracked.storage = storage;
+    tracked.votedFor = hostName(storage.recovered.hardState.votedFor);
     const write = storage.write.bind(storage);
     storage.write = (change) => {
-      if (change.hardState !== undefined) known.votedFor = nameOf(change.hardState.votedFor);
+      if (change.hardState !== undefined) tracked.votedFor = hostName(change.hardState.votedFor);
       return write(change);
     };
   }
 
-  #viewOf(process: ServerProcess, known: Known): ServerView {
-    const before = known.view;
+  #serverView(process: ServerProcess, tracked: TrackedServer): ServerView {
+    const before = tracked.view;
     const { life, server } = process;
     if (life === null)
       return { ...before, state: 'down', role: 'follower', leader: '', timerFrom: 0, timerUntil: 0 };
@@ -195,28 +203,28 @@ export class Observer {
     const { now } = this.#observed.events;
     const isLeader = raft.role === 'leader';
     const electionAt = isLeader ? 0 : raft.nextTickAt;
-    if (electionAt !== known.electionAt) {
-      known.electionAt = electionAt;
-      known.timerFrom = isLeader ? 0 : now;
+    if (electionAt !== tracked.electionAt) {
+      tracked.electionAt = electionAt;
+      tracked.timerFrom = isLeader ? 0 : now;
     }
     const { log } = raft;
     const last = `${process.starts} ${log.lastIndex} ${log.lastTerm} ${log.snapshotIndex}`;
-    const isSameLog = last === known.last;
-    known.last = last;
+    const isSameLog = last === tracked.last;
+    tracked.last = last;
     return {
       state: life.paused ? 'paused' : 'up',
       role: raft.role,
       term: raft.term,
       leader: raft.leader ?? '',
-      votedFor: known.votedFor,
-      timerFrom: known.timerFrom,
+      votedFor: tracked.votedFor,
+      timerFrom: tracked.timerFrom,
       // The server's clock runs at nearly the simulator's rate, so only the remaining time needs converting.
       timerUntil: isLeader
         ? 0
-        : known.timerFrom === now
-          ? now + this.#leftMs(process, electionAt)
+        : tracked.timerFrom === now
+          ? now + this.#remainingMs(process, electionAt)
           : before.timerUntil,
-      log: isSameLog ? before.log : this.#logOf(log),
+      log: isSameLog ? before.log : this.#logView(log),
       lastIndex: log.lastIndex,
       durableIndex: raft.durableIndex,
       commitIndex: raft.commitIndex,
@@ -232,18 +240,18 @@ export class Observer {
   }
 
   /** A server's clock is offset by 1,000 ms per start (ServerProcess), and stops while the server is suspended. */
-  #leftMs(process: ServerProcess, at: number): number {
+  #remainingMs(process: ServerProcess, at: number): number {
     return Math.max(0, at - 1_000 * process.starts - this.#observed.events.now);
   }
 
-  #logOf(log: NonNullable<ServerProcess['server']>['inside']['raft']['log']): LogView {
+  #logView(log: NonNullable<ServerProcess['server']>['inside']['raft']['log']): LogView {
     const from = Math.max(log.snapshotIndex + 1, log.lastIndex - ENTRIES_SHOWN + 1);
     const entries = log.slice(from, log.lastIndex + 1);
     for (const entry of entries) {
       const key = `${entry.index}.${entry.term}`;
       if (this.#entries.has(key)) continue;
       this.#entries.add(key);
-      const view = { index: entry.index, term: entry.term, ...sayEntry(entry), refusedAt: null };
+      const view = { index: entry.index, term: entry.term, ...describeEntry(entry), refusedAt: null };
       this.#add({ type: 'entry', view });
     }
     return { from, terms: entries.map(({ term }) => term) };
@@ -251,43 +259,43 @@ export class Observer {
 
   #compare(node: string, before: ServerView, view: ServerView): void {
     if (view.role === 'leader' && (before.role !== 'leader' || before.term !== view.term))
-      this.tell('leader', `${node} becomes leader of term ${view.term}`);
+      this.highlight('leader', `${node} becomes leader of term ${view.term}`);
     if (view.role === 'candidate' && (before.role !== 'candidate' || before.term !== view.term))
-      this.tell('fault', `${node} requests votes in term ${view.term}`);
+      this.highlight('fault', `${node} requests votes in term ${view.term}`);
     if (view.fullFollowers > before.fullFollowers)
-      this.tell(
+      this.highlight(
         'fault',
         `${node} learns of ${view.fullFollowers === 1 ? 'a full disk' : `${view.fullFollowers} full disks`}`,
       );
-    if (view.state === 'down' && before.state !== 'down') this.tell('fault', `${node} is down`);
-    if (view.state === 'paused' && before.state !== 'paused') this.tell('fault', `${node} is paused`);
+    if (view.state === 'down' && before.state !== 'down') this.highlight('fault', `${node} is down`);
+    if (view.state === 'paused' && before.state !== 'paused') this.highlight('fault', `${node} is paused`);
     if (view.state === 'up' && before.state !== 'up' && before.term > 0)
-      this.tell('recovered', `${node} is up again`);
+      this.highlight('recovered', `${node} is up again`);
   }
 
   // --- clients and locks ---------------------------------------------------------------------------------------------
 
-  #lookAtClient(person: Person): void {
-    const { view } = person;
-    const shown = JSON.stringify(view);
-    const before = this.#clients.get(person.name);
-    if (shown === before) return;
-    this.#clients.set(person.name, shown);
-    this.#add({ type: 'client', name: person.name, view });
-    if (before !== undefined) this.#compareClient(person.name, JSON.parse(before) as ClientView, view);
+  #sampleClient(client: SimClient): void {
+    const { view } = client;
+    const serialized = JSON.stringify(view);
+    const before = this.#clients.get(client.name);
+    if (serialized === before) return;
+    this.#clients.set(client.name, serialized);
+    this.#add({ type: 'client', name: client.name, view });
+    if (before !== undefined) this.#compareClient(client.name, JSON.parse(before) as ClientView, view);
   }
 
   #compareClient(name: string, before: ClientView, view: ClientView): void {
     if (view.isAsleep !== before.isAsleep) {
-      if (view.isAsleep) this.tell('fault', `${name} falls asleep`);
-      else this.tell('recovered', `${name} wakes up`);
+      if (view.isAsleep) this.highlight('fault', `${name} falls asleep`);
+      else this.highlight('recovered', `${name} wakes up`);
     }
-    if (view.told === null || view.told.number === before.told?.number) return;
-    const { words, isGood } = view.told;
-    this.tell(isGood === true ? 'good' : 'bad', `${name}: ${words}`);
+    if (view.lastResult === null || view.lastResult.number === before.lastResult?.number) return;
+    const { text, isOk } = view.lastResult;
+    this.highlight(isOk === true ? 'good' : 'bad', `${name}: ${text}`);
   }
 
-  #lookAtLocks(): void {
+  #sampleLocks(): void {
     let best: ServerProcess | null = null;
     for (const process of this.#observed.servers) {
       const raft = process.server?.inside.raft;
@@ -297,56 +305,56 @@ export class Observer {
     const inside = best?.server?.inside;
     if (best === null || inside === undefined) return;
     const fileBytes = best.disk.read(FILE)?.length ?? 0;
-    this.#judge(inside.raft);
+    this.#markRejected(inside.raft);
     const key = `${best.node} ${inside.raft.term} ${inside.appliedIndex} ${fileBytes}`;
     if (key === this.#leader) return;
     this.#leader = key;
-    const view = this.#locksOf(best, inside);
-    const shown = JSON.stringify(view);
-    if (shown === this.#locks) return;
-    this.#locks = shown;
+    const view = this.#locksView(best, inside);
+    const serialized = JSON.stringify(view);
+    if (serialized === this.#locks) return;
+    this.#locks = serialized;
     this.#add({ type: 'locks', view });
   }
 
   /**
    * Marks the entries that the state machine rejected. This needs the whole log, which only a scene's cluster retains.
    */
-  #judge({ log, commitIndex }: Raft): void {
-    if (this.#observed.people.length === 0) return;
+  #markRejected({ log, commitIndex }: Raft): void {
+    if (this.#observed.clients.length === 0) return;
     for (const index of this.#outcomes.follow(log, commitIndex)) {
       const [entry] = log.slice(index, index + 1) as [LogEntry];
-      const view = { index, term: entry.term, ...sayEntry(entry), refusedAt: this.#observed.events.now };
+      const view = { index, term: entry.term, ...describeEntry(entry), refusedAt: this.#observed.events.now };
       this.#add({ type: 'entry', view });
     }
   }
 
-  #clientOf(session: number): string {
-    return this.#observed.people.find(({ sessions }) => sessions.has(session))?.name ?? `session ${session}`;
+  #sessionOwner(session: number): string {
+    return this.#observed.clients.find(({ sessions }) => sessions.has(session))?.name ?? `session ${session}`;
   }
 
-  #locksOf(process: ServerProcess, inside: NonNullable<ServerProcess['server']>['inside']): LocksView {
+  #locksView(process: ServerProcess, inside: NonNullable<ServerProcess['server']>['inside']): LocksView {
     const { machine } = inside;
     const locks = Array.from(machine.locks(), ({ lock, grants, waiters }) => ({
       lock,
-      holders: grants.map(({ session, token }) => ({ client: this.#clientOf(session), token })),
-      queue: waiters.map(({ session }) => this.#clientOf(session)),
+      holders: grants.map(({ session, token }) => ({ client: this.#sessionOwner(session), token })),
+      queue: waiters.map(({ session }) => this.#sessionOwner(session)),
     }));
     return {
       leader: process.node,
       locks,
-      records: this.#recordsOf(process),
+      records: this.#readRecords(process),
       value: machine.kv.get(KEY)?.value ?? '',
     };
   }
 
   /** Each record that a client appends is a line of the log's plain file. */
-  #recordsOf({ disk }: ServerProcess): readonly string[] {
+  #readRecords({ disk }: ServerProcess): readonly string[] {
     const file = disk.read(FILE);
-    return file === null || file.length === 0 ? [] : text.decode(file).trimEnd().split('\n');
+    return file === null || file.length === 0 ? [] : decoder.decode(file).trimEnd().split('\n');
   }
 }
 
-function isSame(one: ServerView, other: ServerView): boolean {
-  for (const name of Object.keys(one) as (keyof ServerView)[]) if (one[name] !== other[name]) return false;
+function isSame(item: ServerView, other: ServerView): boolean {
+  for (const name of Object.keys(item) as (keyof ServerView)[]) if (item[name] !== other[name]) return false;
   return true;
 }

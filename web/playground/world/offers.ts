@@ -1,31 +1,31 @@
 /** The actions available for the selected server, client, link or log entry. */
 
-import type { Act, Verb } from './interventions.ts';
-import type { Glance, Record } from './record.ts';
-import { type Answer, whyClient, whyEntry, whyServer } from './why.ts';
+import type { Action, Verb } from './interventions.ts';
+import type { ClusterState, Recording } from './record.ts';
+import { type Explanation, whyClient, whyEntry, whyServer } from './why.ts';
 
 export type Choice =
   | { readonly type: 'host'; readonly name: string }
   | { readonly type: 'link'; readonly from: string; readonly to: string }
   | { readonly type: 'entry'; readonly index: number; readonly term: number };
 
-export interface Offer {
-  readonly words: string;
-  readonly acts: readonly Act[];
+export interface ActionButton {
+  readonly text: string;
+  readonly actions: readonly Action[];
 }
 
-export interface Content {
+export interface PanelContent {
   readonly title: string;
   readonly note: string;
-  readonly offers: readonly Offer[];
-  readonly answers: readonly Answer[];
+  readonly buttons: readonly ActionButton[];
+  readonly answers: readonly Explanation[];
 }
 
-const on = (at: string, verb: Verb): Act => ({ verb, at, to: '' });
+const action = (at: string, verb: Verb): Action => ({ verb, at, to: '' });
 
 /** Both directions of all links between one server and the others. */
-function around(glance: Glance, node: string, verb: 'cut' | 'heal'): Act[] {
-  return [...glance.servers.keys()]
+function linkActions(cluster: ClusterState, node: string, verb: 'cut' | 'heal'): Action[] {
+  return [...cluster.servers.keys()]
     .filter((other) => other !== node)
     .flatMap((other) => [
       { verb, at: node, to: other },
@@ -33,66 +33,68 @@ function around(glance: Glance, node: string, verb: 'cut' | 'heal'): Act[] {
     ]);
 }
 
-function offersOfServer(glance: Glance, node: string): Offer[] {
-  const view = glance.servers.get(node);
+function serverButtons(cluster: ClusterState, node: string): ActionButton[] {
+  const view = cluster.servers.get(node);
   if (view === undefined) return [];
   const isDown = view.state === 'down';
-  const isCutOff = around(glance, node, 'cut').every(({ at, to }) => glance.cuts.has(`${at}>${to}`));
+  const isCutOff = linkActions(cluster, node, 'cut').every(({ at, to }) => cluster.cuts.has(`${at}>${to}`));
   return [
     ...(isDown
-      ? [{ words: 'Start', acts: [on(node, 'start')] }]
+      ? [{ text: 'Start', actions: [action(node, 'start')] }]
       : [
-          { words: 'Kill', acts: [on(node, 'kill')] },
+          { text: 'Kill', actions: [action(node, 'kill')] },
           view.state === 'paused'
-            ? { words: 'Resume', acts: [on(node, 'resume')] }
-            : { words: 'Pause', acts: [on(node, 'pause')] },
-          { words: 'Power off', acts: [on(node, 'cut-power')] },
+            ? { text: 'Resume', actions: [action(node, 'resume')] }
+            : { text: 'Pause', actions: [action(node, 'pause')] },
+          { text: 'Power off', actions: [action(node, 'cut-power')] },
         ]),
     isCutOff
-      ? { words: 'Reconnect', acts: around(glance, node, 'heal') }
-      : { words: 'Isolate', acts: around(glance, node, 'cut') },
+      ? { text: 'Reconnect', actions: linkActions(cluster, node, 'heal') }
+      : { text: 'Isolate', actions: linkActions(cluster, node, 'cut') },
     view.isDiskFull
-      ? { words: 'Empty disk', acts: [on(node, 'empty-disk')] }
-      : { words: 'Fill disk', acts: [on(node, 'fill-disk')] },
+      ? { text: 'Empty disk', actions: [action(node, 'empty-disk')] }
+      : { text: 'Fill disk', actions: [action(node, 'fill-disk')] },
     view.isDiskSlow
-      ? { words: 'Fast disk', acts: [on(node, 'fast-disk')] }
-      : { words: 'Slow disk', acts: [on(node, 'slow-disk')] },
+      ? { text: 'Fast disk', actions: [action(node, 'fast-disk')] }
+      : { text: 'Slow disk', actions: [action(node, 'slow-disk')] },
   ];
 }
 
-function offersOfClient(glance: Glance, name: string): Offer[] {
-  const view = glance.clients.get(name);
+function clientButtons(cluster: ClusterState, name: string): ActionButton[] {
+  const view = cluster.clients.get(name);
   const isHeld = view?.held?.isHeld === true;
   return [
-    isHeld ? { words: 'Release', acts: [on(name, 'release')] } : { words: 'Lock', acts: [on(name, 'lock')] },
-    { words: 'Append', acts: [on(name, 'append')] },
-    { words: 'Write x', acts: [on(name, 'write')] },
-    { words: 'Read x', acts: [on(name, 'read')] },
+    isHeld
+      ? { text: 'Release', actions: [action(name, 'release')] }
+      : { text: 'Lock', actions: [action(name, 'lock')] },
+    { text: 'Append', actions: [action(name, 'append')] },
+    { text: 'Write x', actions: [action(name, 'write')] },
+    { text: 'Read x', actions: [action(name, 'read')] },
     view?.isAsleep === true
-      ? { words: 'Wake', acts: [on(name, 'wake')] }
-      : { words: 'Sleep', acts: [on(name, 'sleep')] },
+      ? { text: 'Wake', actions: [action(name, 'wake')] }
+      : { text: 'Sleep', actions: [action(name, 'sleep')] },
   ];
 }
 
-function offersOfLink(glance: Glance, from: string, to: string): Offer[] {
-  const isCut = (one: string, other: string): boolean => glance.cuts.has(`${one}>${other}`);
-  const way = (one: string, other: string): Offer =>
-    isCut(one, other)
-      ? { words: `Heal ${one} → ${other}`, acts: [{ verb: 'heal', at: one, to: other }] }
-      : { words: `Cut ${one} → ${other}`, acts: [{ verb: 'cut', at: one, to: other }] };
+function linkButtons(cluster: ClusterState, from: string, to: string): ActionButton[] {
+  const isCut = (item: string, other: string): boolean => cluster.cuts.has(`${item}>${other}`);
+  const direction = (item: string, other: string): ActionButton =>
+    isCut(item, other)
+      ? { text: `Heal ${item} → ${other}`, actions: [{ verb: 'heal', at: item, to: other }] }
+      : { text: `Cut ${item} → ${other}`, actions: [{ verb: 'cut', at: item, to: other }] };
   return [
     {
-      words: isCut(from, to) && isCut(to, from) ? 'Heal link' : 'Cut link',
-      acts: pullLink(glance, from, to),
+      text: isCut(from, to) && isCut(to, from) ? 'Heal link' : 'Cut link',
+      actions: toggleLink(cluster, from, to),
     },
-    way(from, to),
-    way(to, from),
+    direction(from, to),
+    direction(to, from),
   ];
 }
 
 /** Cuts a link in both directions, or heals it if both are already cut. */
-export function pullLink(glance: Glance, from: string, to: string): readonly Act[] {
-  const isCut = glance.cuts.has(`${from}>${to}`) && glance.cuts.has(`${to}>${from}`);
+export function toggleLink(cluster: ClusterState, from: string, to: string): readonly Action[] {
+  const isCut = cluster.cuts.has(`${from}>${to}`) && cluster.cuts.has(`${to}>${from}`);
   const verb = isCut ? 'heal' : 'cut';
   return [
     { verb, at: from, to },
@@ -100,36 +102,40 @@ export function pullLink(glance: Glance, from: string, to: string): readonly Act
   ];
 }
 
-function offersOfCluster(glance: Glance): Offer[] {
-  const nodes = [...glance.servers.keys()];
-  const cuts = Array.from(glance.cuts, (way): Act => {
-    const [at, to] = way.split('>') as [string, string];
+function clusterButtons(cluster: ClusterState): ActionButton[] {
+  const nodes = [...cluster.servers.keys()];
+  const cuts = Array.from(cluster.cuts, (direction): Action => {
+    const [at, to] = direction.split('>') as [string, string];
     return { verb: 'heal', at, to };
   });
   return [
-    { words: 'Cut all power', acts: nodes.map((node) => on(node, 'cut-power')) },
-    { words: 'Start all', acts: nodes.flatMap((node) => [on(node, 'start'), on(node, 'resume')]) },
-    ...(cuts.length === 0 ? [] : [{ words: 'Heal all links', acts: cuts }]),
+    { text: 'Cut all power', actions: nodes.map((node) => action(node, 'cut-power')) },
+    { text: 'Start all', actions: nodes.flatMap((node) => [action(node, 'start'), action(node, 'resume')]) },
+    ...(cuts.length === 0 ? [] : [{ text: 'Heal all links', actions: cuts }]),
   ];
 }
 
 /** The panel's content for a selection. */
-export function contentOf(glance: Glance, record: Record, choice: Choice | null): Content {
+export function panelContent(
+  cluster: ClusterState,
+  recording: Recording,
+  choice: Choice | null,
+): PanelContent {
   switch (choice?.type) {
     case 'host': {
       const { name } = choice;
-      if (glance.clients.has(name))
+      if (cluster.clients.has(name))
         return {
           title: `Client ${name}`,
-          note: glance.clients.get(name)?.told?.words ?? '',
-          offers: offersOfClient(glance, name),
-          answers: whyClient(glance, name),
+          note: cluster.clients.get(name)?.lastResult?.text ?? '',
+          buttons: clientButtons(cluster, name),
+          answers: whyClient(cluster, name),
         };
       return {
         title: `Server ${name}`,
         note: '',
-        offers: offersOfServer(glance, name),
-        answers: whyServer(glance, name),
+        buttons: serverButtons(cluster, name),
+        answers: whyServer(cluster, name),
       };
     }
     case 'link': {
@@ -137,25 +143,25 @@ export function contentOf(glance: Glance, record: Record, choice: Choice | null)
       return {
         title: `Link between ${from} and ${to}`,
         note: '',
-        offers: offersOfLink(glance, from, to),
+        buttons: linkButtons(cluster, from, to),
         answers: [],
       };
     }
     case 'entry': {
       const { index, term } = choice;
-      const words = record.entry(index, term)?.words ?? '';
+      const text = recording.entry(index, term)?.text ?? '';
       return {
         title: `Entry ${index} of term ${term}`,
-        note: words,
-        offers: [],
-        answers: [whyEntry(glance, choice)],
+        note: text,
+        buttons: [],
+        answers: [whyEntry(cluster, choice)],
       };
     }
     default:
       return {
         title: 'The whole cluster',
         note: 'Select a server, client, link or entry. Drag a link sideways to cut it.',
-        offers: offersOfCluster(glance),
+        buttons: clusterButtons(cluster),
         answers: [],
       };
   }

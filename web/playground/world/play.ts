@@ -5,13 +5,13 @@
 
 import type { Run } from '#sim/run.ts';
 import { Simulation } from '#sim/simulation.ts';
-import type { Act, Intervention } from './interventions.ts';
+import type { Action, Intervention } from './interventions.ts';
 import { Observer } from './observer.ts';
 import type { Setting } from './setting.ts';
-import { Stage } from './stage.ts';
-import type { News } from './view.ts';
+import { SceneCluster } from './stage.ts';
+import type { Update } from './view.ts';
 
-export interface Play {
+export interface Driver {
   readonly nowMs: number;
   readonly trace: string;
   /** Null until the run ends. `failure` is null if the run passed. */
@@ -21,28 +21,29 @@ export interface Play {
   /** Runs one step. Returns false if no event is due by `untilMs`, in which case that time has been reached. */
   step(untilMs: number): boolean;
   /** Applies the actions now, skipping any that are not applicable. */
-  act(acts: readonly Act[]): void;
-  take(): readonly News[];
+  act(actions: readonly Action[]): void;
+  take(): readonly Update[];
   /** Whether the pending updates include a non-routine change, and whether they include an entry for the event list. */
-  readonly has: { readonly step: boolean; readonly moment: boolean };
+  readonly has: { readonly step: boolean; readonly highlight: boolean };
 }
 
 /** An interactive run of a scene. */
-export class StagePlay implements Play {
-  readonly #stage: Stage;
+export class SceneDriver implements Driver {
+  readonly #stage: SceneCluster;
   readonly #observer: Observer;
   readonly #interventions: Intervention[];
   /** The number of interventions applied. */
   #done = 0;
 
   /** `replayed`: the user's interventions from an earlier run with the same settings. */
-  constructor(setting: Setting, repeated: readonly Intervention[], settle: (() => void) | null) {
-    this.#stage = new Stage(setting, settle);
+  constructor(setting: Setting, replayed: readonly Intervention[], settle: (() => void) | null) {
+    this.#stage = new SceneCluster(setting, settle);
     this.#observer = new Observer(this.#stage);
-    this.#stage.onDeath = (node, error) => this.#observer.tell('bad', `${node} crashed: ${error.message}`);
-    this.#stage.onScript = () => this.#observer.look();
-    this.#interventions = [...repeated];
-    this.#observer.look();
+    this.#stage.onCrash = (node, error) =>
+      this.#observer.highlight('bad', `${node} crashed: ${error.message}`);
+    this.#stage.onScript = () => this.#observer.sampleAll();
+    this.#interventions = [...replayed];
+    this.#observer.sampleAll();
   }
 
   get nowMs(): number {
@@ -57,8 +58,8 @@ export class StagePlay implements Play {
     return this.#interventions;
   }
 
-  get has(): Play['has'] {
-    return { step: this.#observer.hasStep, moment: this.#observer.hasMoment };
+  get has(): Driver['has'] {
+    return { step: this.#observer.hasStep, highlight: this.#observer.hasHighlight };
   }
 
   /** A scene never ends; only the number of interventions in a URL is limited. */
@@ -66,47 +67,47 @@ export class StagePlay implements Play {
     return null;
   }
 
-  take(): readonly News[] {
+  take(): readonly Update[] {
     return this.#observer.take();
   }
 
   step(untilMs: number): boolean {
     const { events } = this.#stage;
     if (events.isUnsettled) {
-      const { step, moment } = this.has;
+      const { step, highlight } = this.has;
       events.finish();
-      this.#observer.lookAtLatest();
+      this.#observer.sampleLatest();
       // The caller may want to stop at this event, and not after the next one.
-      if (step !== this.has.step || moment !== this.has.moment) return true;
+      if (step !== this.has.step || highlight !== this.has.highlight) return true;
     }
     const next = this.#interventions[this.#done];
     if (next !== undefined && next.taken === events.taken && next.nowMs <= untilMs) {
       events.now = next.nowMs;
       this.#done += 1;
-      this.#do(next);
+      this.#apply(next);
       return true;
     }
     if (!this.#stage.step(untilMs)) {
       events.now = Math.max(events.now, untilMs);
       return false;
     }
-    if (!events.isUnsettled) this.#observer.lookAtLatest();
+    if (!events.isUnsettled) this.#observer.sampleLatest();
     return true;
   }
 
-  act(acts: readonly Act[]): void {
+  act(actions: readonly Action[]): void {
     const { events } = this.#stage;
     if (events.isUnsettled) {
       events.finish();
-      this.#observer.lookAtLatest();
+      this.#observer.sampleLatest();
     }
     // The recording holds one state per timestamp, so each action gets its own microsecond, even while paused. That is
     // also the URL's precision.
     const nowMs = (Math.round(events.now * 1_000) + 1) / 1_000;
     events.now = nowMs;
-    for (const { verb, at, to } of acts) {
+    for (const { verb, at, to } of actions) {
       const intervention = { verb, at, to, taken: events.taken, nowMs };
-      if (!this.#do(intervention)) continue;
+      if (!this.#apply(intervention)) continue;
       // Discard the remaining interventions of the earlier run.
       this.#interventions.length = this.#done;
       this.#interventions.push(intervention);
@@ -114,15 +115,15 @@ export class StagePlay implements Play {
     }
   }
 
-  #do(act: Act): boolean {
+  #apply(act: Action): boolean {
     if (!this.#stage.act(act)) return false;
-    this.#observer.look();
+    this.#observer.sampleAll();
     return true;
   }
 }
 
 /** A run of `npm run sim`, which accepts no interventions. */
-export class SeedPlay implements Play {
+export class SeedDriver implements Driver {
   readonly interventions = [];
   readonly #simulation: Simulation;
   readonly #steps: ReturnType<Simulation['run']>;
@@ -136,13 +137,13 @@ export class SeedPlay implements Play {
       settle,
       log: (line) => {
         const fault = /^ *\S+ fault (.*)$/.exec(line)?.[1];
-        if (fault !== undefined) this.#observer.tell('fault', sayFault(fault));
+        if (fault !== undefined) this.#observer.highlight('fault', describeFault(fault));
       },
     });
     const { events, network, servers } = this.#simulation.inside;
-    this.#observer = new Observer({ events, network, servers, people: [], cuts: new Set() });
+    this.#observer = new Observer({ events, network, servers, clients: [], cuts: new Set() });
     this.#steps = this.#simulation.run();
-    this.#observer.look();
+    this.#observer.sampleAll();
   }
 
   get nowMs(): number {
@@ -153,33 +154,33 @@ export class SeedPlay implements Play {
     return this.#simulation.inside.events.trace;
   }
 
-  get has(): Play['has'] {
-    return { step: this.#observer.hasStep, moment: this.#observer.hasMoment };
+  get has(): Driver['has'] {
+    return { step: this.#observer.hasStep, highlight: this.#observer.hasHighlight };
   }
 
-  get end(): Play['end'] {
+  get end(): Driver['end'] {
     return this.#run;
   }
 
-  take(): readonly News[] {
+  take(): readonly Update[] {
     return this.#observer.take();
   }
 
   step(untilMs: number): boolean {
     if (this.#run !== null || this.nowMs >= untilMs) return false;
     const { done, value } = this.#steps.next();
-    this.#observer.lookAtLatest();
+    this.#observer.sampleLatest();
     if (done !== true) return true;
     this.#run = value;
     const { failure } = value;
-    this.#observer.tell(failure === null ? 'good' : 'bad', failure?.split('\n')[0] ?? 'no violations');
+    this.#observer.highlight(failure === null ? 'good' : 'bad', failure?.split('\n')[0] ?? 'no violations');
     return false;
   }
 
   act(): void {}
 }
 
-function sayFault(text: string): string {
+function describeFault(text: string): string {
   const fault = JSON.parse(text) as { readonly kind: string; readonly forMs: number; readonly at: unknown };
   const where = typeof fault.at === 'string' ? ` at ${fault.at}` : '';
   return `fault: ${fault.kind}${where} for ${fault.forMs} ms`;

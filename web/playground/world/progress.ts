@@ -1,35 +1,35 @@
 /** Determines when each task of a scene was completed. */
 
 import type { Task } from '../scenes/scene.ts';
-import { countUpTo, type Glance, type Record } from './record.ts';
+import { type ClusterState, countUpTo, type Recording } from './record.ts';
 
 export class Progress {
   /** The completion times of the tasks done so far, in order. */
   readonly doneAt: number[] = [];
   readonly #tasks: readonly Task[];
-  readonly #record: Record;
+  readonly #recording: Recording;
   readonly #begin: number;
   #seen = 0;
   #since: number;
 
-  constructor(tasks: readonly Task[], record: Record, beginsAtMs: number) {
+  constructor(tasks: readonly Task[], recording: Recording, beginsAtMs: number) {
     this.#tasks = tasks;
-    this.#record = record;
+    this.#recording = recording;
     // An action at the scene's exact start must also count as a change.
     this.#begin = beginsAtMs - 0.001;
     this.#since = this.#begin;
   }
 
   /** The number of tasks done at `now`, and a hint if the next task can no longer be done. */
-  at(now: Glance): { readonly done: number; readonly missed: string | null } {
+  at(now: ClusterState): { readonly done: number; readonly missed: string | null } {
     const done = countUpTo(this.doneAt, (at) => at, now.at);
-    const before = this.#record.glance(this.doneAt[done - 1] ?? this.#begin);
+    const before = this.#recording.stateAt(this.doneAt[done - 1] ?? this.#begin);
     return { done, missed: this.#tasks[done]?.missed?.(now, before) ?? null };
   }
 
   /** Processes the steps recorded since the last call. */
   follow(): void {
-    const { steps } = this.#record;
+    const { steps } = this.#recording;
     for (; this.#seen < steps.length; this.#seen++) {
       const at = steps[this.#seen] as number;
       if (at < this.#since) continue;
@@ -45,6 +45,6 @@ export class Progress {
 
   #isNextDone(at: number): boolean {
     const task = this.#tasks[this.doneAt.length];
-    return task?.isDone(this.#record.glance(at), this.#record.glance(this.#since)) === true;
+    return task?.isDone(this.#recording.stateAt(at), this.#recording.stateAt(this.#since)) === true;
   }
 }

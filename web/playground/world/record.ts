@@ -3,19 +3,15 @@
  * cluster is at the end of the recording.
  */
 
-import type { ClientView, EntryView, Flight, LocksView, Moment, News, ServerView } from './view.ts';
+import type { ClientView, EntryView, Flight, Highlight, LocksView, ServerView, Update } from './view.ts';
 
 /** Binary search: the number of sorted items whose key is at most `limit`. */
-export function countUpTo<Item>(
-  items: readonly Item[],
-  placeOf: (item: Item) => number,
-  limit: number,
-): number {
+export function countUpTo<Item>(items: readonly Item[], key: (item: Item) => number, limit: number): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (placeOf(items[middle] as Item) <= limit) low = middle + 1;
+    if (key(items[middle] as Item) <= limit) low = middle + 1;
     else high = middle;
   }
   return low;
@@ -37,7 +33,7 @@ class Track<View> {
 }
 
 /** The cluster at one moment. */
-export interface Glance {
+export interface ClusterState {
   readonly at: number;
   readonly servers: ReadonlyMap<string, ServerView>;
   readonly clients: ReadonlyMap<string, ClientView>;
@@ -46,8 +42,8 @@ export interface Glance {
   readonly cuts: ReadonlySet<string>;
 }
 
-export class Record {
-  readonly moments: Moment[] = [];
+export class Recording {
+  readonly highlights: Highlight[] = [];
   /** The times of non-routine changes, in order. */
   readonly steps: number[] = [];
   readonly #servers = new Map<string, Track<ServerView>>();
@@ -58,36 +54,36 @@ export class Record {
   readonly #flights: Flight[] = [];
   #longestMs = 0;
 
-  add(news: readonly News[]): void {
-    for (const one of news) this.#add(one);
+  add(updates: readonly Update[]): void {
+    for (const item of updates) this.#add(item);
   }
 
-  #add(one: News): void {
-    const { at } = one;
-    if (one.isQuiet !== true && this.steps.at(-1) !== at) this.steps.push(at);
-    switch (one.type) {
+  #add(item: Update): void {
+    const { at } = item;
+    if (item.isRoutine !== true && this.steps.at(-1) !== at) this.steps.push(at);
+    switch (item.type) {
       case 'server': {
-        return trackOf(this.#servers, one.node).add(at, one.view);
+        return ensureTrack(this.#servers, item.node).add(at, item.view);
       }
       case 'client':
-        return trackOf(this.#clients, one.name).add(at, one.view);
+        return ensureTrack(this.#clients, item.name).add(at, item.view);
       case 'locks':
-        return this.#locks.add(at, one.view);
+        return this.#locks.add(at, item.view);
       case 'cuts':
-        return this.#cuts.add(at, one.view);
+        return this.#cuts.add(at, item.view);
       case 'flight':
-        this.#flights.push(one.view);
-        this.#longestMs = Math.max(this.#longestMs, one.view.until - one.view.at);
+        this.#flights.push(item.view);
+        this.#longestMs = Math.max(this.#longestMs, item.view.until - item.view.at);
         return;
-      case 'moment':
-        this.moments.push(one.view);
+      case 'highlight':
+        this.highlights.push(item.view);
         return;
       case 'entry':
-        this.#entries.set(`${one.view.index}.${one.view.term}`, one.view);
+        this.#entries.set(`${item.view.index}.${item.view.term}`, item.view);
     }
   }
 
-  glance(time: number): Glance {
+  stateAt(time: number): ClusterState {
     const all = <View>(tracks: ReadonlyMap<string, Track<View>>): Map<string, View> =>
       new Map(
         Array.from(tracks, ([name, track]) => [name, track.at(time)] as const).filter(
@@ -104,7 +100,7 @@ export class Record {
   }
 
   /** The datagrams in flight at a time. */
-  underWay(time: number): readonly Flight[] {
+  inFlight(time: number): readonly Flight[] {
     const found: Flight[] = [];
     for (let at = countUpTo(this.#flights, (flight) => flight.at, time) - 1; at >= 0; at--) {
       const flight = this.#flights[at] as Flight;
@@ -123,8 +119,8 @@ export class Record {
     return this.steps[countUpTo(this.steps, (at) => at, time)] ?? null;
   }
 
-  momentAfter(time: number): number | null {
-    return this.moments[countUpTo(this.moments, ({ at }) => at, time)]?.at ?? null;
+  highlightAfter(time: number): number | null {
+    return this.highlights[countUpTo(this.highlights, ({ at }) => at, time)]?.at ?? null;
   }
 
   stepBefore(time: number): number | null {
@@ -132,7 +128,7 @@ export class Record {
   }
 }
 
-function trackOf<View>(tracks: Map<string, Track<View>>, name: string): Track<View> {
+function ensureTrack<View>(tracks: Map<string, Track<View>>, name: string): Track<View> {
   const track = tracks.get(name) ?? new Track<View>();
   tracks.set(name, track);
   return track;

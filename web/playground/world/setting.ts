@@ -1,6 +1,6 @@
 /** The parameters of a run: a scene's cluster and interventions, or a seed of `npm run sim`. */
 
-import type { Act, Intervention } from './interventions.ts';
+import type { Action, Intervention } from './interventions.ts';
 
 export interface Setting {
   readonly seed: number;
@@ -8,9 +8,9 @@ export interface Setting {
   /** The names of the clients. */
   readonly clients: readonly string[];
   /** Makes network and disk latency constant. */
-  readonly isEven?: true;
+  readonly hasConstantLatency?: true;
   /** Scheduled actions. The targets `leader` and `followers` are resolved when the action runs. */
-  readonly script?: readonly (Act & { readonly atMs: number })[];
+  readonly script?: readonly (Action & { readonly atMs: number })[];
 }
 
 export type Start =

@@ -11,8 +11,8 @@ import { newClusterKey } from '#core/wire/keys.ts';
 import { Events } from '#sim/world/events.ts';
 import { Network } from '#sim/world/network.ts';
 import { ServerProcess, type World } from '#sim/world/server-process.ts';
-import { Person } from './client.ts';
-import type { Act } from './interventions.ts';
+import { SimClient } from './client.ts';
+import type { Action } from './interventions.ts';
 import type { Setting } from './setting.ts';
 
 const LATENCY_MS = [8, 14] as const;
@@ -24,15 +24,15 @@ const SLOW_SYNC_MS = [280, 320] as const;
 /** Enough for a few small writes, but not for the server's reserve file. */
 const FULL_DISK_BYTES = 512;
 
-export class Stage {
+export class SceneCluster {
   readonly events: Events;
   readonly network: Network;
   readonly servers: readonly ServerProcess[];
-  readonly people: readonly Person[];
+  readonly clients: readonly SimClient[];
   /** The cut link directions, as `from>to`. */
   readonly cuts = new Set<string>();
   /** Called when a server crashes with an internal error. */
-  onDeath: (node: string, error: Error) => void = () => {};
+  onCrash: (node: string, error: Error) => void = () => {};
   /** Called after a scripted action. */
   onScript: () => void = () => {};
   readonly #syncMs: readonly [number, number];
@@ -42,8 +42,8 @@ export class Stage {
     const prng = new Prng(setting.seed);
     this.events = new Events(settle);
     this.network = new Network(this.events, prng.fork());
-    this.network.latencyMs = setting.isEven ? EVEN_LATENCY_MS : LATENCY_MS;
-    this.#syncMs = setting.isEven ? EVEN_SYNC_MS : SYNC_MS;
+    this.network.latencyMs = setting.hasConstantLatency ? EVEN_LATENCY_MS : LATENCY_MS;
+    this.#syncMs = setting.hasConstantLatency ? EVEN_SYNC_MS : SYNC_MS;
     const world: World = {
       events: this.events,
       network: this.network,
@@ -58,9 +58,9 @@ export class Stage {
       address: `10.0.0.${index + 1}:7700`,
     }));
     this.servers = peers.map(({ id, address }) => this.#server({ id, address, peers, world, prng }));
-    this.people = setting.clients.map(
+    this.clients = setting.clients.map(
       (name, index) =>
-        new Person({
+        new SimClient({
           world,
           name,
           address: `10.1.0.${index + 1}:10000`,
@@ -70,14 +70,14 @@ export class Stage {
     );
     for (const { atMs, ...act } of setting.script ?? [])
       this.events.at(atMs, null, () => {
-        for (const at of this.#named(act.at)) {
-          for (const to of this.#named(act.to)) this.act({ verb: act.verb, at, to });
+        for (const at of this.#resolveTargets(act.at)) {
+          for (const to of this.#resolveTargets(act.to)) this.act({ verb: act.verb, at, to });
         }
         this.onScript();
       });
   }
 
-  #named(name: string): readonly string[] {
+  #resolveTargets(name: string): readonly string[] {
     if (name !== 'leader' && name !== 'followers') return [name];
     return this.servers
       .filter(({ server }) => (server?.inside.raft.role === 'leader') === (name === 'leader'))
@@ -93,7 +93,7 @@ export class Stage {
   }): ServerProcess {
     const { id, address, peers, world, prng } = options;
     const ignore = (): void => {};
-    const die = (error: unknown): void => this.#die(server, error as Error);
+    const crash = (error: unknown): void => this.#crash(server, error as Error);
     const server: ServerProcess = new ServerProcess({
       world,
       node: id,
@@ -106,8 +106,8 @@ export class Stage {
       afterEvent: ignore,
       onEndpoint: ignore,
       onServer: ignore,
-      onDamage: die,
-      onFailure: die,
+      onDamage: crash,
+      onFailure: crash,
     });
     server.disk.syncMs = this.#syncMs;
     server.start();
@@ -115,10 +115,10 @@ export class Stage {
   }
 
   /** A failed assertion terminates the server's process, as in production. */
-  #die(server: ServerProcess, error: Error): void {
+  #crash(server: ServerProcess, error: Error): void {
     if (!server.isUp) return;
     server.kill();
-    this.onDeath(server.node, error);
+    this.onCrash(server.node, error);
   }
 
   /** Runs the next event. Returns false if none is due by `untilMs`. */
@@ -128,30 +128,30 @@ export class Stage {
     } catch (error) {
       const server = this.servers.find(({ life }) => life !== null && life === this.events.latest);
       if (server === undefined) throw error;
-      this.#die(server, error as Error);
+      this.#crash(server, error as Error);
       return true;
     }
   }
 
   /** Applies a user action. Returns false if it is not applicable, such as killing a server that is down. */
-  act({ verb, at, to }: Act): boolean {
+  act({ verb, at, to }: Action): boolean {
     if (verb === 'cut' || verb === 'heal') return this.#link(`${at}>${to}`, verb === 'cut');
-    const person = this.people.find(({ name }) => name === at);
-    if (person !== undefined) return actOnClient(person, verb);
+    const client = this.clients.find(({ name }) => name === at);
+    if (client !== undefined) return actOnClient(client, verb);
     const server = this.servers.find(({ node }) => node === at);
     return server !== undefined && this.#actOnServer(server, verb);
   }
 
-  #link(way: string, isCut: boolean): boolean {
-    if (this.cuts.has(way) === isCut) return false;
-    const [from, to] = way.split('>') as [string, string];
+  #link(direction: string, isCut: boolean): boolean {
+    if (this.cuts.has(direction) === isCut) return false;
+    const [from, to] = direction.split('>') as [string, string];
     this.network.cut(from, to, isCut ? 1 : -1);
-    if (isCut) this.cuts.add(way);
-    else this.cuts.delete(way);
+    if (isCut) this.cuts.add(direction);
+    else this.cuts.delete(direction);
     return true;
   }
 
-  #actOnServer(server: ServerProcess, verb: Act['verb']): boolean {
+  #actOnServer(server: ServerProcess, verb: Action['verb']): boolean {
     const { life, disk } = server;
     switch (verb) {
       case 'start':
@@ -192,7 +192,7 @@ export class Stage {
   }
 }
 
-function actOnClient(person: Person, verb: Act['verb']): boolean {
+function actOnClient(client: SimClient, verb: Action['verb']): boolean {
   switch (verb) {
     case 'lock':
     case 'release':
@@ -201,7 +201,7 @@ function actOnClient(person: Person, verb: Act['verb']): boolean {
     case 'read':
     case 'sleep':
     case 'wake':
-      person[verb]();
+      client[verb]();
       return true;
     default:
       return false;

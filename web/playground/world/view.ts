@@ -45,9 +45,13 @@ export interface ClientView {
   /** The client's most recent lock, even after it was lost or released. */
   readonly held: HeldView | null;
   /** The client's pending requests, for example `append A1`. */
-  readonly asks: readonly string[];
+  readonly pending: readonly string[];
   /** The latest result and its sequence number. `isOk` is null if the outcome is indefinite. */
-  readonly told: { readonly number: number; readonly words: string; readonly isGood: boolean | null } | null;
+  readonly lastResult: {
+    readonly number: number;
+    readonly text: string;
+    readonly isOk: boolean | null;
+  } | null;
 }
 
 export interface LockView {
@@ -65,35 +69,35 @@ export interface LocksView {
   readonly value: string;
 }
 
-export type MomentKind = 'leader' | 'fault' | 'recovered' | 'lock' | 'good' | 'bad';
+export type HighlightKind = 'leader' | 'fault' | 'recovered' | 'lock' | 'good' | 'bad';
 
 /** An entry in the event list. */
-export interface Moment {
+export interface Highlight {
   readonly at: number;
-  readonly kind: MomentKind;
-  readonly words: string;
+  readonly kind: HighlightKind;
+  readonly text: string;
 }
 
 export interface EntryView {
   readonly index: number;
   readonly term: number;
-  readonly words: string;
+  readonly text: string;
   /** A label of one or two words. */
   readonly short: string;
   /** When the state machine rejected the entry, or null. */
   readonly refusedAt: number | null;
 }
 
-export type News = {
+export type Update = {
   readonly at: number;
   /** True for routine updates: heartbeats, handshakes and timer resets. */
-  readonly isQuiet?: true;
+  readonly isRoutine?: true;
 } & (
   | { readonly type: 'server'; readonly node: string; readonly view: ServerView }
   | { readonly type: 'client'; readonly name: string; readonly view: ClientView }
   | { readonly type: 'locks'; readonly view: LocksView }
   | { readonly type: 'cuts'; readonly view: readonly string[] }
   | { readonly type: 'flight'; readonly view: Flight }
-  | { readonly type: 'moment'; readonly view: Moment }
+  | { readonly type: 'highlight'; readonly view: Highlight }
   | { readonly type: 'entry'; readonly view: EntryView }
 );

@@ -2,8 +2,18 @@
 
 import test from 'ava';
 import type { Recording } from '../../../../agent/api.ts';
-import { advanced, partOf, shareOf, timeAt } from '../../../../web/console/replay/pace.ts';
-import { type Film, filmOf, flightsWithin, picturedAt } from '../../../../web/console/replay/recording.ts';
+import {
+  advancePlayback,
+  buildSegment,
+  sliderPosition,
+  timeAt,
+} from '../../../../web/console/replay/pace.ts';
+import {
+  buildPlayback,
+  diagramStateAt,
+  flightsWithin,
+  type Playback,
+} from '../../../../web/console/replay/recording.ts';
 import { faultView } from '../../../support/cluster-view.ts';
 import {
   FLIGHT_MS,
@@ -14,10 +24,10 @@ import {
   TIMES,
 } from '../../../support/recorded-election.ts';
 
-const film = (recording: Recording = recordedElection()): Film => filmOf(recording, SERVERS)!;
+const playback = (recording: Recording = recordedElection()): Playback => buildPlayback(recording, SERVERS)!;
 /** Converts a time on the servers' clock to a playback time. */
 const filmed = (ms: number): number => ms - TIMES.frozenMs;
-const ASKED_MS = filmed(TIMES.askedMs);
+const ASKED_MS = filmed(TIMES.startedMs);
 
 const STORY = [
   'n2 killed.',
@@ -31,15 +41,15 @@ const STORY = [
 ];
 
 test('filmOf: finds the election, lists its events in order, and knows each server’s term and vote at any moment', (t) => {
-  const shown = film();
-  t.like(shown.elections, [{ term: 3, leader: 'n1', askedMs: ASKED_MS }]);
+  const shown = playback();
+  t.like(shown.elections, [{ term: 3, leader: 'n1', startedMs: ASKED_MS }]);
   t.deepEqual(
-    shown.moments.map(({ words }) => words),
+    shown.events.map(({ text }) => text),
     STORY,
   );
   const servers = (ms: number) =>
     Array.from(
-      picturedAt(shown, ms).servers.values(),
+      diagramStateAt(shown, ms).servers.values(),
       ({ state, term, votedFor }) => `${state} ${term} ${votedFor}`,
     );
   t.deepEqual(servers(ASKED_MS + 3), ['up 3 n1', 'down 2 n2', 'up 3 n1', 'up 3 n1', 'up 3 ']);
@@ -49,7 +59,7 @@ test('filmOf: finds the election, lists its events in order, and knows each serv
     'its last trace events are lost, but its peers still received its messages',
   );
   const flying = flightsWithin(shown.flights, ASKED_MS + 2.1).map(
-    ({ to, words, isLost }) => `${to} ${words} ${isLost}`,
+    ({ to, text, isLost }) => `${to} ${text} ${isLost}`,
   );
   t.deepEqual(
     flying.sort(),
@@ -65,26 +75,26 @@ test('filmOf: a reply follows its request even if the clock skew exceeds the lat
     ...server,
     clockMs: server.clockMs + errorsMs[at]!,
   }));
-  const shown = film({ servers });
-  const place = (words: string): number => shown.moments.findIndex((moment) => moment.words === words);
+  const shown = playback({ servers });
+  const place = (text: string): number => shown.events.findIndex((moment) => moment.text === text);
   t.true(place(STORY[2]!) < place(STORY[3]!));
   t.true(place(STORY[3]!) < place(STORY[6]!));
   t.true(place(STORY[6]!) < place(STORY[9]!));
-  t.is(shown.flights.length, film().flights.length);
+  t.is(shown.flights.length, playback().flights.length);
   t.true(shown.flights.every(({ at, until }) => until > at && until - at < 1));
 });
 
 test('filmOf: a server of an earlier release has no state, but its messages and its victory are known', (t) => {
-  const shown = film({ servers: recordedElection().servers.filter(({ node }) => node !== 'n1') });
+  const shown = playback({ servers: recordedElection().servers.filter(({ node }) => node !== 'n1') });
   t.deepEqual(shown.unrecorded, ['n1']);
-  t.is(picturedAt(shown, ASKED_MS).servers.get('n1')?.state, 'unknown');
+  t.is(diagramStateAt(shown, ASKED_MS).servers.get('n1')?.state, 'unknown');
   t.like(shown.elections, [{ term: 3, leader: 'n1' }]);
   t.true(shown.flights.some(({ from, kind }) => from === 'n1' && kind === 'vote'));
   t.false(
     shown.flights.some(({ to, isLost }) => to === 'n1' && isLost),
     'no server knows that',
   );
-  t.is(filmOf({ servers: [] }, SERVERS), null);
+  t.is(buildPlayback({ servers: [] }, SERVERS), null);
 });
 
 test('filmOf: a message is lost only if its receiver would have traced it', (t) => {
@@ -96,7 +106,7 @@ test('filmOf: a message is lost only if its receiver would have traced it', (t) 
   script.send(200, 'n2>n1', 2, heartbeat(3), null);
   script.tape('n1').observe([], 240);
   script.send(250, 'n2>n1', 2, heartbeat(4));
-  const shown = film(script.recording());
+  const shown = playback(script.recording());
   t.deepEqual(
     shown.flights.map(({ at, isLost }) => [at, isLost]),
     [
@@ -106,27 +116,27 @@ test('filmOf: a message is lost only if its receiver would have traced it', (t) 
     ],
   );
   t.deepEqual(
-    [180, 200, 250].map((ms) => [...picturedAt(shown, filmed(ms)).cuts]),
+    [180, 200, 250].map((ms) => [...diagramStateAt(shown, filmed(ms)).cuts]),
     [[], ['n2>n1'], []],
   );
 });
 
 test('advanced: slow play shows each vote for more than a second, and still comes to an end', (t) => {
-  const shown = film();
-  const { steps } = partOf(shown, shown.elections[0]!);
+  const shown = playback();
+  const { steps } = buildSegment(shown, shown.elections[0]!);
   const seenMs = new Map(shown.flights.filter(({ kind }) => kind === 'vote').map((flight) => [flight, 0]));
   let watchedMs = 0;
-  for (let ms = steps[0]!; ms < steps.at(-1)!; ms = advanced(shown.flights, ms, 20), watchedMs += 20)
+  for (let ms = steps[0]!; ms < steps.at(-1)!; ms = advancePlayback(shown.flights, ms, 20), watchedMs += 20)
     for (const flight of flightsWithin([...seenMs.keys()], ms)) seenMs.set(flight, seenMs.get(flight)! + 20);
   t.true(Math.min(...seenMs.values()) > 1_000);
   t.true(watchedMs < 30_000, `${watchedMs} ms`);
 });
 
 test('partOf: stepping through an election shows each vote in flight, and the slider can reach each step', (t) => {
-  const shown = film();
-  const part = partOf(shown, shown.elections[0]!);
-  const seen = new Set(part.steps.flatMap((ms) => flightsWithin(shown.flights, ms)));
+  const shown = playback();
+  const segment = buildSegment(shown, shown.elections[0]!);
+  const seen = new Set(segment.steps.flatMap((ms) => flightsWithin(shown.flights, ms)));
   t.true(shown.flights.every((flight) => flight.kind !== 'vote' || seen.has(flight)));
-  t.true(part.steps.every((ms) => Math.abs(timeAt(part, shareOf(part, ms)) - ms) < 1e-6));
-  t.true(part.steps[0]! < filmed(TIMES.killedMs));
+  t.true(segment.steps.every((ms) => Math.abs(timeAt(segment, sliderPosition(segment, ms)) - ms) < 1e-6));
+  t.true(segment.steps[0]! < filmed(TIMES.killedMs));
 });
