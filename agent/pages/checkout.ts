@@ -24,8 +24,10 @@ const SOURCES = ['{web,agent,core,sim,checker}/**/*.{ts,css,html}', 'package-loc
 const PAGE_BYTES_MAX = 16 * 1_048_576;
 
 async function fingerprintSources(root: string): Promise<string> {
+  const files: string[] = [];
+  for await (const file of glob(SOURCES, { cwd: root })) files.push(file);
   const hash = createHash('sha256');
-  for (const file of (await Array.fromAsync(glob(SOURCES, { cwd: root }))).sort()) {
+  for (const file of files.sort()) {
     // An editor's temporary file may be deleted before it is examined.
     const stats = await stat(join(root, file)).catch(() => null);
     hash.update(`${file} ${stats?.size} ${stats?.mtimeMs}\n`);

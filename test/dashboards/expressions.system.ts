@@ -136,7 +136,7 @@ for (const step of [5, 20, 900]) {
       'injectedDelay',
       'injectedLoss',
       'faultPackets',
-      'roundTripMost',
+      'roundTripMax',
       'lossOfSender',
       'lockWaiters',
       'leaseExpiries',

@@ -280,7 +280,7 @@ function serverPairs(view: ClusterView, ring: Ring, elapsedMs: number): Pair[] {
       view.faults.filter((fault) => affectsLink(fault, from, to) || affectsLink(fault, to, from)),
     ),
     isDead: lost.has(from) || lost.has(to),
-    hasFigures: view.nodes.length <= SMALL_CLUSTER_MAX || from === view.leader || to === view.leader,
+    showsMeasurements: view.nodes.length <= SMALL_CLUSTER_MAX || from === view.leader || to === view.leader,
   }));
 }
 
@@ -405,6 +405,6 @@ function serverStates(view: ClusterView, ring: Ring): ServerState[] {
     faults: sortBySeverity(
       view.faults.filter((fault) => fault.node === node.id && !isNetworkFault(fault.kind)),
     ),
-    leads: node.id === leader,
+    isLeader: node.id === leader,
   }));
 }

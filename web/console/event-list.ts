@@ -12,7 +12,7 @@ const ROW_PIXELS = 32;
 
 const FILTERS: Readonly<Record<string, (row: Row) => boolean>> = {
   Everything: () => true,
-  'Leaders, faults, verdicts': ({ event: happening }) => !isRepeated(happening),
+  'Leaders, faults, verdicts': ({ event }) => !isRepeated(event),
   'Fenced writes, expired leases': ({ event: { kind } }) =>
     kind === 'append-refused' || kind === 'lease-expired',
 };
@@ -59,8 +59,8 @@ export function createEventList(isLecture: () => boolean): (frame: Frame) => voi
   const show = keyedList<Row, HTMLLIElement>(
     list,
     ({ key }) => key,
-    ({ key, event: happening }) => {
-      const row = html('li', { class: happening.kind }, html('span'), html('time'));
+    ({ key, event }) => {
+      const row = html('li', { class: event.kind }, html('span'), html('time'));
       keys.set(row, key);
       resizeObserver.observe(row);
       return row;

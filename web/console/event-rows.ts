@@ -89,7 +89,7 @@ function mergeIntoRow(rows: readonly Row[], event: Happening, atMs: number): rea
 function insertRow(rows: readonly Row[], event: Happening, atMs: number): readonly Row[] {
   const key = `${event.id} ${Math.round(atMs)}`;
   const times = occurrenceCount(event);
-  const row = { key, group: groupKey(event), happening: event, firstMs: atMs, lastMs: atMs, times };
+  const row = { key, group: groupKey(event), event, firstMs: atMs, lastMs: atMs, times };
   // Events that are close in time may arrive out of order.
   const found = rows.findIndex(({ lastMs }) => lastMs <= atMs);
   const index = found === -1 ? rows.length : found;

@@ -26,27 +26,27 @@ export class FaultDraft {
 
   /** Null until a target is selected. */
   get request(): FaultRequest | null {
-    const { ids, target: at, kind, flow: way, amount, seconds } = this;
-    if (at === null) return null;
-    if (at.type === 'sides') {
-      const others = ids.filter((id) => !at.together.includes(id));
-      return { kind: 'partition', sides: [at.together, others], ttlSeconds: seconds };
+    const { ids, target, kind, flow, amount, seconds } = this;
+    if (target === null) return null;
+    if (target.type === 'sides') {
+      const others = ids.filter((id) => !target.together.includes(id));
+      return { kind: 'partition', sides: [target.together, others], ttlSeconds: seconds };
     }
     const common = {
       kind: kind.kind,
       ttlSeconds: seconds,
       ...(kind.amount && { [kind.amount.field]: amount }),
     };
-    if (at.type === 'server') {
-      const direction = way === 'both' ? 'both' : way === 'forth' ? 'out' : 'in';
+    if (target.type === 'server') {
+      const direction = flow === 'both' ? 'both' : flow === 'forth' ? 'out' : 'in';
       return kind.kind === 'partition'
-        ? { ...common, node: at.node, peer: null, direction }
-        : { ...common, node: at.node };
+        ? { ...common, node: target.node, peer: null, direction }
+        : { ...common, node: target.node };
     }
     // A one-way fault is injected on the sending node.
-    return way === 'back'
-      ? { ...common, node: at.to, peer: at.from, direction: 'out' }
-      : { ...common, node: at.from, peer: at.to, direction: way === 'both' ? 'both' : 'out' };
+    return flow === 'back'
+      ? { ...common, node: target.to, peer: target.from, direction: 'out' }
+      : { ...common, node: target.from, peer: target.to, direction: flow === 'both' ? 'both' : 'out' };
   }
 
   /** A prompt for the missing input, or null if the request is complete. */

@@ -85,7 +85,7 @@ function updateFaults(history: History, view: ClusterView, nowMs: number): reado
       text: faultWords(fault),
       fromMs: nowMs,
       toMs: null,
-      dueMs: nowMs + fault.expiresInMs,
+      expiresAtMs: nowMs + fault.expiresInMs,
     }));
   return [
     ...history.faults.map((fault) =>
@@ -106,7 +106,7 @@ function withFaultEvent(
   const { fault, atMs, isOver } = report;
   const { id } = fault;
   // A fault that no view included has already ended, and its end event follows.
-  const placeholder = { id, text: faultWords(fault), fromMs: atMs, toMs: atMs, dueMs: atMs };
+  const placeholder = { id, text: faultWords(fault), fromMs: atMs, toMs: atMs, expiresAtMs: atMs };
   const existing = faults.find((item) => item.id === id) ?? placeholder;
   const span = isOver
     ? { ...existing, toMs: atMs }

@@ -72,7 +72,7 @@ export function queueEntries({ holders, queue = [], waiters }: LockView, elapsed
   return [
     ...held,
     ...waiting,
-    ...(unnamedCount > 0 ? [{ key: 'more', name: '', words: status, type: 'more' } as const] : []),
+    ...(unnamedCount > 0 ? [{ key: 'more', name: '', status, type: 'more' } as const] : []),
   ];
 }
 
@@ -80,7 +80,7 @@ export function queueEntries({ holders, queue = [], waiters }: LockView, elapsed
 function recentRejections(rows: readonly Row[], nowMs: number): ReadonlyMap<string, LateView> {
   const isRefusal = ({ kind, late }: Happening): boolean => kind === 'append-refused' && late !== undefined;
   const found = rows.filter((row) => nowMs - row.lastMs < REFUSAL_MS && isRefusal(row.event));
-  return new Map(found.toReversed().map(({ event: happening }) => [happening.late!.lock, happening.late!]));
+  return new Map(found.toReversed().map(({ event }) => [event.late!.lock, event.late!]));
 }
 
 function createQueue(list: Element): (entries: readonly QueueEntry[]) => void {
@@ -132,15 +132,15 @@ export function createLocks({ onPause, showsOneLock }: LocksOptions): (frame: Fr
   let refusals: ReadonlyMap<string, LateView> = new Map();
   const create = ({ name }: LockView): HTMLLIElement => {
     const pause = html('button', { type: 'button' });
-    const entries = html(`Holders and waiters of ${name}`, {
-      'aria-label': `Who holds ${name}, and who waits`,
+    const entries = html('ol', {
+      'aria-label': `Holders and waiters of ${name}`,
     });
     const element = html('li', {}, html('strong', { title: name }, name), pause, entries, html('p'));
-    const line = { show: createQueue(entries), askedAtMs: Number.NEGATIVE_INFINITY };
+    const line = { show: createQueue(entries), requestedAtMs: Number.NEGATIVE_INFINITY };
     lines.set(element, line);
     pause.addEventListener('click', () => {
       if (pause.getAttribute('aria-disabled') === 'true') return;
-      line.askedAtMs = lastFrame!.nowMs;
+      line.requestedAtMs = lastFrame!.nowMs;
       onPause(name);
     });
     return element;

@@ -129,10 +129,10 @@ export class TrafficAnimation {
     }
   }
 
-  #drawDot(ends: [Point, Point], { progress: share, opacity }: Dot): void {
+  #drawDot(ends: [Point, Point], { progress, opacity }: Dot): void {
     if (opacity === 0) return;
     const context = this.#context;
-    const { x, y } = pointOn(ends, share);
+    const { x, y } = pointOn(ends, progress);
     context.globalAlpha = opacity;
     context.beginPath();
     context.arc(x, y, DOT_RADIUS, 0, 2 * Math.PI);

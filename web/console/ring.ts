@@ -212,6 +212,6 @@ export function dotsAt(phase: number, dots: number, loss: number): Dot[] {
     const lost = pseudoRandom(travel, slot) < loss;
     const end = lost ? LOST_AT : 1;
     const opacity = Math.max(0, Math.min(1, progress * 8, (end - progress) * 8));
-    return { share: progress, opacity };
+    return { progress, opacity };
   });
 }

@@ -74,7 +74,7 @@ export function difference(before: string, after: string): Patch {
 /** The largest change that one mutation may cause in the bundle. */
 const PATCH_CHARACTERS_MAX = 1_000;
 
-async function patches(worker: string): Promise<Recording<string, Patch & SourceMutation>> {
+async function patches(worker: string): Promise<Record<string, Patch & SourceMutation>> {
   const entries = Array.from(SCENE_MUTATIONS, async ([name, mutation]) => {
     // Do not minify identifiers: short names are assigned by frequency, so one changed line could change them all.
     const patch = difference(worker, await bundle('worker.ts', [mutationPlugin(mutation)], false));

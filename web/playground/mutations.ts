@@ -4,7 +4,7 @@
 
 import { MISTAKES, type Mistake } from '../../sim/mutations/index.ts';
 
-const TITLES: Readonly<Recording<string, string>> = {
+const TITLES: Readonly<Record<string, string>> = {
   fsync: 'no fsync before the acknowledgement',
   votes: 'two votes in a term',
   reads: 'reads without ReadIndex',

@@ -29,7 +29,7 @@ const rowsOf = (events: readonly Timed[]): Rows =>
   events.reduce((rows, { happening, atMs }) => addEvent(rows, happening, atMs) ?? rows, NO_ROWS);
 
 const shown = ({ rows }: Rows): string[] =>
-  rows.map(({ event: happening, times }) => `${happening.late?.client ?? happening.text} ${times}`);
+  rows.map(({ event, times }) => `${event.late?.client ?? event.text} ${times}`);
 
 test('rows: an hour of refused writes by one client takes one row, and the first leader is still listed', (t) => {
   const loop = Array.from({ length: 7_200 }, (_, at) => refused(10 + at / 2, 'loop.py'));
@@ -73,8 +73,8 @@ test('rows: the number of rows is limited, and repeating events never push out o
   const leaders = Array.from({ length: 2_100 }, (_, second) => at(second, { text: `leader ${second}` }));
   const loops = Array.from({ length: 600 }, (_, one) => refused(3_000, `client ${one}`));
   const { rows } = rowsOf([...leaders, ...loops]);
-  t.is(rows.filter(({ event: happening }) => happening.kind === 'leader').length, 2_000);
-  t.is(rows.filter(({ event: happening }) => happening.kind === 'append-refused').length, 500);
+  t.is(rows.filter(({ event }) => event.kind === 'leader').length, 2_000);
+  t.is(rows.filter(({ event }) => event.kind === 'append-refused').length, 500);
 });
 
 test('describeEvent: names the client of a fenced write, its token, and the current token', (t) => {

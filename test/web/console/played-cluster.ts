@@ -52,7 +52,7 @@ export const refusal = (msAgo: number, token: number): Happening =>
   });
 
 /** A fake agent handler that accepts every request to inject or heal a fault. */
-export function acceptAllRequests(stand: () => FakeAgent): NonNullable<FakeAgentOptions['answer']> {
+export function acceptAllRequests(stand: () => FakeAgent): NonNullable<FakeAgentOptions['respond']> {
   return (method, _, body) => {
     if (method === 'DELETE') {
       stand().show(fiveServers());

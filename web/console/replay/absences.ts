@@ -37,7 +37,7 @@ export function findOutages({ node, silences, faults, states }: Track, flights: 
   );
   const activityTimes = [
     ...states.map(({ atMs }) => atMs),
-    ...flights.filter(({ from }) => from === node).map(({ at: index }) => index),
+    ...flights.filter(({ from }) => from === node).map(({ at }) => at),
   ];
   const observed = silences.map((silence): Outage => {
     const [fromMs, untilMs] = longestGap(silence.fromMs, silence.untilMs ?? ONGOING, activityTimes);

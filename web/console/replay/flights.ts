@@ -71,7 +71,7 @@ function matchChannel({ from, to, message }: Channel, tracks: ReadonlyMap<string
   const paired = new Set(partners.values());
   const matches: Match[] = received
     .filter((event) => !paired.has(event))
-    .map((event) => ({ from, to, note: event, sentMs: null, receivedMs: event.atMs, isLost: false }));
+    .map((event) => ({ from, to, event, sentMs: null, receivedMs: event.atMs, isLost: false }));
   // Iterate backwards, so that the next message's arrival time is known.
   let nextArrivalMs = Number.POSITIVE_INFINITY;
   let before = received.length - 1;

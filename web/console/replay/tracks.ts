@@ -107,7 +107,7 @@ function clockShifts(tracks: readonly Track[]): { interval: number; shifts: Map<
           if (needed > (shifts.get(to) ?? 0)) shifts.set(to, needed);
         }
       }
-      return { stretch: interval, shifts: new Map(shifts) };
+      return { interval, shifts: new Map(shifts) };
     });
 }
 

@@ -67,7 +67,7 @@ export class Story {
 
 function renderMutation(
   text: string,
-  { mutation, isFixed, setFixed }: Pick<StoryOptions, 'isFixed' | 'repair'> & { mutation: MutatedLine },
+  { mutation, isFixed, setFixed }: Pick<StoryOptions, 'isFixed' | 'setFixed'> & { mutation: MutatedLine },
 ): HTMLElement {
   const button = html('button', { type: 'button' }, isFixed ? 'Run with the bug' : 'Run without the bug');
   button.addEventListener('click', () => setFixed(!isFixed));

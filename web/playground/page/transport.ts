@@ -98,7 +98,7 @@ export class PlaybackControls {
     const player = this.#options.player();
     if (player === null) return;
     this.#setSpeed(player);
-    const { timeMs, knownMs, isPlaying, replayProgress: replayed } = player;
+    const { timeMs, knownMs, isPlaying, replayProgress } = player;
     const until = Math.max(knownMs, this.#beginMs + RANGE_MS_MIN);
     setAttributes(this.#slider, {
       min: this.#beginMs,
@@ -108,8 +108,8 @@ export class PlaybackControls {
     this.#slider.value = String(timeMs);
     this.#updatePlayButton(player);
     const note =
-      replayed !== null
-        ? `replaying … ${Math.round(100 * replayed)} %`
+      replayProgress !== null
+        ? `replaying … ${Math.round(100 * replayProgress)} %`
         : player.isRewound
           ? `${this.formatTime(timeMs)} of ${this.formatTime(knownMs)}`
           : this.formatTime(timeMs);

@@ -45,7 +45,7 @@ export class SimClient {
   readonly #client: Client;
   readonly #pending = new Set<{ readonly text: string }>();
   #handle: LockHandle | null = null;
-  #lastResult: ClientView['told'] = null;
+  #lastResult: ClientView['lastResult'] = null;
   #records = 0;
   #changes = 0;
 

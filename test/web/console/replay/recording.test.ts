@@ -26,8 +26,8 @@ import {
 
 const playback = (recording: Recording = recordedElection()): Playback => buildPlayback(recording, SERVERS)!;
 /** Converts a time on the servers' clock to a playback time. */
-const filmed = (ms: number): number => ms - TIMES.frozenMs;
-const ASKED_MS = filmed(TIMES.startedMs);
+const playbackTime = (ms: number): number => ms - TIMES.frozenMs;
+const ASKED_MS = playbackTime(TIMES.startedMs);
 
 const STORY = [
   'n2 killed.',
@@ -40,7 +40,7 @@ const STORY = [
   ...['n3', 'n4', 'n5'].map((node) => `${node} follows n1 in term 3.`),
 ];
 
-test('filmOf: finds the election, lists its events in order, and knows each server’s term and vote at any moment', (t) => {
+test('buildPlayback: finds the election, lists its events in order, and knows each server’s term and vote at any moment', (t) => {
   const shown = playback();
   t.like(shown.elections, [{ term: 3, leader: 'n1', startedMs: ASKED_MS }]);
   t.deepEqual(
@@ -54,7 +54,7 @@ test('filmOf: finds the election, lists its events in order, and knows each serv
     );
   t.deepEqual(servers(ASKED_MS + 3), ['up 3 n1', 'down 2 n2', 'up 3 n1', 'up 3 n1', 'up 3 ']);
   t.is(
-    servers(filmed(TIMES.killedMs - 100))[1],
+    servers(playbackTime(TIMES.killedMs - 100))[1],
     'up 2 n2',
     'its last trace events are lost, but its peers still received its messages',
   );
@@ -66,10 +66,10 @@ test('filmOf: finds the election, lists its events in order, and knows each serv
     ['n2', 'n3', 'n4', 'n5'].map((to) => `${to} RequestVote, term 3 ${to === 'n2'}`),
   );
   t.true(shown.flights.every(({ at, until }) => Math.abs(until - at - FLIGHT_MS) < 0.01));
-  t.true(shown.flights.every(({ isLost, at }) => !isLost || at > filmed(TIMES.killedMs)));
+  t.true(shown.flights.every(({ isLost, at }) => !isLost || at > playbackTime(TIMES.killedMs)));
 });
 
-test('filmOf: a reply follows its request even if the clock skew exceeds the latency', (t) => {
+test('buildPlayback: a reply follows its request even if the clock skew exceeds the latency', (t) => {
   const errorsMs = [0, 14, -9, 3, -20];
   const servers = recordedElection().servers.map((server, at) => ({
     ...server,
@@ -84,7 +84,7 @@ test('filmOf: a reply follows its request even if the clock skew exceeds the lat
   t.true(shown.flights.every(({ at, until }) => until > at && until - at < 1));
 });
 
-test('filmOf: a server of an earlier release has no state, but its messages and its victory are known', (t) => {
+test('buildPlayback: a server of an earlier release has no state, but its messages and its victory are known', (t) => {
   const shown = playback({ servers: recordedElection().servers.filter(({ node }) => node !== 'n1') });
   t.deepEqual(shown.unrecorded, ['n1']);
   t.is(diagramStateAt(shown, ASKED_MS).servers.get('n1')?.state, 'unknown');
@@ -97,7 +97,7 @@ test('filmOf: a server of an earlier release has no state, but its messages and 
   t.is(buildPlayback({ servers: [] }, SERVERS), null);
 });
 
-test('filmOf: a message is lost only if its receiver would have traced it', (t) => {
+test('buildPlayback: a message is lost only if its receiver would have traced it', (t) => {
   const script = new Script();
   script.send(100, 'n2>n1', 2, heartbeat(1), 45);
   // The next heartbeat arrives in the sampling gap after the first one.
@@ -110,18 +110,18 @@ test('filmOf: a message is lost only if its receiver would have traced it', (t) 
   t.deepEqual(
     shown.flights.map(({ at, isLost }) => [at, isLost]),
     [
-      [filmed(100), false],
-      [filmed(200), true],
-      [filmed(250), false],
+      [playbackTime(100), false],
+      [playbackTime(200), true],
+      [playbackTime(250), false],
     ],
   );
   t.deepEqual(
-    [180, 200, 250].map((ms) => [...diagramStateAt(shown, filmed(ms)).cuts]),
+    [180, 200, 250].map((ms) => [...diagramStateAt(shown, playbackTime(ms)).cuts]),
     [[], ['n2>n1'], []],
   );
 });
 
-test('advanced: slow play shows each vote for more than a second, and still comes to an end', (t) => {
+test('advancePlayback: slow play shows each vote for more than a second, and still comes to an end', (t) => {
   const shown = playback();
   const { steps } = buildSegment(shown, shown.elections[0]!);
   const seenMs = new Map(shown.flights.filter(({ kind }) => kind === 'vote').map((flight) => [flight, 0]));
@@ -132,11 +132,11 @@ test('advanced: slow play shows each vote for more than a second, and still come
   t.true(watchedMs < 30_000, `${watchedMs} ms`);
 });
 
-test('partOf: stepping through an election shows each vote in flight, and the slider can reach each step', (t) => {
+test('buildSegment: stepping through an election shows each vote in flight, and the slider can reach each step', (t) => {
   const shown = playback();
   const segment = buildSegment(shown, shown.elections[0]!);
   const seen = new Set(segment.steps.flatMap((ms) => flightsWithin(shown.flights, ms)));
   t.true(shown.flights.every((flight) => flight.kind !== 'vote' || seen.has(flight)));
   t.true(segment.steps.every((ms) => Math.abs(timeAt(segment, sliderPosition(segment, ms)) - ms) < 1e-6));
-  t.true(segment.steps[0]! < filmed(TIMES.killedMs));
+  t.true(segment.steps[0]! < playbackTime(TIMES.killedMs));
 });
