@@ -151,10 +151,10 @@ function updateWire(element: SVGGElement, pair: Pair, { ring }: RenderContext): 
   const { radius } = ring;
   placeLine(wire!, pair, ring);
   const cuts = pair.faults.filter(({ kind }) => kind === 'partition');
-  const [item, other] = pair.ends;
+  const [start, end] = pair.ends;
   const barriers = [
-    ...(cuts.some((fault) => affectsLink(fault, pair.from, pair.to)) ? [barrierOn(item, other, radius)] : []),
-    ...(cuts.some((fault) => affectsLink(fault, pair.to, pair.from)) ? [barrierOn(other, item, radius)] : []),
+    ...(cuts.some((fault) => affectsLink(fault, pair.from, pair.to)) ? [barrierOn(start, end, radius)] : []),
+    ...(cuts.some((fault) => affectsLink(fault, pair.to, pair.from)) ? [barrierOn(end, start, radius)] : []),
   ];
   setAttributes(barrier!, { d: barriers.map(([a, b]) => `M${a.x} ${a.y}L${b.x} ${b.y}`).join('') });
   setAttributes(element, { class: linkClass(pair) });
@@ -302,7 +302,7 @@ function fittingLabels(
   const faultRank = ({ pair }: LinkLabel): number => Math.min(1, pair.faults.length);
   const linkLength = ({ pair: { ends } }: LinkLabel): number =>
     Math.hypot(ends[0].x - ends[1].x, ends[0].y - ends[1].y);
-  labels.sort((item, other) => faultRank(other) - faultRank(item) || linkLength(item) - linkLength(other));
+  labels.sort((a, b) => faultRank(b) - faultRank(a) || linkLength(a) - linkLength(b));
   return dropOverlapping(labels, occupied);
 }
 

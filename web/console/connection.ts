@@ -17,7 +17,7 @@ const HIDDEN_TIMEOUT_MS = 60_000;
 export interface Listener {
   /** `isFresh`: this is the first view on a new connection, so it was not delayed in a buffer. */
   onView(view: ToldView, isFresh: boolean): void;
-  onEvent(happening: Happening): void;
+  onEvent(event: Happening): void;
   /** The agent belongs to a lab that `command` restarts. */
   onLab(command: string): void;
   /** The agent's address does not accept connections. */

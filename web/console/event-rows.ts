@@ -76,7 +76,7 @@ function mergeIntoRow(rows: readonly Row[], event: Happening, atMs: number): rea
   if (row === undefined) return null;
   const next = {
     ...row,
-    happening: atMs >= row.lastMs ? event : row.event,
+    event: atMs >= row.lastMs ? event : row.event,
     firstMs: Math.min(atMs, row.firstMs),
     lastMs: Math.max(atMs, row.lastMs),
     times: row.times + occurrenceCount(event),

@@ -151,13 +151,8 @@ export function clampInside(block: TextBlock, { width }: Ring): TextBlock {
   return { ...block, x: block.x + inwards };
 }
 
-export function areDisjoint(item: Box, other: Box): boolean {
-  return (
-    item.right <= other.left ||
-    other.right <= item.left ||
-    item.bottom <= other.top ||
-    other.bottom <= item.top
-  );
+export function areDisjoint(a: Box, b: Box): boolean {
+  return a.right <= b.left || b.right <= a.left || a.bottom <= b.top || b.bottom <= a.top;
 }
 
 /** Keeps the labels that overlap neither an `occupied` box nor an earlier label. */

@@ -53,8 +53,8 @@ export function effectiveLeader(view: ClusterView): string | null {
 /** The largest number of servers that any one server can reach, including itself. */
 function largestReachableGroup(nodes: readonly NodeView[], faults: readonly FaultView[]): number {
   const cuts = faults.filter(({ kind }) => kind === 'partition');
-  const canReach = (item: string, other: string): boolean =>
-    item === other || !cuts.some((cut) => affectsLink(cut, item, other) || affectsLink(cut, other, item));
+  const canReach = (a: string, b: string): boolean =>
+    a === b || !cuts.some((cut) => affectsLink(cut, a, b) || affectsLink(cut, b, a));
   return Math.max(0, ...nodes.map(({ id }) => nodes.filter((other) => canReach(id, other.id)).length));
 }
 

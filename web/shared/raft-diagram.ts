@@ -155,12 +155,12 @@ export class RaftDiagram {
 
   /** A bar for each direction, on the side where its messages travel. */
   #placeBars({ from, to, bars }: Link): void {
-    for (const [bar, item, other] of [
+    for (const [bar, a, b] of [
       [bars[0], from, to],
       [bars[1], to, from],
     ] as const) {
-      const inner = pointOn(linkSegment(item, other, MESSAGE_OFFSET - 9) as [Point, Point], LOST_AT);
-      const outer = pointOn(linkSegment(item, other, MESSAGE_OFFSET + 9) as [Point, Point], LOST_AT);
+      const inner = pointOn(linkSegment(a, b, MESSAGE_OFFSET - 9) as [Point, Point], LOST_AT);
+      const outer = pointOn(linkSegment(a, b, MESSAGE_OFFSET + 9) as [Point, Point], LOST_AT);
       setAttributes(bar, { x1: inner.x, y1: inner.y, x2: outer.x, y2: outer.y });
     }
   }

@@ -113,5 +113,5 @@ export function reconstructFlights(all: readonly Track[]): Flight[] {
       const until = Math.max(at + FLIGHT_MS_MIN, receivedMs ?? at + medianMs);
       return { from, to, at, until, isLost, ...describeRaftMessage(event) };
     })
-    .sort((item, other) => item.at - other.at);
+    .sort((a, b) => a.at - b.at);
 }

@@ -52,7 +52,7 @@ function describeChange(
 /** A two-sided partition appears in several traces, but is reported once. */
 function faultEvents(tracks: readonly Track[]): ReplayEvent[] {
   const eventsById = new Map<string, ReplayEvent>();
-  const spans = tracks.flatMap(({ faults }) => faults).sort((item, other) => item.fromMs - other.fromMs);
+  const spans = tracks.flatMap(({ faults }) => faults).sort((a, b) => a.fromMs - b.fromMs);
   for (const { fault, fromMs, untilMs } of spans) {
     const id = fault.split?.id ?? fault.id;
     if (!eventsById.has(id))
@@ -71,14 +71,14 @@ export function replayEvents(tracks: readonly Track[]): ReplayEvent[] {
       return change === null ? [] : [{ atMs: state.atMs, ...change }];
     }),
   );
-  return [...faultEvents(tracks), ...changes].sort((item, other) => item.atMs - other.atMs);
+  return [...faultEvents(tracks), ...changes].sort((a, b) => a.atMs - b.atMs);
 }
 
 /** The elections that produced a leader, oldest first. The winner itself may have no trace. */
 export function findElections(tracks: readonly Track[], flights: readonly Flight[]): Election[] {
   const statesWithLeader = tracks
     .flatMap(({ states }) => states.filter(({ leader }) => leader !== ''))
-    .sort((item, other) => item.atMs - other.atMs);
+    .sort((a, b) => a.atMs - b.atMs);
   const voteRequests = flights.filter(({ kind, isReply }) => kind === 'vote' && !isReply);
   const elections: Election[] = [];
   let newestTerm = 0;

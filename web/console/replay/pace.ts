@@ -48,13 +48,13 @@ function stepTimes({ flights, events }: Playback, fromMs: number, untilMs: numbe
   const votes = flights.filter(({ kind }) => kind === 'vote');
   // Just before the midpoint, where a lost message disappears.
   const seenMs = ({ at, until }: Flight): number => at + 0.45 * (until - at);
-  for (const flight of votes.sort((item, other) => seenMs(item) - seenMs(other))) {
+  for (const flight of votes.sort((a, b) => seenMs(a) - seenMs(b))) {
     // Concurrent votes share one step.
     if (lastMs > flight.at + 0.1 * (flight.until - flight.at)) continue;
     lastMs = seenMs(flight);
     steps.push(lastMs);
   }
-  const within = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((item, other) => item - other);
+  const within = steps.filter((ms) => ms > fromMs && ms < untilMs).sort((a, b) => a - b);
   return [...new Set([fromMs, ...within, untilMs])];
 }
 

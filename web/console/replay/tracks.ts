@@ -98,7 +98,7 @@ function clockShifts(tracks: readonly Track[]): { interval: number; shifts: Map<
   }
   const shifts = new Map<string, number>();
   return [...byInterval]
-    .sort(([item], [other]) => item - other)
+    .sort(([a], [b]) => a - b)
     .map(([interval, deliveries]) => {
       // Correcting one server may require correcting another, but no chain is longer than the number of servers.
       for (const _ of tracks) {

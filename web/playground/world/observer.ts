@@ -354,7 +354,7 @@ export class Observer {
   }
 }
 
-function isSame(item: ServerView, other: ServerView): boolean {
-  for (const name of Object.keys(item) as (keyof ServerView)[]) if (item[name] !== other[name]) return false;
+function isSame(a: ServerView, b: ServerView): boolean {
+  for (const name of Object.keys(a) as (keyof ServerView)[]) if (a[name] !== b[name]) return false;
   return true;
 }

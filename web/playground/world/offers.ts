@@ -77,11 +77,11 @@ function clientButtons(cluster: ClusterState, name: string): ActionButton[] {
 }
 
 function linkButtons(cluster: ClusterState, from: string, to: string): ActionButton[] {
-  const isCut = (item: string, other: string): boolean => cluster.cuts.has(`${item}>${other}`);
-  const direction = (item: string, other: string): ActionButton =>
-    isCut(item, other)
-      ? { text: `Heal ${item} → ${other}`, actions: [{ verb: 'heal', at: item, to: other }] }
-      : { text: `Cut ${item} → ${other}`, actions: [{ verb: 'cut', at: item, to: other }] };
+  const isCut = (a: string, b: string): boolean => cluster.cuts.has(`${a}>${b}`);
+  const direction = (a: string, b: string): ActionButton =>
+    isCut(a, b)
+      ? { text: `Heal ${a} → ${b}`, actions: [{ verb: 'heal', at: a, to: b }] }
+      : { text: `Cut ${a} → ${b}`, actions: [{ verb: 'cut', at: a, to: b }] };
   return [
     {
       text: isCut(from, to) && isCut(to, from) ? 'Heal link' : 'Cut link',

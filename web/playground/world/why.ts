@@ -22,8 +22,8 @@ function logEnd({ lastIndex, log }: ServerView): readonly [number, number] {
   return [log.terms.at(-1) ?? 0, lastIndex];
 }
 
-function isAhead(item: ServerView, other: ServerView): boolean {
-  const [term, index] = logEnd(item);
+function isAhead(server: ServerView, other: ServerView): boolean {
+  const [term, index] = logEnd(server);
   const [otherTerm, otherIndex] = logEnd(other);
   return term > otherTerm || (term === otherTerm && index > otherIndex);
 }
