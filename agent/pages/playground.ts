@@ -1,3 +1,0 @@
-// The playground's route.
-
-export { playgroundPage } from './pages.ts';
