@@ -22,7 +22,7 @@ export interface Member extends ServerId {
 export interface Configuration {
   /** 32 random hexadecimal digits, chosen when the cluster is formed and again after a restore. */
   readonly clusterId: string;
-  /** The cluster's name, for people. */
+  /** The cluster's display name. */
   readonly clusterName: string;
   /** The cluster version: which formats the log may hold (base/cluster-version.ts). */
   readonly version: number;
@@ -46,8 +46,8 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 export function decodeConfiguration(bytes: Uint8Array): Decoded<Configuration> {
   const decoded = decodeAs(bytes, (reader) => reader.varint());
   if (decoded.ok) return decoded;
-  // The first programs wrote no version. Their bytes cannot pass for the present format: its reader would take the
-  // first letter of a node's name for the length of a name, and no name is that long.
+  // The earliest releases wrote no version. Their encoding cannot be mistaken for the current one, whose decoder would
+  // read the first letter of a node name as a length, and no name is that long.
   const first = decodeAs(bytes, () => 1);
   return first.ok ? first : decoded;
 }
@@ -55,7 +55,7 @@ export function decodeConfiguration(bytes: Uint8Array): Decoded<Configuration> {
 function decodeAs(bytes: Uint8Array, version: (reader: Reader) => number): Decoded<Configuration> {
   return decode(bytes, (reader) => {
     const format = reader.u8();
-    if (format !== FORMAT) reader.fail(`configuration format ${format}, known is ${FORMAT}`);
+    if (format !== FORMAT) reader.fail(`configuration format ${format}, expected ${FORMAT}`);
     return {
       clusterId: reader.text(32),
       clusterName: reader.text(64),

@@ -1,4 +1,4 @@
-/** Raft's input and output: its settings, what it asks the server to do, and which messages must wait for a write. */
+/** Raft's input and output: its settings, `Ready`, and which messages must wait for a write. */
 
 import type { Entropy } from '../base/ports.ts';
 import type { Configuration } from './configuration.ts';
@@ -11,7 +11,7 @@ export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'lear
 /** All values are in milliseconds. core/PROTOCOL.md has the formula for them. */
 export interface Timing {
   /**
-   * T: a leader that has not heard a majority for this long steps down (`#hearsMajority` in leadership.ts has an
+   * T: a leader without contact to a majority for this long steps down (`#hasQuorum` in leadership.ts has an
    * exception). An election starts after a random time in [T, 2T).
    */
   readonly electionTimeoutMs: number;
@@ -40,11 +40,11 @@ export interface RaftStart {
 
 export interface Outgoing {
   readonly message: RaftMessage;
-  /** True: the message may leave only once the write of this Ready and all writes before it are durable. */
+  /** If true, send the message only after the write of this Ready and all earlier writes are durable. */
   readonly followsWrite: boolean;
 }
 
-/** What the server must do next: persist in one write, send, apply and answer. */
+/** The server's next work: what to persist in one write, send, apply and confirm. */
 export interface Ready {
   readonly hardState: HardState | null;
   readonly entries: readonly LogEntry[];
@@ -53,11 +53,11 @@ export interface Ready {
   readonly confirmed: readonly Confirmation[];
   /** Reads and renewals that this server will never confirm, because it no longer leads. */
   readonly abandoned: readonly Confirmation[];
-  /** Members that need a snapshot. Each is named once until `snapshotFinished` is called for it. */
+  /** Members that need a snapshot. Each is listed only once until `snapshotFinished` is called for it. */
   readonly snapshots: readonly string[];
 }
 
-/** Whether there is nothing to persist, send, apply or answer. */
+/** Whether there is nothing to persist, send, apply or confirm. */
 export function isEmpty({ hardState, entries, messages, committed, confirmed, abandoned }: Ready): boolean {
   return (
     hardState === null &&
@@ -65,7 +65,7 @@ export function isEmpty({ hardState, entries, messages, committed, confirmed, ab
   );
 }
 
-/** News of a durable write: the hard state of `term`, and the log up to `index`, whose entry had `entryTerm`. */
+/** A durable write: the hard state of `term`, and the log up to `index`, whose entry had `entryTerm`. */
 export interface Persisted {
   readonly term: number;
   readonly index: number;
@@ -85,7 +85,7 @@ export type TransferRefusal = 'not-leader' | 'not-a-voter' | 'transferring';
  * True for messages that report a write. They must wait until it is durable. The others only need their term to be
  * durable.
  */
-export const FOLLOWS: Readonly<Record<RaftBody['type'], boolean>> = {
+export const FOLLOWS_WRITE: Readonly<Record<RaftBody['type'], boolean>> = {
   'pre-vote': false,
   'pre-vote-reply': false,
   vote: true,

@@ -1,11 +1,11 @@
 /**
- * What a server does while it leads: proposals, heartbeat rounds, commitment, reads, changes of members, and handing
- * over the leadership. Elections and terms are in raft.ts.
+ * The leader's role: proposals, heartbeat rounds, commitment, reads, membership changes and leadership transfer.
+ * Elections and terms are in raft.ts.
  *
  * Invariants:
- * - The leader commits an entry by counting copies only if the entry is of its own term. Only durable copies count,
- *   including its own (Raft §5.4.2).
- * - Until such an entry is committed, the leader confirms no read and begins no change of members.
+ * - The leader commits an entry by counting replicas only if the entry is from its own term. Only durable replicas
+ *   count, including its own (Raft §5.4.2).
+ * - Until such an entry is committed, the leader confirms no read and starts no membership change.
  */
 
 import { assert } from '../base/assert.ts';
@@ -29,20 +29,20 @@ import { Replication } from './replication.ts';
 import type { Transfers } from './transfer.ts';
 import type { EntryType, LogEntry, ServerId } from './types.ts';
 
-/** An answer that takes more than this many round trips seems lost. */
+/** A reply is presumed lost after this many round trips. */
 const LATE_ROUND_TRIPS = 3;
 /**
- * While answers are missing, the leader sends at most this many rounds in the time of one. If a fifth of all datagrams
- * is lost, a third of the answers is missing.
+ * While replies are missing, the leader sends up to this many rounds per heartbeat interval. At 20% packet loss, a
+ * third of the replies are missing.
  */
-const HURRIED_ROUNDS = 4;
-/** A voter that has been silent for more than this many T is away, and not just late. */
-const AWAY_TIMEOUTS = 4;
+const FAST_ROUNDS = 4;
+/** A voter that is unresponsive for more than this many T counts as down rather than slow. */
+const DOWN_TIMEOUTS = 4;
 /**
- * How many standstills the leader remembers. They are at least a third of T apart, and the longest T is only a few
- * times the shortest. So ten of them cover the time that is looked at.
+ * How many of its own pauses the leader remembers. They are at least T / 3 apart, and the longest T is only a few times
+ * the shortest, so ten cover the period that the quorum check examines.
  */
-const STANDSTILLS_KEPT = 10;
+const PAUSES_KEPT = 10;
 
 export interface LeadershipPorts {
   readonly self: ServerId;
@@ -52,7 +52,7 @@ export interface LeadershipPorts {
   readonly term: () => number;
   readonly timing: () => Timing;
   readonly send: (to: string, body: RaftBody) => void;
-  /** Ends this leadership. The term goes on without a leader. */
+  /** Ends this leadership. The term continues without a leader. */
   readonly stepDown: (now: number) => void;
 }
 
@@ -61,11 +61,11 @@ export class Leadership {
   readonly #followers: Replication;
   readonly #reads = new ReadIndex();
   #heartbeatAt = 0;
-  #hurryAt = 0;
-  /** Every T at whose pace rounds were sent lately, and until when it counts. The longest is first. */
-  #patience: readonly { readonly timeoutMs: number; readonly until: number }[] = [];
-  /** When this server itself stood still lately: from the time when a round was due until it was sent. */
-  #standstills: readonly { readonly from: number; readonly until: number }[] = [];
+  #fastRoundAt = 0;
+  /** The values of T that recent rounds were paced by, longest first, and until when each applies. */
+  #recentTimeouts: readonly { readonly timeoutMs: number; readonly until: number }[] = [];
+  /** This server's recent pauses, each from when a round was due until it was sent. */
+  #pauses: readonly { readonly from: number; readonly until: number }[] = [];
   /** The index of the first entry of the leader's own term; Infinity while this server does not lead. */
   #ownTermFrom = Number.POSITIVE_INFINITY;
   #confirmed: Confirmation[] = [];
@@ -84,15 +84,15 @@ export class Leadership {
     });
   }
 
-  // --- beginning and end ---------------------------------------------------------------------------------------------
+  // --- lifecycle -----------------------------------------------------------------------------------------------------
 
   begin(now: number): void {
     const { log } = this.#ports;
     this.#followers.clear();
     this.#followers.sync(now);
     this.#ownTermFrom = log.lastIndex + 1;
-    // A leader does not commit entries of older terms by counting copies. They are committed together with an entry of
-    // its own term (Raft §5.4.2).
+    // Entries of older terms are never committed by counting replicas, only together with an entry of the leader's own
+    // term (Raft §5.4.2).
     this.#append('no-op', new Uint8Array());
     this.#heartbeatAt = now;
     this.#beginRound(now);
@@ -105,23 +105,20 @@ export class Leadership {
     this.#ownTermFrom = Number.POSITIVE_INFINITY;
   }
 
-  // --- questions -----------------------------------------------------------------------------------------------------
+  // --- queries -- -----------------------------------------------------------------------------------------------------
 
   /** True once an entry of the leader's own term is committed. */
   get serving(): boolean {
     return this.#ports.local.commitIndex >= this.#ownTermFrom;
   }
 
-  /**
-   * When the next round is due. It is due sooner while a majority has not answered the last round, since answers may be
-   * lost.
-   */
+  /** When the next round is due. It is due earlier while the last round lacks a quorum, since replies may be lost. */
   get heartbeatAt(): number {
-    return this.#reads.isAnswered ? this.#heartbeatAt : this.#hurryAt;
+    return this.#reads.isAcknowledged ? this.#heartbeatAt : this.#fastRoundAt;
   }
 
-  get repeatAt(): number {
-    return this.#followers.repeatAt;
+  get retransmitAt(): number {
+    return this.#followers.retransmitAt;
   }
 
   get #configuration(): Configuration {
@@ -133,14 +130,14 @@ export class Leadership {
   }
 
   /**
-   * Whether a member that still answers lacks entries up to `index`, or is getting a snapshot and will need the entries
-   * after it.
+   * Whether a responsive member lacks entries up to `index`, or is receiving a snapshot and will need the entries after
+   * it.
    */
   isAwaited(index: number, now: number): boolean {
     return this.neededFrom(index, now) < index;
   }
 
-  /** Returns the index up to which no member that still answers needs the log, but at most `index`. */
+  /** Returns the index up to which no responsive member needs the log, but at most `index`. */
   neededFrom(index: number, now: number): number {
     const { electionTimeoutMs } = this.#ports.timing();
     let lowest = index;
@@ -151,7 +148,7 @@ export class Leadership {
     return lowest;
   }
 
-  /** The round-trip time within which a majority answers, in milliseconds; 0 if none was measured. */
+  /** The round-trip time to a majority; 0 before the first measurement. */
   get roundTripMs(): number {
     const voters = votersOf(this.#configuration);
     const trips = voters
@@ -163,13 +160,13 @@ export class Leadership {
   // --- proposals and reads -------------------------------------------------------------------------------------------
 
   propose(type: 'command' | 'no-op', data: Uint8Array): number | ProposeRefusal {
-    if (this.#ports.transfers.present !== null) return 'transferring';
+    if (this.#ports.transfers.current !== null) return 'transferring';
     return this.#append(type, data);
   }
 
   proposeConfiguration(next: Configuration): number | ProposeRefusal {
     const { log, local, transfers } = this.#ports;
-    if (transfers.present !== null) return 'transferring';
+    if (transfers.current !== null) return 'transferring';
     // Until an entry of the leader's own term is committed, another server may still be about to commit an older
     // configuration (the correction to the dissertation's algorithm, raft-dev 2015).
     if (!this.serving) return 'not-serving';
@@ -194,60 +191,54 @@ export class Leadership {
   // --- rounds --------------------------------------------------------------------------------------------------------
 
   /**
-   * Checks at every round whether a majority still answers. Rounds for reads do this too, so a steady stream of reads
-   * cannot put the check off.
+   * Runs the quorum check on every round. Rounds for reads run it too, so a steady stream of reads cannot postpone it.
    */
   tick(now: number, roundIsDue = now >= this.heartbeatAt): void {
     const { transfers, timing } = this.#ports;
-    // If this server stood still, its round is overdue, and the others had nothing to answer. So silence counts only up
-    // to the time when that round was due.
+    // If this server was paused, the round is overdue and followers had nothing to reply to. So their silence counts
+    // only until the round was due.
     const heardUntil = Math.min(now, this.#heartbeatAt);
-    if (!this.#hearsMajority(heardUntil)) return this.#resign(now);
-    const { present } = transfers;
-    if (present !== null && now - present.startedAt > timing().electionTimeoutMs) transfers.cancel();
-    this.#watchLearners(now);
+    if (!this.#hasQuorum(heardUntil)) return this.#resign(now);
+    const { current } = transfers;
+    if (current !== null && now - current.startedAt > timing().electionTimeoutMs) transfers.cancel();
+    this.#promoteLearners(now);
     if (roundIsDue) this.#beginRound(now);
   }
 
   /**
-   * Whether a majority has answered within T. If no other voter could win without the leader's vote, the leader waits
-   * 2T: a network that is slow for a moment would otherwise cost an election, and no other server could lead any
-   * sooner.
+   * Whether a majority has replied within T (CheckQuorum). If no other voter could win without the leader's vote, the
+   * leader waits 2T: a brief network delay would otherwise cost an election, and no other server could lead any sooner.
    *
-   * This is safe. Election timeouts are up to 2T long, and Raft asks only that a leader steps down within one
-   * (dissertation §6.2). No read, lease or commit depends on this check.
+   * This is safe. Election timeouts are up to 2T, and Raft only requires a leader to step down within one (dissertation
+   * §6.2). No read, lease or commit depends on this check.
    */
-  #hearsMajority(now: number): boolean {
-    // After T becomes shorter, the last rounds were still sent at the pace of the longer T, and followers answer at
-    // that pace.
-    const longest = this.#patience.find(({ until }) => now < until)?.timeoutMs ?? 0;
+  #hasQuorum(now: number): boolean {
+    // After T decreases, the most recent rounds were still paced by the longer T, and so are their replies.
+    const longest = this.#recentTimeouts.find(({ until }) => now < until)?.timeoutMs ?? 0;
     const electionTimeoutMs = Math.max(this.#ports.timing().electionTimeoutMs, longest);
     const silencesMs = votersOf(this.#configuration)
       .map(({ node }) => {
         const progress = this.#followers.get(node);
-        // This server itself, and a member that was just added, need no answer yet.
+        // This server and a newly added member count as responsive.
         return progress === null ? 0 : this.#silentMs(progress, now);
       })
       .sort((a, b) => a - b);
     const needed = majority(silencesMs.length);
     const nextMs = silencesMs[needed] ?? Number.POSITIVE_INFINITY;
-    const timeouts = nextMs > AWAY_TIMEOUTS * electionTimeoutMs ? 2 : 1;
+    const timeouts = nextMs > DOWN_TIMEOUTS * electionTimeoutMs ? 2 : 1;
     return (silencesMs[needed - 1] as number) <= timeouts * electionTimeoutMs;
   }
 
-  /**
-   * How long a member has been silent, without the time for which this server stood still. The round after a standstill
-   * needs its time to be answered, too.
-   */
+  /** The time since a member's last reply, excluding this server's own pauses. */
   #silentMs({ heardAt }: Progress, now: number): number {
     let silentMs = now - heardAt;
-    for (const { from, until } of this.#standstills) silentMs -= Math.max(0, until - Math.max(from, heardAt));
+    for (const { from, until } of this.#pauses) silentMs -= Math.max(0, until - Math.max(from, heardAt));
     return silentMs;
   }
 
   /**
-   * The others may still hear this leader, although it does not hear them. So it asks the voter that has acknowledged
-   * the most to campaign at once. Then they need not wait until they miss its heartbeats (dissertation §3.10).
+   * Steps down after losing the quorum. Followers may still receive this leader's messages, so it tells the most
+   * up-to-date voter to campaign at once, which saves an election timeout (dissertation §3.10).
    */
   #resign(now: number): void {
     const voters = [...this.#followers.members()].filter((progress) => progress.member.voter);
@@ -260,18 +251,24 @@ export class Leadership {
     const { local, transfers, timing, send } = this.#ports;
     const { heartbeatMs, electionTimeoutMs } = timing();
     if (now > this.#heartbeatAt) {
-      const standstill = { from: this.#heartbeatAt, until: now };
-      this.#standstills = [...this.#standstills, standstill].slice(-STANDSTILLS_KEPT);
+      const pause = { from: this.#heartbeatAt, until: now };
+      this.#pauses = [...this.#pauses, pause].slice(-PAUSES_KEPT);
     }
     this.#heartbeatAt = now + heartbeatMs;
-    const late = Math.max(LATE_ROUND_TRIPS * this.roundTripMs, heartbeatMs / HURRIED_ROUNDS);
-    this.#hurryAt = now + Math.min(late, heartbeatMs);
-    const longer = this.#patience.filter((one) => now < one.until && one.timeoutMs > electionTimeoutMs);
-    this.#patience = [...longer, { timeoutMs: electionTimeoutMs, until: now + electionTimeoutMs }];
+    const late = Math.max(LATE_ROUND_TRIPS * this.roundTripMs, heartbeatMs / FAST_ROUNDS);
+    this.#fastRoundAt = now + Math.min(late, heartbeatMs);
+    const longer = this.#recentTimeouts.filter(
+      (item) => now < item.until && item.timeoutMs > electionTimeoutMs,
+    );
+    this.#recentTimeouts = [...longer, { timeoutMs: electionTimeoutMs, until: now + electionTimeoutMs }];
     const round = this.#reads.beginRound(now);
-    const told = { commitIndex: local.commitIndex, electionTimeoutMs, transfersOver: transfers.over };
+    const fields = {
+      commitIndex: local.commitIndex,
+      electionTimeoutMs,
+      transfersOver: transfers.abortedUpTo,
+    };
     for (const { member } of this.#followers.members()) {
-      send(member.node, { type: 'heartbeat', round, ...told });
+      send(member.node, { type: 'heartbeat', round, ...fields });
     }
     this.#confirmReads();
   }
@@ -285,11 +282,8 @@ export class Leadership {
     this.#confirmed.push(...this.#reads.confirmed(quorumIndex(rounds)));
   }
 
-  /**
-   * Makes a learner a voter once it has caught up with the leader within one short round, still answers, and has a
-   * healthy disk.
-   */
-  #watchLearners(now: number): void {
+  /** Promotes a learner that has caught up within one short round, is responsive, and has a healthy disk. */
+  #promoteLearners(now: number): void {
     const { electionTimeoutMs } = this.#ports.timing();
     for (const progress of this.#followers.members()) {
       if (progress.member.voter || progress.matchIndex < progress.roundTarget) continue;
@@ -297,17 +291,17 @@ export class Leadership {
       progress.roundTarget = this.#ports.log.lastIndex;
       progress.roundStartedAt = now;
       const heard = now - progress.heardAt <= electionTimeoutMs && progress.repliedRound > 0;
-      const well = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs;
-      if (!progress.caughtUp || !heard || !well) continue;
+      const isHealthy = progress.disk.roomy && progress.disk.stalledMs < electionTimeoutMs;
+      if (!progress.caughtUp || !heard || !isHealthy) continue;
       const members = this.#configuration.members.map(
         (member): Member => (member.node === progress.member.node ? { ...member, voter: true } : member),
       );
-      // This is refused while another change is under way. The next tick tries again.
+      // Refused while another change is in progress. The next tick retries.
       this.proposeConfiguration({ ...this.#configuration, members });
     }
   }
 
-  // --- followers' answers and commitment -----------------------------------------------------------------------------
+  // --- followers' replies and commitment -----------------------------------------------------------------------------
 
   receive({ body, from }: RaftMessage, now: number): void {
     const progress = this.#followers.of(from);
@@ -343,8 +337,7 @@ export class Leadership {
     const sentAt = this.#reads.roundSentAt(body.round);
     if (sentAt !== null && body.round > progress.repliedRound) {
       progress.repliedRound = body.round;
-      // The time when the round was sent counts, not the time of its answer, which may have travelled for long. Only
-      // the time at which a leader gives up depends on this.
+      // Use the round's send time, since the reply may have been delayed. This only affects when the leader steps down.
       progress.heardAt = Math.max(progress.heardAt, sentAt);
       progress.reportedAt = sentAt;
       progress.disk = body.disk;
@@ -367,9 +360,8 @@ export class Leadership {
   }
 
   /**
-   * Another server has proof that a former leader committed this entry. So this leader's log has the entry too. The
-   * same index and term mean that all entries before it are the same as well (Raft §5.3, §5.4.3). They are committed
-   * without counting copies.
+   * Commits an entry that another server has proved a former leader committed. A matching index and term imply that all
+   * earlier entries match too (Raft §5.3, §5.4.3), so no replicas need counting.
    */
   learnCommitted({ index, term }: Pick<LogEntry, 'index' | 'term'>, now: number): void {
     if (index > this.#ports.local.commitIndex && this.#ports.log.term(index) === term)
@@ -383,11 +375,11 @@ export class Leadership {
     if (log.configurationIndex <= index && !isVoter(log.configuration, self)) stepDown(now);
   }
 
-  // --- handing over --------------------------------------------------------------------------------------------------
+  // --- leadership transfer -------------------------------------------------------------------------------------------
 
   transferTo(node: string, now: number, { atOnce }: { readonly atOnce: boolean }): TransferRefusal | null {
     const { self, transfers } = this.#ports;
-    if (transfers.present !== null) return 'transferring';
+    if (transfers.current !== null) return 'transferring';
     if (node === self.node || findMember(this.#configuration, node)?.voter !== true) return 'not-a-voter';
     transfers.begin({ node, startedAt: now, atOnce });
     this.#sendTransfer();
@@ -396,7 +388,7 @@ export class Leadership {
 
   #sendTransfer(): void {
     const { log, transfers, send } = this.#ports;
-    const transfer = transfers.present;
+    const transfer = transfers.current;
     if (transfer === null || transfer.sent) return;
     const matchIndex = this.#followers.get(transfer.node)?.matchIndex ?? 0;
     if (!transfer.atOnce && matchIndex < log.lastIndex) return;
@@ -413,7 +405,7 @@ export class Leadership {
     this.#snapshots.push(...this.#followers.replicate(now));
   }
 
-  /** Takes the results since the last call, including those of a leadership that has ended. */
+  /** Returns and clears the results since the last call, including those from a leadership that has ended. */
   take(): Pick<Ready, 'confirmed' | 'abandoned' | 'snapshots'> {
     const taken = { confirmed: this.#confirmed, abandoned: this.#abandoned, snapshots: this.#snapshots };
     this.#confirmed = [];

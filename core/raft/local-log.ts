@@ -1,11 +1,10 @@
 /**
- * This server's own log: which entries agree with the leader's, which are durable, which are committed, and which were
- * handed out for the disk and for the state machine. A follower's answer to an append is here, too (Raft, figure 2,
- * AppendEntries).
+ * The state of this server's log: which entries match the leader's, and which are durable, committed, and already
+ * returned for persisting or applying. Also the follower's side of AppendEntries (Raft, figure 2).
  *
  * Invariants:
- * - A committed entry is never replaced, and commitIndex never falls.
- * - Each entry is handed out once for the disk and, once it is committed, once for the state machine.
+ * - A committed entry is never replaced, and commitIndex never decreases.
+ * - Each entry is returned once for persisting and, after it is committed, once for applying.
  */
 
 import { assert } from '../base/assert.ts';
@@ -27,8 +26,8 @@ export class LocalLog {
   #persistFrom: number;
   #applyFrom: number;
   /**
-   * True if a write has ended since entries were last handed out for the state machine. The next write may already be
-   * under way.
+   * True if a write has completed since entries were last returned for applying. The next write may already be in
+   * flight.
    */
   #hasWritten = false;
   #isInstalling = false;
@@ -58,9 +57,7 @@ export class LocalLog {
 
   // --- a leader's entries --------------------------------------------------------------------------------------------
 
-  /**
-   * The log is known to agree with the next leader's only as far as it is committed, whatever the former leader sent.
-   */
+  /** Only the committed prefix is known to match the next leader's log. */
   forgetLeader(): void {
     this.#receivedIndex = this.#commitIndex;
     this.#stash.clear();
@@ -70,7 +67,7 @@ export class LocalLog {
     if (this.#stash.bytes > bytesMax) this.#stash.clear();
   }
 
-  /** Takes an append from this term's leader and returns the answer. */
+  /** Handles an append from the current leader and returns the reply. */
   receive(append: Append): RaftBody {
     const { previousIndex, previousTerm } = append;
     // Committed entries always agree, even if a snapshot has replaced them and their terms are gone.
@@ -106,8 +103,8 @@ export class LocalLog {
   #refuse(append: Append): RaftBody {
     const { previousIndex, previousTerm } = append;
     const { lastIndex } = this.#log;
-    // This whole log is known to agree with the leader's. So only the entries between it and the append are missing:
-    // this datagram has overtaken another one.
+    // The whole log matches the leader's, so the append arrived out of order and only the entries before it are
+    // missing.
     if (this.#receivedIndex === lastIndex && previousIndex > lastIndex) {
       this.#stash.add(append);
       return { type: 'append-gap', from: lastIndex + 1, to: previousIndex };
@@ -119,7 +116,7 @@ export class LocalLog {
 
   // --- what is committed ---------------------------------------------------------------------------------------------
 
-  /** The leader has committed up to `index`. This server follows, as far as its log is known to agree. */
+  /** Advances the commit index to the leader's, but not beyond the prefix that is known to match. */
   commitReceived(index: number): void {
     this.commit(Math.min(index, this.#receivedIndex));
   }
@@ -136,8 +133,8 @@ export class LocalLog {
   // --- what the server writes and applies ----------------------------------------------------------------------------
 
   /**
-   * Takes the entries to persist now and the entries to apply now. On a follower, committed entries wait until the
-   * write that is under way has ended. No client waits for a follower's state, but the leader waits for its disk.
+   * Returns the entries to persist and to apply now. A follower delays applying until its current write completes: no
+   * client waits for a follower's state machine, but the leader waits for its disk.
    */
   take(role: Role): { readonly entries: readonly LogEntry[]; readonly committed: readonly LogEntry[] } {
     const end = this.#log.lastIndex + 1;
@@ -152,26 +149,24 @@ export class LocalLog {
     return { entries, committed };
   }
 
-  /**
-   * Ignores the news if the entry at that index has another term by now: the entry that was written has been replaced.
-   */
-  persisted(news: Persisted): void {
+  /** Records a durable write, unless its last entry has since been replaced by one of another term. */
+  persisted(write: Persisted): void {
     this.#hasWritten = true;
-    if (news.index > this.#durableIndex && this.#log.term(news.index) === news.entryTerm) {
-      this.#durableIndex = news.index;
+    if (write.index > this.#durableIndex && this.#log.term(write.index) === write.entryTerm) {
+      this.#durableIndex = write.index;
     }
   }
 
   // --- snapshots -----------------------------------------------------------------------------------------------------
 
-  /** True while a snapshot from the leader takes the state machine's place. Until that is done, no entry is applied. */
+  /** True while a snapshot is replacing the state machine. No entry is applied meanwhile. */
   set installing(isInstalling: boolean) {
     this.#isInstalling = isInstalling;
   }
 
   /**
-   * Takes over a snapshot from the leader. It is durable here and goes further than the applied entries. Entries after
-   * it may already be committed.
+   * Installs a durable snapshot from the leader that is ahead of the applied entries. Later entries may already be
+   * committed.
    */
   install(snapshot: LogSnapshot): void {
     const { index, term } = snapshot;
@@ -188,8 +183,8 @@ export class LocalLog {
   }
 
   /**
-   * A snapshot of the state here is durable, and so is everything that it covers. The news of the write may not have
-   * said so: it names the last entry of the write, and is ignored if another leader has replaced that entry meanwhile.
+   * Records a durable local snapshot, which makes all entries that it covers durable. `persisted` may have missed them:
+   * it ignores a write whose last entry another leader has replaced.
    */
   saved(index: number): void {
     assert(index < this.#applyFrom, () => `a snapshot at ${index}, applied is ${this.#applyFrom - 1}`);

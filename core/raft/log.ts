@@ -1,11 +1,11 @@
 /**
- * Raft's log in memory: the entries after the last snapshot, and the configurations among them.
+ * The in-memory Raft log: the entries after the last snapshot, and the configurations among them.
  *
  * Invariants:
  * - Indexes have no gaps.
- * - Terms never fall.
- * - The newest configuration in the log is in force, committed or not (dissertation §4.1). If it is truncated away, the
- *   one before it is in force again.
+ * - Terms never decrease.
+ * - The latest configuration in the log is active, committed or not (dissertation §4.1). If it is truncated, the
+ *   previous one becomes active again.
  */
 
 import { assert } from '../base/assert.ts';
@@ -57,7 +57,7 @@ export class RaftLog {
     return this.#entries.at(-1)?.term ?? this.#snapshotTerm;
   }
 
-  /** The configuration in force. `configurationIndex` is the entry that brought it. */
+  /** The active configuration. `configurationIndex` is the index of its entry. */
   get configuration(): Configuration {
     return (this.#configurations.at(-1) as { configuration: Configuration }).configuration;
   }
@@ -68,7 +68,7 @@ export class RaftLog {
 
   /** The configuration at `index`: the one that a snapshot at `index` must carry. */
   configurationAt(index: number): Configuration {
-    const found = this.#configurations.findLast((one) => one.index <= index);
+    const found = this.#configurations.findLast((item) => item.index <= index);
     assert(
       found !== undefined,
       () => `no configuration at ${index}: the snapshot ends at ${this.#snapshotIndex}`,
@@ -121,7 +121,7 @@ export class RaftLog {
       () => `cannot truncate from ${index}: the snapshot ends at ${this.#snapshotIndex}`,
     );
     this.#entries.length = index - this.#snapshotIndex - 1;
-    this.#configurations = this.#configurations.filter((one) => one.index < index);
+    this.#configurations = this.#configurations.filter((item) => item.index < index);
   }
 
   /**
@@ -161,7 +161,7 @@ export class RaftLog {
     this.#entries = this.#entries.slice(index - this.#snapshotIndex);
     this.#snapshotIndex = index;
     this.#snapshotTerm = term;
-    const later = this.#configurations.filter((one) => one.index > index);
+    const later = this.#configurations.filter((item) => item.index > index);
     this.#configurations = [{ index, configuration }, ...later];
   }
 

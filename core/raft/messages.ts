@@ -21,9 +21,9 @@ export interface DiskReport {
 export type RaftBody =
   /** The message's term is the one in which the sender would campaign (dissertation §9.6). */
   | { readonly type: 'pre-vote'; readonly lastIndex: number; readonly lastTerm: number }
-  /** If granted, the message's term is the one that was asked for. Otherwise it is the voter's own. */
+  /** If granted, the message carries the requested term. Otherwise it carries the voter's own. */
   | { readonly type: 'pre-vote-reply'; readonly granted: boolean }
-  /** `transfer` is the number of the leader's request to campaign; 0 if the leader did not ask. */
+  /** `transfer` is the number of the leadership transfer that started this election; 0 if there was none. */
   | {
       readonly type: 'vote';
       readonly lastIndex: number;
@@ -53,10 +53,10 @@ export type RaftBody =
       readonly hintTerm: number;
     }
   /**
-   * `transfersOver`: transfers up to this number have ended without success. If a vote or a request to campaign names
-   * one of them, because it was delayed or doubled on the way, it deposes no leader.
+   * `transfersOver`: transfers up to this number were aborted. A delayed or duplicated vote request or TimeoutNow that
+   * refers to one of them deposes no leader.
    *
-   * `electionTimeoutMs`: the leader's own T. Followers measure no round trips, and so wait as long as the leader does.
+   * `electionTimeoutMs`: the leader's T. Followers adopt it, since they measure no round trips themselves.
    */
   | {
       readonly type: 'heartbeat';
@@ -76,7 +76,7 @@ export type RaftBody =
     }
   /** The leader asks the receiver to campaign now (TimeoutNow, dissertation §3.10). */
   | { readonly type: 'transfer'; readonly number: number }
-  /** Answers a message of an older term. It says only that the sender's term is newer. */
+  /** The reply to a message from an older term. It carries only the sender's term. */
   | { readonly type: 'newer-term' };
 
 export interface RaftMessage {

@@ -15,10 +15,8 @@ import type { DiskReport } from './messages.ts';
 /** The most bytes that may be sent and not yet acknowledged: about what a Raspberry Pi's disk writes in a second. */
 const INFLIGHT_BYTES_MAX = 4 * 1_048_576;
 const INFLIGHT_MESSAGES_MAX = 128;
-/**
- * After this many repeats without an answer, the member or its disk is down. Its next heartbeat reply will say more.
- */
-const REPEATS_MAX = 4;
+/** After this many retransmissions without a reply, the leader waits for the member's next heartbeat reply. */
+const RETRANSMITS_MAX = 4;
 const BACKOFF_MAX = 256;
 
 interface Inflight {
@@ -33,23 +31,23 @@ export class Progress {
   /** Up to here the member's log is durable and equal to the leader's. */
   matchIndex = 0;
   nextIndex: number;
-  /** The newest heartbeat round that the member answered. */
+  /** The latest heartbeat round that the member acknowledged. */
   repliedRound = 0;
-  /** When the newest round or entry that the member answered was sent. The member has heard this leader since then. */
+  /** The send time of the latest round or entry that the member acknowledged. */
   heardAt: number;
   /** The smoothed round trip of heartbeat rounds, in milliseconds; 0 before the first. */
   roundTripMs = 0;
-  /** When the newest heartbeat that the member answered was sent. `disk` and `versionMax` are no older than that. */
+  /** The send time of the latest heartbeat that the member acknowledged. `disk` and `versionMax` are no older. */
   reportedAt = Number.NEGATIVE_INFINITY;
   disk: DiskReport = { roomy: true, stalledMs: 0, syncP99Ms: 0 };
-  /** The highest cluster version that the member supports; 0 until it has answered. */
+  /** The highest cluster version that the member supports; 0 before its first reply. */
   versionMax = 0;
   /**
    * Since when the member has been reporting that it lacks entries that it had acknowledged. Null if it does not, or if
    * it has acknowledged something since.
    */
   lossSince: number | null = null;
-  /** When the probe that is under way was sent. Null: the leader may send one. */
+  /** When the in-flight probe was sent; null if the leader may send one. */
   probeSentAt: number | null = null;
   /**
    * A learner's round (dissertation §4.2.1). The learner must reach `roundTarget`, which was the last index at
@@ -60,13 +58,13 @@ export class Progress {
   caughtUp = false;
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
-  /** The time from sending an entry to the news that it is durable on the member. */
+  /** The time from sending an entry to its acknowledgement, including the member's fsync. */
   readonly #acknowledgements = new RoundTripEstimate(REPEAT_FLOOR_MS);
-  /** After a repeat, the timeout is longer by this factor (Karn's algorithm). */
+  /** The timeout multiplier after a retransmission (Karn's algorithm). */
   #backoff = 1;
-  /** Since when no entry on its way has been newly acknowledged, and how many repeats were sent since then. */
+  /** When an in-flight entry was last acknowledged, and the number of retransmissions since. */
   #quietSince = 0;
-  #repeats = 0;
+  #retransmits = 0;
   /** The newest gap that was filled: its last entry, and when it was filled. */
   #filled = { to: 0, at: Number.NEGATIVE_INFINITY };
 
@@ -98,33 +96,32 @@ export class Progress {
   }
 
   /**
-   * When the leader should repeat what it sent last. By then, the message or its acknowledgement has taken so much
-   * longer than usual that it seems lost. Infinity if nothing is on its way. The first two repeats come after one
-   * timeout each, and every later one after twice the time of the one before (RFC 8985, section 7; RFC 6298).
+   * When to retransmit the last message; Infinity if nothing is in flight. The first two retransmissions follow one
+   * timeout each, and the interval then doubles (RFC 8985, section 7; RFC 6298).
    */
-  get repeatAt(): number {
-    if (this.state !== 'replicate' || this.#inflight.length === 0 || this.#repeats >= REPEATS_MAX)
+  get retransmitAt(): number {
+    if (this.state !== 'replicate' || this.#inflight.length === 0 || this.#retransmits >= RETRANSMITS_MAX)
       return Number.POSITIVE_INFINITY;
-    return this.#quietSince + this.#timeoutMs * 2 ** Math.max(0, this.#repeats - 1);
+    return this.#quietSince + this.#timeoutMs * 2 ** Math.max(0, this.#retransmits - 1);
   }
 
   get #timeoutMs(): number {
     return Math.min(RESEND_CEILING_MS, this.#acknowledgements.timeoutMs * this.#backoff);
   }
 
-  repeated(now: number): void {
-    this.#repeats += 1;
+  retransmitted(now: number): void {
+    this.#retransmits += 1;
     this.#quietSince = now;
   }
 
   sent(message: Inflight): void {
-    if (this.#inflight.length === 0) this.#heardNews(message.sentAt);
+    if (this.#inflight.length === 0) this.#resetRetransmits(message.sentAt);
     this.#inflight.push(message);
     this.#inflightBytes += message.bytes;
     this.nextIndex = message.lastIndex + 1;
   }
 
-  /** Entries up to `index` are durable on the member. Returns whether that is news. */
+  /** Records that entries up to `index` are durable on the member. Returns whether matchIndex advanced. */
   acknowledged(index: number, now: number): boolean {
     this.lossSince = null;
     let newest: Inflight | null = null;
@@ -134,14 +131,14 @@ export class Progress {
     }
     if (newest !== null) {
       this.heardAt = Math.max(this.heardAt, newest.sentAt);
-      // After a repeat it is uncertain which message was answered. The member's disk may have become slow, so the next
-      // entry gets twice as long. An entry that needs no repeat gives a true measurement (RFC 6298, section 5.7).
-      if (this.#repeats > 0) this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
+      // After a retransmission the acknowledgement is ambiguous and the member's disk may have slowed, so double the
+      // timeout. Only entries that were sent once are sampled (RFC 6298, section 5.7).
+      if (this.#retransmits > 0) this.#backoff = Math.min(2 * this.#backoff, BACKOFF_MAX);
       else {
         this.#acknowledgements.sample(now - newest.sentAt);
         this.#backoff = 1;
       }
-      this.#heardNews(now);
+      this.#resetRetransmits(now);
     }
     if (this.state === 'probe') this.#become('replicate');
     if (this.state === 'snapshot' && index >= this.nextIndex - 1) this.#become('replicate');
@@ -157,14 +154,14 @@ export class Progress {
     this.#become('probe');
   }
 
-  /** The entries on their way are lost. Sends again from where the logs were last known to agree. */
+  /** Treats the in-flight entries as lost, and resends from the last known match. */
   resendFrom(nextIndex: number): void {
     this.nextIndex = Math.max(this.matchIndex + 1, nextIndex);
     this.#inflight = [];
     this.#inflightBytes = 0;
   }
 
-  /** The member has lost entries that it had acknowledged. Searches anew for where the logs agree. */
+  /** Restarts probing, because the member has lost entries that it had acknowledged. */
   forget(): void {
     this.lossSince = null;
     this.matchIndex = 0;
@@ -172,8 +169,8 @@ export class Progress {
   }
 
   /**
-   * The entries that the member needs are compacted. After the snapshot, entries go on from `nextIndex`. An
-   * acknowledgement of less is an old one.
+   * The entries that the member needs are compacted. After the snapshot, replication resumes at `nextIndex`; lower
+   * acknowledgements are stale.
    */
   becomeSnapshot(nextIndex: number): void {
     this.nextIndex = nextIndex;
@@ -186,8 +183,7 @@ export class Progress {
   }
 
   /**
-   * Whether the leader may fill a gap now. The member reports the same gap many times while the missing entries are on
-   * their way.
+   * Whether the leader may fill a gap now. The member reports the same gap repeatedly while the entries are in flight.
    */
   mayFillGap(gap: { readonly from: number; readonly to: number }, now: number): boolean {
     const timeoutMs = this.#timeoutMs;
@@ -196,9 +192,9 @@ export class Progress {
     return true;
   }
 
-  #heardNews(now: number): void {
+  #resetRetransmits(now: number): void {
     this.#quietSince = now;
-    this.#repeats = 0;
+    this.#retransmits = 0;
   }
 
   #become(state: Progress['state']): void {

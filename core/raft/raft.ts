@@ -1,16 +1,16 @@
 /**
- * The Raft state machine (Ongaro's dissertation, chapters 3, 4 and 6; pre-vote §9.6), without any input or output.
+ * The Raft state machine (Ongaro's dissertation, chapters 3, 4 and 6; pre-vote §9.6), without any I/O.
  *
- * The server passes in messages, proposals, ticks and news of completed writes. `ready()` returns what the server must
- * persist, which messages must wait for that write, which messages need not, what to apply, and which reads are
- * confirmed. Time comes in as milliseconds of one monotonic clock, and random numbers come from a port.
+ * The server passes in messages, proposals, ticks and completed writes. `ready()` returns what to persist, which
+ * messages to send before and after that write, what to apply, and which reads are confirmed. Time is an argument, in
+ * milliseconds of one monotonic clock, and randomness comes from a port.
  *
- * This file has terms, votes and roles, and the messages that change them. A leader's work is in leadership.ts. What a
- * follower does with the leader's entries is in local-log.ts.
+ * This file handles terms, votes and roles. The leader's role is in leadership.ts, and the follower's handling of
+ * entries is in local-log.ts.
  *
  * Invariants, asserted where they could break:
- * - The term never falls.
- * - A server has one vote in a term, and a term has one leader.
+ * - The term never decreases.
+ * - A server votes once per term, and a term has at most one leader.
  * - Votes, vote requests and acknowledgements are sent only after the write that they report.
  */
 
@@ -28,7 +28,7 @@ import type {
   Timing,
   TransferRefusal,
 } from './interface.ts';
-import { FOLLOWS } from './interface.ts';
+import { FOLLOWS_WRITE } from './interface.ts';
 import { Leadership } from './leadership.ts';
 import { LocalLog } from './local-log.ts';
 import { type LogSnapshot, RaftLog } from './log.ts';
@@ -60,8 +60,8 @@ export class Raft {
   /** The T of this term's leader; 0 while it is unknown. */
   #leaderTimeoutMs = 0;
   #votes = new Set<string>();
-  /** The newest heartbeat round of this term's leader that this server has not answered; 0 if there is none. */
-  #unanswered = 0;
+  /** The latest heartbeat round that this server has not replied to; 0 if there is none. */
+  #pendingRound = 0;
 
   #durableTerm: number;
   #hardStateChanged = false;
@@ -113,7 +113,7 @@ export class Raft {
     );
   }
 
-  // --- questions -----------------------------------------------------------------------------------------------------
+  // --- queries -- -----------------------------------------------------------------------------------------------------
 
   /** A follower that may not vote is a learner. */
   get role(): Role {
@@ -129,7 +129,7 @@ export class Raft {
     return this.#leader;
   }
 
-  /** The server that has this one's vote in this term, as `serverKey` names it; null if none has. */
+  /** The vote cast in this term, in `serverKey` format; null if there is none. */
   get votedFor(): string | null {
     return this.#votedFor;
   }
@@ -160,13 +160,13 @@ export class Raft {
     return this.#leadership.serving;
   }
 
-  /** The server that is to take over from this leader; null: no transfer is under way. */
+  /** The target of the leadership transfer in progress, or null. */
   get successor(): string | null {
-    return this.#transfers.present?.node ?? null;
+    return this.#transfers.current?.node ?? null;
   }
 
   get transferring(): boolean {
-    return this.#transfers.present !== null;
+    return this.#transfers.current !== null;
   }
 
   /** What the leader knows of a member. Null if this server does not lead or does not know the member. */
@@ -179,12 +179,12 @@ export class Raft {
     return this.#role === 'leader' ? this.#leadership.heartbeatAt : this.#electionAt;
   }
 
-  /** When `ready` next has something to repeat; Infinity if every message is answered. */
-  get repeatAt(): number {
-    return this.#leadership.repeatAt;
+  /** When `ready` next has a retransmission; Infinity if nothing is in flight. */
+  get retransmitAt(): number {
+    return this.#leadership.retransmitAt;
   }
 
-  /** The round trip within which a majority answers this leader, in milliseconds; 0 if none was measured. */
+  /** The leader's round-trip time to a majority; 0 before the first measurement. */
   get roundTripMs(): number {
     return this.#leadership.roundTripMs;
   }
@@ -222,22 +222,21 @@ export class Raft {
   }
 
   /**
-   * Hands the leadership to another voter (dissertation §3.10). From now on the leader accepts no proposals. The other
-   * voter campaigns once it has the whole log, or at once if `atOnce` is set. Returns null, or the reason for a
-   * refusal.
+   * Transfers leadership to another voter (dissertation §3.10). The leader stops accepting proposals. The target
+   * campaigns once it has the whole log, or immediately if `atOnce` is set. Returns the reason for a refusal, or null.
    */
   transferTo(node: string, now: number, options: { readonly atOnce: boolean }): TransferRefusal | null {
     return this.#role === 'leader' ? this.#leadership.transferTo(node, now, options) : 'not-leader';
   }
 
-  /** Stops leading without handing over. */
+  /** Steps down without a leadership transfer. */
   stepDown(now: number): void {
     if (this.#role === 'leader') this.#becomeFollower(this.#term, null, now);
   }
 
   // --- time ----------------------------------------------------------------------------------------------------------
 
-  /** Does what is due by now: elections, heartbeats, and the leader's check that it still hears a majority. */
+  /** Runs elections, heartbeats and the leader's quorum check when they are due. */
   tick(now: number): void {
     if (this.#role === 'leader') this.#leadership.tick(now);
     else if (now >= this.#electionAt) this.#tickElection(now);
@@ -245,7 +244,7 @@ export class Raft {
 
   #tickElection(now: number): void {
     this.#resetElection(now);
-    if (!this.#mayStand || !this.#mayCampaign) return;
+    if (!this.#isEligible || !this.#mayCampaign) return;
     this.#leader = null;
     this.#role = 'pre-candidate';
     this.#votes = new Set();
@@ -268,11 +267,11 @@ export class Raft {
   #resetElection(now: number): void {
     const { voteWriteMs } = this.#timing;
     const electionTimeoutMs = this.#electionTimeoutMs;
-    const waits = this.#role === 'candidate' ? electionTimeoutMs + voteWriteMs : electionTimeoutMs;
-    this.#electionAt = now + waits + this.#entropy.fraction() * electionTimeoutMs;
+    const waitMs = this.#role === 'candidate' ? electionTimeoutMs + voteWriteMs : electionTimeoutMs;
+    this.#electionAt = now + waitMs + this.#entropy.fraction() * electionTimeoutMs;
   }
 
-  /** Whether this server heard a leader so recently that it must not help to elect another (dissertation §4.2.3). */
+  /** Whether a leader was in contact so recently that this server must not vote for another (dissertation §4.2.3). */
   #leaderIsAlive(now: number): boolean {
     if (this.#role === 'leader') return true;
     return this.#leader !== null && now - this.#leaderHeardAt < this.#electionTimeoutMs;
@@ -282,7 +281,7 @@ export class Raft {
    * A voter may stand for election. So may a server that the newest configuration has removed, until that configuration
    * is committed: it may be the only server with that entry, and then no other server can win (dissertation §4.2.2).
    */
-  get #mayStand(): boolean {
+  get #isEligible(): boolean {
     const { configuration, configurationIndex } = this.log;
     if (isVoter(configuration, this.self)) return true;
     if (configurationIndex <= this.commitIndex) return false;
@@ -292,7 +291,7 @@ export class Raft {
   // --- elections -----------------------------------------------------------------------------------------------------
 
   #campaign(now: number, transfer: number): void {
-    assert(this.#mayStand, () => `${serverKey(this.self)} is not a voter`);
+    assert(this.#isEligible, () => `${serverKey(this.self)} is not a voter`);
     this.#role = 'candidate';
     this.#leader = null;
     this.#leaderTimeoutMs = 0;
@@ -311,7 +310,7 @@ export class Raft {
     this.#term = term;
     this.#votedFor = null;
     this.#hardStateChanged = true;
-    this.#unanswered = 0;
+    this.#pendingRound = 0;
     this.#transfers.forget();
     this.#local.forgetLeader();
   }
@@ -345,11 +344,11 @@ export class Raft {
 
   // --- messages ------------------------------------------------------------------------------------------------------
 
-  /** Takes one message from another server. */
+  /** Processes one message from another server. */
   step(message: RaftMessage, now: number): void {
     if (message.to !== this.self.node || message.from.node === this.self.node) return;
     const { body, from } = message;
-    if (message.term < this.#term) return this.#stepOld(message);
+    if (message.term < this.#term) return this.#stepOlderTerm(message);
     if (message.term > this.#term && !this.#raisesTerm(message, now)) return;
     switch (body.type) {
       case 'pre-vote':
@@ -365,20 +364,20 @@ export class Raft {
         if (this.#role === 'candidate' && body.granted) this.#countVote(from, now);
         return;
       case 'append':
-        this.#heardLeader(from, now);
+        this.#onLeaderContact(from, now);
         return this.#send(from.node, this.#local.receive(body), this.#term);
       case 'heartbeat': {
-        // This is set first, because `#heardLeader` sets the time of the next election by it.
+        // Set first, because `#onLeaderContact` uses it to reset the election timer.
         this.#leaderTimeoutMs = body.electionTimeoutMs;
-        this.#heardLeader(from, now);
+        this.#onLeaderContact(from, now);
         this.#transfers.heard(body.transfersOver);
         this.#local.commitReceived(body.commitIndex);
-        this.#unanswered = Math.max(this.#unanswered, body.round);
-        return this.#answerHeartbeat();
+        this.#pendingRound = Math.max(this.#pendingRound, body.round);
+        return this.#replyToHeartbeat();
       }
       case 'transfer':
-        this.#heardLeader(from, now);
-        return this.#transfers.ask(body.number);
+        this.#onLeaderContact(from, now);
+        return this.#transfers.request(body.number);
       case 'append-reply':
       case 'append-gap':
       case 'append-conflict':
@@ -393,24 +392,24 @@ export class Raft {
   }
 
   /**
-   * Answers the newest heartbeat of this term's leader, once the term is durable here. Only the newest one is answered:
-   * a disk may hang for minutes, and an answer to every round would pile up behind it.
+   * Replies to the latest heartbeat once the term is durable. Earlier rounds get no reply, because replies would pile
+   * up behind a stalled disk.
    */
-  #answerHeartbeat(): void {
-    if (this.#unanswered === 0 || this.#leader === null || this.#durableTerm < this.#term) return;
+  #replyToHeartbeat(): void {
+    if (this.#pendingRound === 0 || this.#leader === null || this.#durableTerm < this.#term) return;
     const reply = {
       type: 'heartbeat-reply',
-      round: this.#unanswered,
+      round: this.#pendingRound,
       receivedIndex: this.#local.receivedIndex,
       disk: this.#disk,
       versionMax: this.versionMax,
     } as const;
-    this.#unanswered = 0;
+    this.#pendingRound = 0;
     this.#send(this.#leader, reply, this.#term);
   }
 
-  /** Answers a message of a lower term with this server's term, so that the sender learns of it (dissertation §3.3). */
-  #stepOld(message: RaftMessage): void {
+  /** Replies to a message from an older term with the current term (dissertation §3.3). */
+  #stepOlderTerm(message: RaftMessage): void {
     switch (message.body.type) {
       case 'pre-vote':
         return this.#send(message.from.node, { type: 'pre-vote-reply', granted: false }, this.#term);
@@ -424,22 +423,19 @@ export class Raft {
     }
   }
 
-  /**
-   * Handles the term of a message that is higher than this server's. Returns whether `step` should go on with the
-   * message.
-   */
+  /** Handles a message with a higher term. Returns whether `step` should continue processing it. */
   #raisesTerm(message: RaftMessage, now: number): boolean {
     const { body, from, term } = message;
     switch (body.type) {
       case 'pre-vote':
         return true;
       case 'pre-vote-reply':
-        // A granted reply names the term that was asked for. No server is in that term yet.
+        // A granted reply carries the proposed term, which no server has entered yet.
         if (!body.granted) this.#becomeFollower(term, null, now);
         return body.granted;
       case 'vote':
-        // A server that was cut off must not depose a leader that others still hear (dissertation §4.2.3).
-        if (!this.#transfers.stands(body.transfer) && this.#leaderIsAlive(now)) return false;
+        // A server that was partitioned must not depose a healthy leader (dissertation §4.2.3).
+        if (!this.#transfers.isActive(body.transfer) && this.#leaderIsAlive(now)) return false;
         this.#becomeFollower(term, null, now);
         return true;
       case 'append':
@@ -478,7 +474,7 @@ export class Raft {
     this.#send(from.node, { type: 'vote-reply', granted }, this.#term);
   }
 
-  #heardLeader(from: ServerId, now: number): void {
+  #onLeaderContact(from: ServerId, now: number): void {
     assert(
       this.#role !== 'leader',
       () => `two leaders in term ${this.#term}: ${this.self.node} and ${from.node}`,
@@ -495,7 +491,7 @@ export class Raft {
 
   // --- snapshots -----------------------------------------------------------------------------------------------------
 
-  /** A member has received a snapshot that ends at `index`, or has received none (null). Sending goes on from there. */
+  /** Resumes replication after a member installed the snapshot at `index`, or after the transfer failed (null). */
   snapshotFinished(node: string, index: number | null): void {
     this.#leadership.snapshotFinished(node, index);
   }
@@ -506,14 +502,14 @@ export class Raft {
   }
 
   /**
-   * True while the state machine must not change: a snapshot from the leader takes its place, or it is being captured.
-   * Committed entries wait until that is done.
+   * True while the state machine must not change, because a snapshot is replacing it or capturing it. Committed entries
+   * wait.
    */
   set installing(isInstalling: boolean) {
     this.#local.installing = isInstalling;
   }
 
-  /** Takes over a snapshot from the leader. It is durable here and covers everything up to its index. */
+  /** Installs a snapshot from the leader, which must already be durable. */
   install(snapshot: LogSnapshot): void {
     assert(this.#role !== 'leader', 'a leader installs no snapshot');
     this.#local.install(snapshot);
@@ -536,7 +532,7 @@ export class Raft {
     this.#local.compact(Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX)));
   }
 
-  /** Drops the appends that have overtaken others if they are larger than this. The leader retransmits them. */
+  /** Drops the stashed out-of-order appends if they exceed this size. The leader retransmits them. */
   limitStash(bytesMax: number): void {
     this.#local.limitStash(bytesMax);
   }
@@ -553,26 +549,28 @@ export class Raft {
     this.#local.compact(Math.max(unneeded, this.log.fittingFrom(last, KEPT_BYTES_MAX)));
   }
 
-  // --- work for the server, and its news -----------------------------------------------------------------------------
+  // --- Ready and completed writes ------ -----------------------------------------------------------------------------
 
   #send(to: string, body: RaftBody, term: number): void {
     if (to === this.self.node) return;
     const message = { from: this.self, to, term, body };
-    this.#messages.push({ message, followsWrite: FOLLOWS[body.type] || this.#durableTerm < this.#term });
+    this.#messages.push({
+      message,
+      followsWrite: FOLLOWS_WRITE[body.type] || this.#durableTerm < this.#term,
+    });
   }
 
   /** A new commit index alone causes no write. It is written when something else is. */
   #hardStateToWrite(writesAnyway: boolean): HardState | null {
-    const commitIsNews = writesAnyway && this.commitIndex > this.#writtenCommitIndex;
-    if (!this.#hardStateChanged && !commitIsNews) return null;
+    const commitAdvanced = writesAnyway && this.commitIndex > this.#writtenCommitIndex;
+    if (!this.#hardStateChanged && !commitAdvanced) return null;
     this.#writtenCommitIndex = this.commitIndex;
     return { term: this.#term, votedFor: this.#votedFor, commitIndex: this.commitIndex };
   }
 
   /**
-   * Campaigns if the leader has asked for it. This happens only after all messages that arrived together were read. For
-   * example, if n2 stood still, the request from n1 may arrive together with later heartbeats, which say that the
-   * request is over.
+   * Campaigns if the leader requested it, but only after all messages received together are processed. For example, if
+   * n2 was paused, the request from n1 may arrive together with later heartbeats that abort it.
    */
   #followTransfer(now: number): void {
     const number = this.#transfers.take();
@@ -580,7 +578,7 @@ export class Raft {
       this.#campaign(now, number);
   }
 
-  /** Takes everything that the server must do now. Each entry is returned once for persisting and once for applying. */
+  /** Returns all pending work. Each entry is returned once for persisting and once for applying. */
   ready(now: number): Ready {
     this.#followTransfer(now);
     if (this.#role === 'leader') this.#leadership.replicate(now);
@@ -602,11 +600,11 @@ export class Raft {
     return ready;
   }
 
-  /** Takes the news of a completed write. */
-  persisted(news: Persisted, now: number): void {
-    this.#durableTerm = Math.max(this.#durableTerm, news.term);
-    this.#local.persisted(news);
-    this.#answerHeartbeat();
+  /** Records a durable write. */
+  persisted(write: Persisted, now: number): void {
+    this.#durableTerm = Math.max(this.#durableTerm, write.term);
+    this.#local.persisted(write);
+    this.#replyToHeartbeat();
     // A candidate's own vote counts once it is durable.
     if (this.#role === 'candidate' && this.#durableTerm === this.#term) this.#countVote(this.self, now);
     if (this.#role === 'leader') this.#leadership.advanceCommit(now);

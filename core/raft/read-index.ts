@@ -1,16 +1,14 @@
 /**
  * Heartbeat rounds, and the linearizable reads and renewals that wait for them (ReadIndex, dissertation §6.4).
  *
- * A round confirms a request if the round began after the request arrived and a majority of the voters has answered it.
- * All requests that arrive between two rounds share the next one.
+ * A round confirms a request if it started after the request arrived and a majority of the voters acknowledged it. All
+ * requests that arrive between two rounds share the next one.
  */
 
 export interface Confirmation {
   /** The number that the caller gave its request. */
   readonly id: number;
-  /**
-   * The commit index when the request arrived. A read may be answered once the state machine has applied this entry.
-   */
+  /** The commit index when the request arrived. The read may be served once this entry is applied. */
   readonly index: number;
 }
 
@@ -18,7 +16,7 @@ const ROUNDS_REMEMBERED = 256;
 
 export class ReadIndex {
   #round = 0;
-  /** The newest round that a majority has answered. */
+  /** The latest round that a majority has acknowledged. */
   #confirmedRound = 0;
   /** Waiting requests, in the order of the rounds that they need. */
   #waiting: (Confirmation & { readonly round: number })[] = [];
@@ -30,16 +28,16 @@ export class ReadIndex {
   }
 
   /**
-   * True if a request waits for a round that has not begun, and that round may begin now. While a round is on its way,
-   * new requests are gathered for the next one, unless the round seems lost.
+   * Whether a request needs a new round and that round may start now. While a round is in flight, new requests are
+   * batched for the next one, unless the round has timed out.
    */
-  wantsRound(now: number, patienceMs: number): boolean {
+  wantsRound(now: number, lossTimeoutMs: number): boolean {
     if ((this.#waiting.at(-1)?.round ?? 0) <= this.#round) return false;
-    return this.isAnswered || now - (this.#sentAt.get(this.#round) ?? 0) >= patienceMs;
+    return this.isAcknowledged || now - (this.#sentAt.get(this.#round) ?? 0) >= lossTimeoutMs;
   }
 
-  /** Whether a majority has answered the newest round. */
-  get isAnswered(): boolean {
+  /** Whether a majority has acknowledged the latest round. */
+  get isAcknowledged(): boolean {
     return this.#confirmedRound === this.#round;
   }
 
@@ -59,7 +57,7 @@ export class ReadIndex {
     return this.#sentAt.get(round) ?? null;
   }
 
-  /** A majority has answered `round`. Takes the requests that this confirms. */
+  /** Records that a majority acknowledged `round`. Removes and returns the requests that it confirms. */
   confirmed(round: number): Confirmation[] {
     this.#confirmedRound = Math.max(this.#confirmedRound, round);
     const done: Confirmation[] = [];
@@ -70,7 +68,7 @@ export class ReadIndex {
     return done;
   }
 
-  /** This server no longer leads. Takes the waiting requests, which will not be confirmed. */
+  /** Removes and returns all waiting requests, on loss of leadership. */
   clear(): Confirmation[] {
     const left = this.#waiting.map(({ id, index }) => ({ id, index }));
     this.#waiting = [];

@@ -20,12 +20,12 @@ import type { LogEntry, ServerId } from './types.ts';
 export const APPEND_BYTES_MAX = 512 * 1024;
 const APPEND_ENTRIES_MAX = 1_024;
 /**
- * Entries count as lost after two heartbeats without an answer. For each of this many bytes on their way, the leader
- * waits 1 ms longer, since a large amount may still be travelling.
+ * Entries are presumed lost after two heartbeat intervals without a reply, plus 1 ms for each of this many bytes in
+ * flight.
  */
 const RESEND_BYTES_PER_MS = 1_000;
-/** Entries that only seem lost are sent again if they have at most this many bytes, so that they fit one datagram. */
-const REPEAT_BYTES_MAX = 1_000;
+/** Entries are retransmitted speculatively only up to this size, which fits one datagram. */
+const RETRANSMIT_BYTES_MAX = 1_000;
 
 export interface ReplicationPorts {
   readonly log: RaftLog;
@@ -55,7 +55,7 @@ export class Replication {
     this.#progress.clear();
   }
 
-  /** Keeps one Progress for each other member of the configuration in force. */
+  /** Keeps one Progress for each other member of the active configuration. */
   sync(now: number): void {
     const { log, self } = this.#ports;
     const { configuration } = log;
@@ -64,8 +64,8 @@ export class Replication {
     }
     for (const member of configuration.members) {
       if (member.node === self.node) continue;
-      const known = this.#progress.get(member.node);
-      if (known !== undefined && known.member.storageId === member.storageId) known.member = member;
+      const existing = this.#progress.get(member.node);
+      if (existing !== undefined && existing.member.storageId === member.storageId) existing.member = member;
       else this.#progress.set(member.node, new Progress(member, { nextIndex: log.lastIndex + 1, now }));
     }
   }
@@ -80,10 +80,10 @@ export class Replication {
   replicate(now: number): string[] {
     const needSnapshot: string[] = [];
     for (const progress of this.#progress.values()) {
-      if (now >= progress.repeatAt) this.#repeat(progress, now);
+      if (now >= progress.retransmitAt) this.#retransmit(progress, now);
       if (progress.state === 'snapshot') continue;
       if (this.#ports.log.term(progress.nextIndex - 1) === null) {
-        // A silent member would not fetch a snapshot, and taking one costs time.
+        // An unresponsive member would not fetch a snapshot, and taking one is expensive.
         if (now - progress.heardAt > this.#ports.timing().electionTimeoutMs) continue;
         progress.becomeSnapshot(this.#ports.log.snapshotIndex + 1);
         needSnapshot.push(progress.member.node);
@@ -93,22 +93,22 @@ export class Replication {
     return needSnapshot;
   }
 
-  /** When `replicate` must next repeat something, unless an answer comes first. */
-  get repeatAt(): number {
+  /** When `replicate` must next retransmit, unless a reply arrives first. */
+  get retransmitAt(): number {
     let at = Number.POSITIVE_INFINITY;
-    for (const progress of this.#progress.values()) at = Math.min(at, progress.repeatAt);
+    for (const progress of this.#progress.values()) at = Math.min(at, progress.retransmitAt);
     return at;
   }
 
   /**
-   * An entry or its acknowledgement seems lost, and perhaps no later message will reveal it. A small amount is sent
-   * again as it is. For a larger one, an append without entries asks what the member has. The member answers with a gap
-   * or an acknowledgement.
+   * A tail loss probe: an entry or its acknowledgement seems lost, and no later message may reveal that. A small amount
+   * is retransmitted as is. For a larger one, an empty append prompts the member to reply with a gap or an
+   * acknowledgement.
    */
-  #repeat(progress: Progress, now: number): void {
+  #retransmit(progress: Progress, now: number): void {
     const last = progress.nextIndex - 1;
-    const from = progress.inflightBytes <= REPEAT_BYTES_MAX ? progress.matchIndex : last;
-    progress.repeated(now);
+    const from = progress.inflightBytes <= RETRANSMIT_BYTES_MAX ? progress.matchIndex : last;
+    progress.retransmitted(now);
     if (this.#ports.log.term(from) === null) return;
     this.#sendAppend(progress, from, from < last ? this.#batch(from + 1, last + 1) : []);
   }
@@ -144,8 +144,8 @@ export class Replication {
     const probing = progress.state === 'probe';
     const stale = probing ? previousIndex !== progress.nextIndex - 1 : previousIndex <= progress.matchIndex;
     if (stale) return;
-    const meet = this.#ports.log.lastAtOrBelow(Math.min(hintIndex, previousIndex - 1), hintTerm);
-    progress.probeFrom(meet + 1);
+    const matchHint = this.#ports.log.lastAtOrBelow(Math.min(hintIndex, previousIndex - 1), hintTerm);
+    progress.probeFrom(matchHint + 1);
   }
 
   onGap(progress: Progress, gap: Extract<RaftBody, { type: 'append-gap' }>, now: number): void {
@@ -157,45 +157,45 @@ export class Replication {
     // A large append travels in many fragments, and a smaller one may overtake it. So the gap does not mean that it is
     // lost.
     const sent = progress.sentWith(gap.from);
-    const travels =
-      sent !== null && sent.bytes > DATAGRAM_BYTES_MAX && now - sent.sentAt <= this.#patienceMs(progress);
-    if (travels || !progress.mayFillGap(gap, now)) return;
+    const isInFlight =
+      sent !== null && sent.bytes > DATAGRAM_BYTES_MAX && now - sent.sentAt <= this.#lossTimeoutMs(progress);
+    if (isInFlight || !progress.mayFillGap(gap, now)) return;
     if (this.#ports.log.term(gap.from - 1) === null) return;
     const entries = this.#batch(gap.from, gap.to + 1);
     this.#sendAppend(progress, gap.from - 1, entries);
   }
 
   /**
-   * A member says that it lacks entries that it had acknowledged. If the message is only late, the member says so once.
-   * If an older copy was put onto its disk, it says nothing else. After T without an acknowledgement, the leader
-   * forgets what it knew of the member's log and sends what is missing.
+   * Handles a member that reports missing entries which it had acknowledged. A delayed message causes one such report;
+   * a disk restored from an older image causes them continuously. After T without an acknowledgement, the leader resets
+   * the member's progress and resends.
    */
   #onLoss(progress: Progress, now: number): void {
     progress.lossSince ??= now;
     if (now - progress.lossSince > this.#ports.timing().electionTimeoutMs) progress.forget();
   }
 
-  /** A heartbeat reply says which entries have arrived. Sends again what should have arrived and has not. */
+  /** Handles the received index of a heartbeat reply, and retransmits overdue entries. */
   onReceived(progress: Progress, receivedIndex: number, now: number): void {
     if (progress.state === 'probe') progress.probeSentAt = null;
     if (progress.state !== 'replicate') return;
     const oldest = progress.oldestSentAt;
     if (oldest === null) {
-      // After a restart, a member does not know that its log agrees with the leader's, nor what is committed. This
-      // append tells it.
+      // After a restart, a member knows neither that its log matches the leader's nor the commit index. An empty append
+      // gives it both.
       const { matchIndex } = progress;
       if (receivedIndex < matchIndex && this.#ports.log.term(matchIndex) !== null)
         this.#sendAppend(progress, matchIndex, []);
       return;
     }
-    if (now - oldest <= this.#patienceMs(progress)) return;
+    if (now - oldest <= this.#lossTimeoutMs(progress)) return;
     const last = progress.nextIndex - 1;
     if (receivedIndex < last) return progress.resendFrom(receivedIndex + 1);
-    // The member has every entry, but the acknowledgement is missing. An append without entries asks for it again.
+    // The member has every entry, but its acknowledgement was lost. An empty append requests another.
     if (this.#ports.log.term(last) !== null) this.#sendAppend(progress, last, []);
   }
 
-  #patienceMs(progress: Progress): number {
+  #lossTimeoutMs(progress: Progress): number {
     return 2 * this.#ports.timing().heartbeatMs + progress.inflightBytes / RESEND_BYTES_PER_MS;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Keeps appends that have overtaken earlier ones. UDP often reorders datagrams, and sending the entries again would
- * cost more. The stash is bounded. The leader sends again what does not fit.
+ * Buffers appends that arrive out of order, which is common with UDP and cheaper than retransmission. The stash is
+ * bounded; the leader retransmits what does not fit.
  */
 
 import type { RaftLog } from './log.ts';
@@ -17,12 +17,11 @@ export class Stash {
 
   add(append: Append): void {
     const { previousIndex, entries } = append;
-    const known = this.#appends.get(previousIndex);
-    // An append without entries only asks what the follower has. It may arrive before the append that belongs in its
-    // place, and must not keep that one out.
-    if (known !== undefined && known.entries.length >= entries.length) return;
-    const bytes = this.#bytes + sizeOf(append) - (known === undefined ? 0 : sizeOf(known));
-    if ((known === undefined && this.#appends.size >= MESSAGES_MAX) || bytes > BYTES_MAX) return;
+    const existing = this.#appends.get(previousIndex);
+    // An empty append is only a probe. It must not keep out a real append at the same index that arrives later.
+    if (existing !== undefined && existing.entries.length >= entries.length) return;
+    const bytes = this.#bytes + sizeOf(append) - (existing === undefined ? 0 : sizeOf(existing));
+    if ((existing === undefined && this.#appends.size >= MESSAGES_MAX) || bytes > BYTES_MAX) return;
     this.#appends.set(previousIndex, append);
     this.#bytes = bytes;
   }

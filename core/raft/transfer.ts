@@ -1,73 +1,72 @@
 /**
- * Hands the leadership over (dissertation §3.10). The leader numbers its requests to campaign. A vote request that
- * names such a number may depose a leader that is alive.
+ * Leadership transfer (dissertation §3.10). The leader numbers its TimeoutNow requests. A vote request that carries
+ * such a number may depose a live leader.
  *
- * Heartbeats say up to which number the transfers have ended without success. So a request or a vote that was delayed
- * or doubled on the way deposes no leader.
+ * Heartbeats report up to which number transfers were aborted, so a delayed or duplicated request deposes no leader.
  */
 
 interface Transfer {
   readonly node: string;
   readonly number: number;
   readonly startedAt: number;
-  /** True: the other server campaigns before it has the whole log. A leader does this if its own disk is in trouble. */
+  /** If true, the target campaigns before it has the whole log. A leader uses this when its own disk has stalled. */
   readonly atOnce: boolean;
   sent: boolean;
 }
 
 export class Transfers {
-  /** The transfer that this leader has under way. */
-  present: Transfer | null = null;
+  /** The transfer in progress on this leader. */
+  current: Transfer | null = null;
   #number = 0;
-  #over = 0;
-  #asked = 0;
+  #abortedUpTo = 0;
+  #requested = 0;
 
-  /** Transfers of this term's leader up to this number are over. */
-  get over(): number {
-    return this.#over;
+  /** The current leader's transfers up to this number were aborted. */
+  get abortedUpTo(): number {
+    return this.#abortedUpTo;
   }
 
   begin(transfer: Pick<Transfer, 'node' | 'startedAt' | 'atOnce'>): void {
     this.#number += 1;
-    this.present = { ...transfer, number: this.#number, sent: false };
+    this.current = { ...transfer, number: this.#number, sent: false };
   }
 
   cancel(): void {
-    this.present = null;
-    this.#over = this.#number;
+    this.current = null;
+    this.#abortedUpTo = this.#number;
   }
 
   /** This server no longer leads. */
   end(): void {
-    this.present = null;
-    this.#over = 0;
+    this.current = null;
+    this.#abortedUpTo = 0;
   }
 
-  /** This term's leader says which transfers are over. An older heartbeat may arrive after a newer one. */
-  heard(over: number): void {
-    this.#over = Math.max(this.#over, over);
+  /** Records the aborted transfers from a heartbeat. Heartbeats may arrive out of order. */
+  heard(abortedUpTo: number): void {
+    this.#abortedUpTo = Math.max(this.#abortedUpTo, abortedUpTo);
   }
 
-  /** This term's leader asks this server to campaign. */
-  ask(number: number): void {
-    this.#asked = number;
+  /** Records the leader's TimeoutNow request. */
+  request(number: number): void {
+    this.#requested = number;
   }
 
-  /** Takes the leader's request. Returns 0 if there is none or it is over by now. */
+  /** Returns and clears the leader's request; 0 if there is none or it was aborted. */
   take(): number {
-    const asked = this.#asked;
-    this.#asked = 0;
-    return this.stands(asked) ? asked : 0;
+    const requested = this.#requested;
+    this.#requested = 0;
+    return this.isActive(requested) ? requested : 0;
   }
 
-  /** A new term begins. Its leader has said nothing yet. */
+  /** Resets the state for a new term. */
   forget(): void {
-    this.#over = 0;
-    this.#asked = 0;
+    this.#abortedUpTo = 0;
+    this.#requested = 0;
   }
 
-  /** Whether the request with this number may still be in force. 0 stands for no request. */
-  stands(number: number): boolean {
-    return number > this.#over;
+  /** Whether the request with this number may still be active. 0 means no request. */
+  isActive(number: number): boolean {
+    return number > this.#abortedUpTo;
   }
 }

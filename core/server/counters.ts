@@ -1,4 +1,4 @@
-/** Named counters that only grow: what the server refused, dropped and did. The status and the metrics show them. */
+/** Named monotonic counters of refusals, drops and other events. The status and the metrics report them. */
 
 export class Counters {
   readonly #values = new Map<string, number>();
@@ -9,7 +9,7 @@ export class Counters {
   }
 
   /**
-   * Counts `FAMILY.KIND`. Only `entries` joins the two names, since joining them takes ten times as long as counting.
+   * Increments `FAMILY.KIND`. The name is built only in `entries`: concatenation costs ten times as much as counting.
    */
   addKind(family: string, kind: string): void {
     let kinds = this.#kinds.get(family);

@@ -18,12 +18,9 @@ export interface ServerOptions {
   readonly clusterId: string;
   /** The log's first entry if this server has just founded the cluster, else null. The entry is already durable. */
   readonly founding: LogEntry | null;
-  /** Addresses of servers that this server asks to let it join, while the configuration does not name it. */
+  /** Addresses to send join requests to while this server is not in the configuration. */
   readonly contacts: readonly string[];
-  /**
-   * The address that a member's host name leads to now. Null for a member that is known by its address alone, as all
-   * are by default.
-   */
+  /** The address that a member's host name currently resolves to. Null, the default, if it has no host name. */
   readonly home?: (node: string) => string | null;
   readonly files: number;
   readonly insecure: boolean;
@@ -37,17 +34,16 @@ export interface ServerOptions {
   readonly logger: Logger;
   /** The server takes a snapshot of a small state after this many log entries; SNAPSHOT_AFTER_ENTRIES by default. */
   readonly snapshotAfterEntries?: number;
-  /** Numbers that only the program's edge can measure: of its process, its memory and its socket. */
+  /** Process, memory and socket metrics, which only the host process can measure. */
   readonly processNumbers?: () => readonly NamedNumber[];
-  /** For experiments: what injected faults act on. Without it the server accepts no faults. */
+  /** The fault injectors. Without them the server refuses fault injection. */
   readonly faultHands?: FaultHands | null;
   /** The highest cluster version that this program supports; CLUSTER_VERSION by default. */
   readonly versionMax?: number;
   /** A disk operation that takes longer than this counts as stalled; STALL_LIMIT_MS by default. */
   readonly stallLimitMs?: number;
   /**
-   * Called when the server cannot go on, as when its disk has failed for good or the cluster's version is too new for
-   * this program. The program must then end.
+   * Called on a fatal error, such as a permanent disk failure or an unsupported cluster version. The process must exit.
    */
   readonly onFatal: (error: Error) => void;
 }

@@ -1,29 +1,30 @@
 /**
- * The server: one loop that takes in what has arrived and lets the replica and the service work on it, each at its own
- * pace.
+ * The server: one event loop that passes received messages to the replica and the service, then processes Raft's
+ * output. The loop never blocks: the disk, the network and the clock all report through callbacks.
  *
- * A request's way: datagram → inbox → service (session table) → replica (log entry → disk and followers → state machine)
- * → service → answer. The loop never waits: the disk reports when a write is durable, the network when a message has
- * come, the clock when a time is over.
+ * docs/internals/architecture.md follows one request through the files.
  */
 
 import type { Raft } from '../raft/raft.ts';
 import type { Machine } from '../state-machine/machine.ts';
 import type { Remote } from '../transport/interface.ts';
+import type { ServerStatus } from '../wire/client-messages.ts';
 import { Counters } from './counters.ts';
 import { Inbox } from './inbox.ts';
-import { Patience } from './pause-aware-clock.ts';
+import { PauseAwareClock } from './pause-aware-clock.ts';
+import type { EventLoop } from './replica/interface.ts';
 import { Replica } from './replica/replica.ts';
 import type { ServerOptions } from './server-options.ts';
+import type { StatusSource } from './service/diagnostics.ts';
 import { Service } from './service/service.ts';
 import { buildStatus } from './status.ts';
 import { Telemetry } from './telemetry.ts';
 
-export class Server {
+export class Server implements EventLoop, StatusSource {
   readonly counters = new Counters();
   readonly #options: ServerOptions;
   readonly #startedAt: number;
-  readonly #patience: Patience;
+  readonly #pauseAwareClock: PauseAwareClock;
   readonly #telemetry: Telemetry;
   readonly #inbox: Inbox;
   readonly #replica: Replica;
@@ -36,28 +37,14 @@ export class Server {
     const { counters } = this;
     this.#startedAt = clock.now();
     this.#inbox = new Inbox(clock);
-    const patience = new Patience(clock);
+    const pauseAwareClock = new PauseAwareClock(clock);
     const telemetry = new Telemetry(clock);
-    this.#patience = patience;
+    this.#pauseAwareClock = pauseAwareClock;
     this.#telemetry = telemetry;
-    const replica = new Replica({
-      server: options,
-      counters,
-      telemetry,
-      patience,
-      schedule: () => this.#schedule(),
-      turn: () => this.#turn(),
-      events: {
-        onLeading: (index) => this.#service.begin(index),
-        onApplied: (index, term, command, effects) => this.#service.applied(index, term, command, effects),
-        onPassed: () => this.#service.reads.applied(null),
-        onLeaving: () => void this.#service.early.write(),
-        onStepped: () => this.#service.serving.follow(replica.machine.index > 0),
-      },
-    });
-    this.#replica = replica;
-    const status = (): ReturnType<typeof buildStatus> => this.status();
-    this.#service = new Service({ server: options, replica, counters, telemetry, patience, status });
+    const shared = { server: options, counters, telemetry, pauseAwareClock };
+    this.#replica = new Replica({ ...shared, loop: this });
+    this.#service = new Service({ ...shared, replica: this.#replica, statusSource: this });
+    this.#replica.setListener(this.#service);
     storage.onFatal((error) => options.onFatal(error));
     endpoint.onMessage((remote, message) => this.#onMessage(remote, message));
   }
@@ -66,7 +53,7 @@ export class Server {
     return this.#replica.raft.role;
   }
 
-  /** The simulator checks this after every step. It must not change anything through it. */
+  /** Read-only access for the simulator, which checks invariants after every step. */
   get inside(): { readonly raft: Raft; readonly machine: Machine; readonly appliedIndex: number } {
     const { raft, machine, appliedIndex } = this.#replica;
     return { raft, machine, appliedIndex };
@@ -76,42 +63,42 @@ export class Server {
   start(): Promise<void> {
     const ready = this.#service.serving.ready();
     this.#replica.start();
-    this.#schedule();
+    this.schedule();
     return ready;
   }
 
   #onMessage(remote: Remote, message: Uint8Array): void {
     if (this.#replica.hasEnded) return;
-    if (this.#inbox.add({ remote, message })) this.#schedule();
+    if (this.#inbox.add({ remote, message })) this.schedule();
     else this.counters.add('dropped.inbox-full');
   }
 
-  #schedule(): void {
+  schedule(): void {
     if (this.#scheduled || this.#replica.hasEnded) return;
     this.#scheduled = true;
     this.#options.clock.soon(() => {
       this.#scheduled = false;
-      if (!this.#replica.hasEnded) this.#turn();
+      if (!this.#replica.hasEnded) this.turn();
     });
   }
 
-  /** One turn of the loop: other servers' messages, then clients', then what Raft asks for. */
-  #turn(): void {
-    // No other turn is scheduled meanwhile, since the rest of this one does the work.
+  /** One turn of the loop: peer messages, then client requests, then Raft's output. */
+  turn(): void {
+    // Suppresses scheduling, since the rest of this turn handles any new work.
     this.#scheduled = true;
-    this.#inbox.hearPeers((remote, message) => this.#replica.receive(remote, message));
+    for (const { remote, message } of this.#inbox.takePeerMessages()) this.#replica.receive(remote, message);
     if (!this.#replica.snapshots.isStateless)
-      this.#inbox.hearClients((remote, message) => this.#service.receive(remote, message));
+      for (const { remote, message } of this.#inbox.takeRequests()) this.#service.receive(remote, message);
     this.#scheduled = false;
-    this.#replica.pump();
-    if (!this.#inbox.isEmpty) this.#schedule();
+    this.#replica.processReady();
+    if (!this.#inbox.isEmpty) this.schedule();
     this.#replica.snapshots.saveIfDue();
   }
 
-  status(): ReturnType<typeof buildStatus> {
+  status(): ServerStatus {
     const { node, address, version, insecure, clock, storage, endpoint, processNumbers } = this.#options;
     const { raft, machine, appliedIndex, peers, lagMs, isStopping } = this.#replica;
-    const { reads, keeper, serving } = this.#service;
+    const { reads, leaseKeeper, serving } = this.#service;
     const now = clock.now();
     return buildStatus({
       node,
@@ -127,7 +114,7 @@ export class Server {
       endpoint,
       counters: this.counters,
       parkedReads: reads.parkedCount,
-      leases: keeper.leases.size,
+      leases: leaseKeeper.leases.size,
       leaderChanges: serving.leaderChanges,
       stopping: isStopping,
       loopLagMs: lagMs,
@@ -141,12 +128,12 @@ export class Server {
     });
   }
 
-  /** Hands the leadership over, waits until the present writes are durable, and seals the log. */
+  /** Transfers leadership, waits for pending writes, and closes the storage and the endpoint. */
   async stop(): Promise<void> {
     if (this.#replica.isStopping) return;
     await this.#replica.resign();
     this.#service.stop();
-    this.#patience.stop();
+    this.#pauseAwareClock.stop();
     this.#replica.end();
     await this.#options.storage.close();
     await this.#options.endpoint.close();

@@ -1,4 +1,4 @@
-/** What a server reports about itself: for `bramble status`, and as named numbers for the agent's metrics. */
+/** Builds a server's status for `bramble status`, including the metrics that the agent exports. */
 
 import type { Member } from '../raft/configuration.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -9,7 +9,7 @@ import type { MemberStatus, ServerStatus } from '../wire/client-messages.ts';
 import type { Counters } from './counters.ts';
 import { histogramNumbers, type NamedNumber } from './telemetry.ts';
 
-/** A member that has not answered for this long counts as not reachable. */
+/** A member that has not replied for this long is reported as unreachable. */
 const REACHABLE_MS = 1_000;
 
 export interface StatusInput {
@@ -30,7 +30,7 @@ export interface StatusInput {
   readonly leaderChanges: number;
   readonly stopping: boolean;
   readonly loopLagMs: number;
-  /** Numbers from the server's other parts. */
+  /** Metrics from the server's other components. */
   readonly numbers: readonly NamedNumber[];
 }
 
@@ -38,7 +38,7 @@ export interface StatusInput {
 const SYNC_BOUNDS_MS = [0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 const SPACE_STATES = ['ok', 'low', 'full'] as const;
 
-/** 'ok', or what is wrong, in words. */
+/** Returns 'ok' or a description of the problem. */
 function health(input: StatusInput): string {
   if (input.stopping) return 'shutting down';
   if (input.raft.leader === null) return 'no leader';
@@ -87,7 +87,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
     ['network_bytes_received', endpoint.counters.bytesReceived],
     ['fragments_resent', endpoint.counters.fragmentsResent],
   ];
-  // As named numbers they need no new field, which earlier clients could not decode.
+  // Reported as metrics because older clients could not decode a new status field.
   for (const { table, used, limit } of machine.usage)
     numbers.push([`table_used.${table}`, used], [`table_limit.${table}`, limit]);
   for (const [reason, count] of Object.entries(endpoint.counters.refused))
@@ -98,10 +98,7 @@ function metrics(input: StatusInput): { name: string; value: number }[] {
   return numbers.map(([name, value]) => ({ name, value }));
 }
 
-/**
- * What this server knows of a member. A leader knows the state of every member. A follower knows only its own state,
- * and which member leads.
- */
+/** A leader knows the progress of every member. A follower knows only its own, and which member is the leader. */
 function memberStatus(input: StatusInput, member: Member): MemberStatus {
   const { raft, now } = input;
   const { node: id, voter } = member;

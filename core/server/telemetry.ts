@@ -1,6 +1,6 @@
 /**
- * What a server measures of its own work, for its status: how long requests and elections take, and what became of its
- * proposals. A histogram is reported as the counts up to each bound, so that the agent can pass them on as they are.
+ * Request latency, election duration and proposal outcomes, for the status. Histograms are reported as cumulative
+ * buckets, so the agent can export them unchanged.
  */
 
 import type { Clock } from '../base/ports.ts';
@@ -17,15 +17,15 @@ const ELECTION_BOUNDS_MS = [100, 200, 300, 500, 750, 1_000, 1_500, 2_000, 5_000,
 export function histogramNumbers(
   name: string,
   bounds: readonly number[],
-  told: { readonly counts: readonly number[]; readonly sum: number },
+  histogram: { readonly counts: readonly number[]; readonly sum: number },
 ): NamedNumber[] {
   let count = 0;
   const buckets = bounds.map((bound, index): NamedNumber => {
-    count += told.counts[index] ?? 0;
+    count += histogram.counts[index] ?? 0;
     return [`${name}.le.${bound}`, count];
   });
-  count += told.counts[bounds.length] ?? 0;
-  return [...buckets, [`${name}.count`, count], [`${name}.sum`, told.sum]];
+  count += histogram.counts[bounds.length] ?? 0;
+  return [...buckets, [`${name}.count`, count], [`${name}.sum`, histogram.sum]];
 }
 
 class Histogram {
@@ -55,8 +55,8 @@ export class Telemetry {
   readonly #requests = new Histogram(REQUEST_BOUNDS_MS);
   readonly #elections = new Histogram(ELECTION_BOUNDS_MS);
   #leaderlessSince: number | null;
-  /** Commands that this leader has proposed in its present term and that are neither committed nor given up. */
-  #underWay = 0;
+  /** Commands proposed in the current term that are neither committed nor lost. */
+  #inFlight = 0;
   #committed = 0;
   #refused = 0;
   #lost = 0;
@@ -66,29 +66,26 @@ export class Telemetry {
     this.#leaderlessSince = clock.now();
   }
 
-  /** Notes that a numbered request was answered `sinceMs` after it arrived. */
-  answered(sinceMs: number): void {
-    this.#requests.add(sinceMs);
+  /** Records the latency of a sequenced request. */
+  recordLatency(latencyMs: number): void {
+    this.#requests.add(latencyMs);
   }
 
-  proposed(taken: boolean): void {
-    if (taken) this.#underWay += 1;
+  proposed(isAccepted: boolean): void {
+    if (isAccepted) this.#inFlight += 1;
     else this.#refused += 1;
   }
 
   committed(): void {
-    if (this.#underWay === 0) return;
-    this.#underWay -= 1;
+    if (this.#inFlight === 0) return;
+    this.#inFlight -= 1;
     this.#committed += 1;
   }
 
-  /**
-   * Counts the commands under way as lost. The next leader may still commit them, but this server no longer counts them
-   * as its own.
-   */
+  /** Counts in-flight proposals as lost, although the next leader may still commit them. */
   deposed(): void {
-    this.#lost += this.#underWay;
-    this.#underWay = 0;
+    this.#lost += this.#inFlight;
+    this.#inFlight = 0;
   }
 
   /** Called whenever the leader may have changed. */

@@ -20,20 +20,20 @@ function scene(): Stage {
 /** Lets time pass until the leader has something to repeat. */
 function wait(stage: Stage): number {
   const before = stage.now;
-  stage.now = stage.raft('a').repeatAt;
+  stage.now = stage.raft('a').retransmitAt;
   stage.pump('a');
   return stage.now - before;
 }
 
 test('Raft: the leader resends an entry that both followers missed once the acknowledgements are late, and commits it', (t) => {
   const stage = scene();
-  t.is(stage.raft('a').repeatAt, Number.POSITIVE_INFINITY, 'all is answered');
+  t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY, 'all is answered');
   const index = stage.propose('a', 'y') as number;
   t.is(stage.take('a>* append').length, 2);
   t.is(wait(stage), REPEAT_FLOOR_MS);
   stage.settle();
   t.is(stage.raft('a').commitIndex, index);
-  t.is(stage.raft('a').repeatAt, Number.POSITIVE_INFINITY);
+  t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY);
 });
 
 test('Raft: the leader also resends when the acknowledgements were lost', (t) => {
@@ -52,7 +52,7 @@ test('Raft: the leader resends four times to a silent member, at growing interva
   stage.deliver('a,b');
   stage.deliver('a,b');
   const waits: number[] = [];
-  while (stage.raft('a').repeatAt < Number.POSITIVE_INFINITY) waits.push(wait(stage));
+  while (stage.raft('a').retransmitAt < Number.POSITIVE_INFINITY) waits.push(wait(stage));
   t.deepEqual(
     waits,
     [1, 1, 2, 4].map((times) => times * REPEAT_FLOOR_MS),

@@ -15,12 +15,7 @@ test('Inbox: when it is full of client requests, it still accepts messages from 
   for (let count = 0; count < INBOX_MESSAGES_MAX; count++) t.true(inbox.add(request));
   t.false(inbox.add(request));
   t.true(inbox.add(heartbeat));
-  let heard = 0;
-  inbox.hearPeers((_remote, message) => {
-    t.is(message, heartbeat.message);
-    heard += 1;
-  });
-  t.is(heard, 1);
+  t.deepEqual(inbox.takePeerMessages(), [heartbeat]);
 });
 
 test('Inbox: a slow server takes in few requests at a time, and loses none', (t) => {
@@ -30,10 +25,10 @@ test('Inbox: a slow server takes in few requests at a time, and loses none', (t)
   const turns: number[] = [];
   while (!inbox.isEmpty) {
     let heard = 0;
-    inbox.hearClients(() => {
+    for (const _request of inbox.takeRequests()) {
       heard += 1;
       clock.stop(1);
-    });
+    }
     turns.push(heard);
   }
   t.true(Math.max(...turns) < 20, turns.join());

@@ -5,46 +5,46 @@ import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { Prng } from '#core/base/prng.ts';
 import type { Configuration } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { BACK_WITHIN_MS, Patience } from '#core/server/pause-aware-clock.ts';
+import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { Storage } from '#core/storage/interface.ts';
 import { StoppedClock } from '../support/stopped-clock.ts';
 
-test('Patience: advances with the clock, but not while the server is paused', (t) => {
+test('PauseAwareClock: advances with the clock, but not while the server is paused', (t) => {
   const clock = new StoppedClock();
-  const patience = new Patience(clock);
-  const before = patience.now();
+  const pauseAwareClock = new PauseAwareClock(clock);
+  const before = pauseAwareClock.now();
   clock.advance(5_000);
-  t.is(patience.now() - before, 5_000);
+  t.is(pauseAwareClock.now() - before, 5_000);
   const heardAt = clock.now();
   clock.stop(60_000);
   clock.advance(300);
-  t.true(patience.now() - before <= 5_600, `${patience.now() - before} ms`);
-  t.true(patience.since(heardAt) <= 600, `${patience.since(heardAt)} ms`);
-  t.is(patience.since(clock.now() - 100), 100, 'what came since counts as ever');
+  t.true(pauseAwareClock.now() - before <= 5_600, `${pauseAwareClock.now() - before} ms`);
+  t.true(pauseAwareClock.since(heardAt) <= 600, `${pauseAwareClock.since(heardAt)} ms`);
+  t.is(pauseAwareClock.since(clock.now() - 100), 100, 'what came since counts as ever');
 });
 
-test('Patience: never runs faster than the clock, however the process is paused', (t) => {
+test('PauseAwareClock: never runs faster than the clock, however the process is paused', (t) => {
   const prng = new Prng(1);
   const clock = new StoppedClock();
-  const patience = new Patience(clock);
+  const pauseAwareClock = new PauseAwareClock(clock);
   for (let step = 0; step < 2_000; step++) {
-    const from = { real: clock.now(), counted: patience.now() };
+    const from = { real: clock.now(), counted: pauseAwareClock.now() };
     if (prng.chance(0.3)) clock.stop(prng.fraction() * 3_000);
     else clock.advance(prng.fraction() * 300);
-    const counted = patience.now() - from.counted;
+    const counted = pauseAwareClock.now() - from.counted;
     t.true(counted >= 0 && counted <= clock.now() - from.real + 1e-6);
   }
 });
 
-test('Patience: a timer does not count the time for which the server was paused', (t) => {
+test('PauseAwareClock: a timer does not count the time for which the server was paused', (t) => {
   const clock = new StoppedClock();
-  const patience = new Patience(clock);
+  const pauseAwareClock = new PauseAwareClock(clock);
   let isOver = false;
-  patience.after(1_000, () => {
+  pauseAwareClock.after(1_000, () => {
     isOver = true;
   });
-  patience.after(1_000, () => t.fail('it is cancelled')).cancel();
+  pauseAwareClock.after(1_000, () => t.fail('it is cancelled')).cancel();
   clock.stop(60_000);
   clock.advance(700);
   t.false(isOver);
@@ -52,22 +52,22 @@ test('Patience: a timer does not count the time for which the server was paused'
   t.true(isOver);
 });
 
-test('Patience: records when the server resumed after a long pause, but ignores a short pause', (t) => {
+test('PauseAwareClock: records when the server resumed after a long pause, but ignores a short pause', (t) => {
   const clock = new StoppedClock();
-  const patience = new Patience(clock);
+  const pauseAwareClock = new PauseAwareClock(clock);
   clock.stop(500);
   clock.advance(100);
-  t.is(patience.wentOnAt, Number.NEGATIVE_INFINITY);
+  t.is(pauseAwareClock.resumedAt, Number.NEGATIVE_INFINITY);
   clock.stop(3_000);
   clock.advance(100);
-  t.true(patience.now() - patience.wentOnAt <= 100);
-  t.true(BACK_WITHIN_MS > 2_200, 'a client that was not answered may be silent for so long');
+  t.true(pauseAwareClock.now() - pauseAwareClock.resumedAt <= 100);
+  t.true(CLIENT_RETRY_MS_MAX > 2_200, 'a client that was not answered may be silent for so long');
 });
 
 /** A leader n1 that has just heard n2. The test then lets another disk ask to join as n2. */
 function leader() {
   const clock = new StoppedClock();
-  const patience = new Patience(clock);
+  const pauseAwareClock = new PauseAwareClock(clock);
   const heardAt = clock.now();
   const self = { node: 'n1', storageId: 'n1' };
   const members = ['n1', 'n2', 'n3'].map((node) => ({ node, storageId: node, address: '', voter: true }));
@@ -91,7 +91,7 @@ function leader() {
       return clock.now() - startedAt;
     },
   } as Storage;
-  const policy = new Policy({ self, raft, storage, clock, patience, logger: SILENT_LOGGER });
+  const policy = new Policy({ self, raft, storage, clock, pauseAwareClock, logger: SILENT_LOGGER });
   return { clock, policy, proposed, transfers };
 }
 
@@ -99,7 +99,7 @@ test('Policy: after a pause of its own, a leader does not treat members as dead 
   const { clock, policy, proposed, transfers } = leader();
   clock.advance(10);
   clock.stop(20_000);
-  policy.joinAsked({ node: 'n2', storageId: 'other', address: '', heardAt: clock.now() });
+  policy.recordJoinRequest({ node: 'n2', storageId: 'other', address: '', heardAt: clock.now() });
   policy.lead();
   t.deepEqual({ proposed, transfers }, { proposed: [], transfers: [] });
   clock.advance(2_000);

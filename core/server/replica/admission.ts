@@ -1,6 +1,6 @@
 /**
- * Whether the leader may append a command now. A command that makes the state grow needs room on the disk. Every other
- * command is admitted as long as the write queue has room for it. A refusal here has code 5 and means: never begun.
+ * Decides whether the leader may append a command now. A command that grows the state needs free disk space; any other
+ * needs only room in the write queue. A refusal has code 5 and is definite: the command was never appended.
  */
 
 import { unreachable } from '../../base/assert.ts';
@@ -9,7 +9,7 @@ import { UNPERSISTED_BYTES_MAX } from '../../base/limits.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import type { SpaceState } from '../../storage/interface.ts';
 
-/** Whether an operation makes the log, the files or the tables grow for good. */
+/** Whether an operation permanently grows the log, the record files or the tables. */
 export function isGrowing(operation: Operation): boolean {
   switch (operation.type) {
     case 'acquire':

@@ -1,15 +1,14 @@
 /**
- * One timer for a due time that changes with every message. If the due time moves further away, the timer stays as it
- * is. When it rings too early, the alarm reads the due time again and sets a new timer. So a busy loop does not create
- * a timer every turn, and an idle loop has none.
+ * A timer for a deadline that changes with every message. Postponing the deadline does not touch the timer: when it
+ * fires early, it is rearmed. So a busy loop does not create a timer per turn, and an idle loop has none.
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
 
 export interface AlarmOptions {
-  /** The present due time, on the clock's scale. Infinity if `ring` is not to be called. */
+  /** The current deadline; Infinity if there is none. */
   readonly dueAt: () => number;
-  readonly ring: () => void;
+  readonly fire: () => void;
 }
 
 export class Alarm {
@@ -23,8 +22,8 @@ export class Alarm {
     this.#options = options;
   }
 
-  /** Call this when the due time may have moved closer. */
-  look(): void {
+  /** Call this when the deadline may have moved earlier. */
+  reschedule(): void {
     const at = this.#options.dueAt();
     if (at >= this.#timerAt) return;
     this.#timer?.cancel();
@@ -32,8 +31,8 @@ export class Alarm {
     this.#timer = this.#clock.after(Math.max(0, at - this.#clock.now()), () => {
       this.#timer = null;
       this.#timerAt = Number.POSITIVE_INFINITY;
-      if (this.#options.dueAt() <= this.#clock.now()) this.#options.ring();
-      this.look();
+      if (this.#options.dueAt() <= this.#clock.now()) this.#options.fire();
+      this.reschedule();
     });
   }
 

@@ -1,4 +1,4 @@
-/** The state as of one moment. A large state is encoded in steps, and the server's loop runs between them. */
+/** Captures the state at one point in time. A large state is encoded in steps, so the event loop keeps running. */
 
 import type { ByteSource } from '../../base/byte-streams.ts';
 import type { Clock } from '../../base/ports.ts';
@@ -10,8 +10,8 @@ import { captureMachine } from '../../wire/snapshot-codec.ts';
 export interface Capture extends SnapshotHead {
   readonly machine: ByteSource;
   /**
-   * The bytes of all values that were written since. The capture shares its values with the machine, so this bounds the
-   * memory that it takes by keeping the overwritten ones.
+   * The bytes of all values written since the capture. It shares values with the state machine, so this bounds the
+   * memory that it pins.
    */
   readonly overwrittenBytes?: () => number;
 }

@@ -18,7 +18,7 @@ export class Confirmations {
   }
 
   /** If this server does not lead, calls back with null at once and returns false. */
-  ask(done: Confirmed): boolean {
+  request(done: Confirmed): boolean {
     const id = this.#next++;
     if (!critical(() => this.#raft.confirm(id))) {
       done(null);

@@ -1,14 +1,13 @@
 /**
- * What a server with an empty directory does first: it finds out whether its cluster exists already.
+ * Cluster discovery, for a server with an empty data directory.
  *
- * Every server asks all others who they are. If one of them belongs to a cluster, the asker joins that cluster: it
- * starts with an empty log, and gets the log and the configuration from the leader. If all listed peers answer that
- * their directories are empty too, the first of them by name founds the cluster. Its configuration names each peer with
- * the disk that the peer has reported. This configuration is the log's first entry, and the founder alone writes it
- * before it tells the others.
+ * The server queries all its peers. If one belongs to a cluster, the server joins that cluster with an empty log, and
+ * receives the log and the configuration from the leader. If all peers report empty directories, the first by name
+ * bootstraps the cluster. It writes the initial configuration, with each peer's reported storage id, as the first log
+ * entry before it notifies the others.
  *
- * Only one server may found the cluster, since two founders would make two clusters. The founder needs the answers of
- * all peers, since new servers must not outvote a peer that has data.
+ * Only one server may bootstrap, or there would be two clusters. It needs replies from all peers, so that new servers
+ * cannot outvote a peer that has data.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -20,8 +19,8 @@ import { requestHead } from '../../wire/message-head.ts';
 import { decodePeerMessage, encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 
-const ASK_EVERY_MS = 250;
-const COMPLAIN_EVERY_MS = 10_000;
+const QUERY_EVERY_MS = 250;
+const WARN_EVERY_MS = 10_000;
 
 export interface Peer {
   readonly id: string;
@@ -41,24 +40,24 @@ export interface DiscoveryOptions {
 }
 
 export type Discovered =
-  /** All peers are empty and this server is the first by name: it founds the cluster with these disks. */
+  /** All peers are empty and this server is first by name: it bootstraps the cluster with these storage ids. */
   | { readonly type: 'found'; readonly storageIds: ReadonlyMap<string, string> }
   | { readonly type: 'join'; readonly clusterId: string }
   | { readonly type: 'wrong-cluster'; readonly clusterName: string; readonly node: string };
 
-type Am = Extract<PeerMessage, { type: 'am' }>;
+type IdentityReply = Extract<PeerMessage, { type: 'am' }>;
 
 export class Discovery {
   readonly result: Promise<Discovered>;
   readonly #options: DiscoveryOptions;
   readonly #peerList: readonly string[];
-  readonly #answers = new Map<string, Am>();
+  readonly #replies = new Map<string, IdentityReply>();
   #resolve: (result: Discovered) => void = () => {};
   #timer: Timer | null = null;
-  #complainAt: number;
+  #warnAt: number;
   /** The address of another server that has this one's name. */
-  #namesake: string | null = null;
-  #over = false;
+  #duplicateAddress: string | null = null;
+  #isDone = false;
 
   constructor(options: DiscoveryOptions) {
     this.#options = options;
@@ -66,23 +65,23 @@ export class Discovery {
     this.result = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#complainAt = options.clock.now() + COMPLAIN_EVERY_MS;
+    this.#warnAt = options.clock.now() + WARN_EVERY_MS;
     options.endpoint.onMessage((remote, message) => this.#onMessage(remote, message));
-    this.#ask();
+    this.#query();
   }
 
   stop(): void {
-    this.#over = true;
+    this.#isDone = true;
     this.#timer?.cancel();
   }
 
   #finish(result: Discovered): void {
-    if (this.#over) return;
+    if (this.#isDone) return;
     this.stop();
     this.#resolve(result);
   }
 
-  #ask(): void {
+  #query(): void {
     const { self, peers, join, endpoint, clock } = this.#options;
     const who = encodePeerMessage({ type: 'who', from: self, peers: this.#peerList });
     const others = peers.filter((peer) => peer.id !== self.node).map((peer) => peer.address);
@@ -90,24 +89,24 @@ export class Discovery {
       endpoint.send(address, who);
       endpoint.suspect(address);
     }
-    this.#complain();
-    this.#timer = clock.after(ASK_EVERY_MS, () => this.#ask());
+    this.#warnIfDue();
+    this.#timer = clock.after(QUERY_EVERY_MS, () => this.#query());
   }
 
-  #complain(): void {
+  #warnIfDue(): void {
     const { clock, logger, peers, self, join } = this.#options;
-    if (clock.now() < this.#complainAt) return;
-    this.#complainAt = clock.now() + COMPLAIN_EVERY_MS;
-    if (this.#namesake !== null) {
-      logger.log('error', `another server calls itself ${self.node}, too, so the cluster cannot form`, {
-        at: this.#namesake,
+    if (clock.now() < this.#warnAt) return;
+    this.#warnAt = clock.now() + WARN_EVERY_MS;
+    if (this.#duplicateAddress !== null) {
+      logger.log('error', `another server is also named ${self.node}, so the cluster cannot form`, {
+        at: this.#duplicateAddress,
         do: 'give each server a --node of its own',
       });
       return;
     }
-    const silent = peers.filter((peer) => peer.id !== self.node && !this.#answers.has(peer.id));
+    const silent = peers.filter((peer) => peer.id !== self.node && !this.#replies.has(peer.id));
     const waitsFor = silent.length > 0 ? silent.map((peer) => `${peer.id}=${peer.address}`) : join;
-    logger.log('warn', 'waiting for the others before the cluster can form', {
+    logger.log('warn', 'waiting for all peers before the cluster can form', {
       waitsFor: waitsFor.join(',') || 'the founder',
       do: 'start them, and check addresses, keys and firewalls',
     });
@@ -115,68 +114,66 @@ export class Discovery {
 
   #onMessage(remote: Remote, message: Uint8Array): void {
     const request = requestHead(message);
-    if (request !== null) return this.#turnAway(remote, request);
+    if (request !== null) return this.#refuseClient(remote, request);
     if (remote.keyClass !== 'peer' && remote.keyClass !== 'insecure') return;
     const decoded = decodePeerMessage(message);
-    if (!decoded.ok || this.#over) return;
+    if (!decoded.ok || this.#isDone) return;
     const { self, clusterName, endpoint } = this.#options;
     if (decoded.value.type === 'who') {
-      this.#notice(decoded.value.from, remote);
+      this.#checkDuplicateName(decoded.value.from, remote);
       const am = { type: 'am', from: self, clusterName, clusterId: '', peers: this.#peerList } as const;
       endpoint.reply(remote, encodePeerMessage(am));
     }
-    if (decoded.value.type === 'am') this.#onAnswer(decoded.value);
+    if (decoded.value.type === 'am') this.#onReply(decoded.value);
   }
 
-  /** Tells a client why it cannot be served. From silence it would conclude that its key is wrong. */
-  #turnAway(remote: Remote, head: { readonly request: number; readonly attempt: number }): void {
-    if (this.#over) return;
+  /** Refuses a client's request. Without a response, the client would conclude that its key is wrong. */
+  #refuseClient(remote: Remote, head: { readonly request: number; readonly attempt: number }): void {
+    if (this.#isDone) return;
     const body = { type: 'refused', code: CODES.unavailable, reason: 'no-cluster', leader: '' } as const;
     this.#options.endpoint.reply(remote, encodeResponse({ ...head, body }));
   }
 
-  /**
-   * If the asking server has this server's name and another disk, logs that at once, and again while it keeps asking.
-   */
-  #notice(asker: ServerId, remote: Remote): void {
+  /** If the sender has this server's name but another storage id, logs an error at once and then periodically. */
+  #checkDuplicateName(sender: ServerId, remote: Remote): void {
     const { self, clock } = this.#options;
-    if (asker.node !== self.node || asker.storageId === self.storageId) return;
-    if (this.#namesake === null) this.#complainAt = clock.now();
-    this.#namesake = remote.address;
-    this.#complain();
+    if (sender.node !== self.node || sender.storageId === self.storageId) return;
+    if (this.#duplicateAddress === null) this.#warnAt = clock.now();
+    this.#duplicateAddress = remote.address;
+    this.#warnIfDue();
   }
 
-  #onAnswer(answer: Am): void {
+  #onReply(reply: IdentityReply): void {
     const { clusterName, logger, self } = this.#options;
-    if (answer.clusterName !== clusterName) {
-      return this.#finish({ type: 'wrong-cluster', clusterName: answer.clusterName, node: answer.from.node });
+    if (reply.clusterName !== clusterName) {
+      return this.#finish({ type: 'wrong-cluster', clusterName: reply.clusterName, node: reply.from.node });
     }
-    if (answer.clusterId !== '') return this.#finish({ type: 'join', clusterId: answer.clusterId });
-    if (!this.#answers.has(answer.from.node) && !sameList(answer.peers, this.#peerList)) {
-      logger.log('warn', `${answer.from.node} was started with other --peers`, {
+    if (reply.clusterId !== '') return this.#finish({ type: 'join', clusterId: reply.clusterId });
+    if (!this.#replies.has(reply.from.node) && !sameList(reply.peers, this.#peerList)) {
+      logger.log('warn', `${reply.from.node} was started with a different --peers list`, {
         here: this.#peerList.join(','),
-        there: answer.peers.join(','),
+        there: reply.peers.join(','),
         do: 'give all servers of a new cluster the same list',
       });
     }
-    this.#answers.set(answer.from.node, answer);
-    this.#foundIfFirst(self.node);
+    this.#replies.set(reply.from.node, reply);
+    this.#bootstrapIfFirst(self.node);
   }
 
-  #foundIfFirst(node: string): void {
+  #bootstrapIfFirst(node: string): void {
     const ids = this.#options.peers.map((peer) => peer.id).sort();
     if (ids[0] !== node) return;
     const storageIds = new Map([[node, this.#options.self.storageId]]);
     for (const id of ids.slice(1)) {
-      const answer = this.#answers.get(id);
-      if (answer === undefined || !sameList(answer.peers, this.#peerList)) return;
-      storageIds.set(id, answer.from.storageId);
+      const reply = this.#replies.get(id);
+      if (reply === undefined || !sameList(reply.peers, this.#peerList)) return;
+      storageIds.set(id, reply.from.storageId);
     }
     this.#finish({ type: 'found', storageIds });
   }
 }
 
-/** The peers as text, in sorted order, so that all servers can compare their lists. */
+/** The peers as sorted strings, so that servers can compare their lists. */
 export function peerList(peers: readonly Peer[]): readonly string[] {
   return peers.map((peer) => `${peer.id}=${peer.address}`).sort();
 }

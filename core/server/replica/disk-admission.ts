@@ -17,25 +17,27 @@ import { decodeCommand } from '../../wire/command-codec.ts';
 import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { isGrowing } from './admission.ts';
+import type { ReplicatedState } from './interface.ts';
+import type { Peers } from './peers.ts';
 
-/** More than all queues together can hold. A server with this much room does not count what is in flight. */
+/** More than all queues together can hold. With this much free space, in-flight entries are not counted. */
 const PLENTY_BYTES = 256 * 1_048_576;
-/** What an entry takes beside its data: its headers in the write-ahead log, or a record's place in the index. */
+/** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
 const OVERHEAD_BYTES = 48;
-/** A follower's report, and its last reply, count for this long. */
+/** How long a follower's space report and its last reply stay valid. */
 const FRESH_MS = 1_000;
 /** If an entry that a follower has refused stays uncommitted for this long, the majority needs that follower. */
 const NEEDED_AFTER_MS = 1_000;
 
 type Append = Extract<RaftBody, { type: 'append' }>;
 
-export interface RoomOptions {
+export interface DiskAdmissionOptions {
   readonly self: ServerId;
   readonly raft: Raft;
   readonly storage: Pick<Storage, 'room' | 'needRoom'>;
   readonly clock: Clock;
-  readonly appliedIndex: () => number;
-  readonly send: (node: string, message: Uint8Array) => void;
+  readonly replica: Pick<ReplicatedState, 'appliedIndex'>;
+  readonly peers: Pick<Peers, 'send'>;
 }
 
 /** An entry goes into the write-ahead log. A record also goes into its file, and a value twice into a snapshot. */
@@ -43,7 +45,7 @@ const COPIES = 3;
 
 export const costOf = (dataBytes: number): number => COPIES * (dataBytes + OVERHEAD_BYTES);
 
-/** The cost of the log's entries after one index. It follows the log as that grows. */
+/** The disk cost of the log entries after a given index, updated incrementally. */
 class Tail {
   readonly after: number;
   #countedTo: number;
@@ -68,34 +70,34 @@ function grows({ type, data }: LogEntry): boolean {
   return decoded?.ok === true && decoded.value.type === 'request' && isGrowing(decoded.value.operation);
 }
 
-export class Room {
-  readonly #options: RoomOptions;
+export class DiskAdmission {
+  readonly #options: DiskAdmissionOptions;
   #ownTail = new Tail(0);
   readonly #reports = new Map<string, { readonly bytes: number; readonly tail: Tail; readonly at: number }>();
   /** The uncommitted entry that this follower refuses, and since when. */
   #refused: { readonly index: number; readonly since: number } | null = null;
   #neededUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RoomOptions) {
+  constructor(options: DiskAdmissionOptions) {
     this.#options = options;
   }
 
-  /** The room beside the reserve once the whole log is written and applied. Negative if the reserve is in use. */
+  /** Free space outside the reserve once the whole log is written and applied. Negative if the reserve is in use. */
   #ownBytes(): number {
-    const { raft, storage, appliedIndex } = this.#options;
+    const { raft, storage, replica } = this.#options;
     const { bytes } = storage.room;
     if (bytes >= PLENTY_BYTES) return bytes;
-    const settled = Math.max(raft.log.snapshotIndex, Math.min(appliedIndex(), raft.durableIndex));
+    const settled = Math.max(raft.log.snapshotIndex, Math.min(replica.appliedIndex, raft.durableIndex));
     if (this.#ownTail.after !== settled) this.#ownTail = new Tail(settled);
     return bytes - this.#ownTail.cost(raft);
   }
 
-  /** What a follower may write in order to keep up. That includes half of its reserve. */
+  /** The bytes that a follower may write to keep up, including half of its reserve. */
   get followerBytes(): number {
     return this.#ownBytes() + this.#options.storage.room.reserveBytes / 2;
   }
 
-  /** The same for the leader's snapshot. It replaces the entries that are not applied, so they need no further room. */
+  /** The bytes available for the leader's snapshot. It replaces the unapplied entries, so they are not counted. */
   get snapshotBytes(): number {
     const { bytes, reserveBytes } = this.#options.storage.room;
     return bytes + reserveBytes / 2;
@@ -110,7 +112,7 @@ export class Room {
       return false;
     }
     const since = clock.now() - FRESH_MS;
-    let [voters, roomy, full] = [0, 0, 0];
+    let [voters, withSpace, full] = [0, 0, 0];
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
       voters += 1;
@@ -118,13 +120,13 @@ export class Room {
       const report = this.#reports.get(node);
       const isShort =
         report !== undefined && report.at > since && report.bytes - report.tail.cost(raft) < cost;
-      if (node === self.node) roomy += 1;
+      if (node === self.node) withSpace += 1;
       else if (progress === null || progress.heardAt <= since) continue;
       else if (isShort || !progress.disk.roomy) full += 1;
-      else roomy += 1;
+      else withSpace += 1;
     }
-    // If voters are merely down, the disks are not what stands in the way.
-    return full === 0 || roomy >= majority(voters);
+    // Voters that are merely down are no reason to report a full disk.
+    return full === 0 || withSpace >= majority(voters);
   }
 
   /** Whether a follower's disk may have no room for the largest entry. */
@@ -143,12 +145,12 @@ export class Room {
 
   /** Called regularly. A follower that is short of room reports it. A leader of an earlier release drops the report. */
   tick(): void {
-    const { raft, self, send } = this.#options;
+    const { raft, self, peers } = this.#options;
     const { leader, log } = raft;
     if (leader === null || leader === self.node) return;
     const bytes = Math.max(0, Math.floor(this.#ownBytes()));
     if (bytes >= PLENTY_BYTES) return;
-    send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
+    peers.send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
   }
 
   reported({ from, index, bytes }: Extract<PeerMessage, { type: 'room' }>): void {

@@ -1,11 +1,10 @@
 /**
- * Remembers which entries are on their way to which member, in messages of many fragments. The transport delivers such
- * a message or reports that it gave up. If the leader sent the entries again meanwhile, it would fill a slow line with
- * what the member already has, and the member would never catch up.
+ * Tracks which entries are in flight to each member in fragmented messages. The transport either delivers such a
+ * message or reports failure. Retransmitting its entries meanwhile would saturate a slow link with duplicates, and the
+ * member would never catch up.
  *
- * Invariants: entries count only for the term in which their message was sent, since the leader of another term may
- * have other entries at the same indexes; entries are forgotten once the transport is done with their message and with
- * all earlier ones.
+ * Invariants: entries count only for the term in which they were sent, since another term may have different entries at
+ * the same indexes; entries are forgotten once the transport has finished with their message and all earlier ones.
  */
 
 import type { RaftMessage } from '../../raft/messages.ts';
@@ -14,15 +13,15 @@ interface Range {
   readonly term: number;
   readonly previousIndex: number;
   readonly lastIndex: number;
-  isOver: boolean;
+  isSettled: boolean;
 }
 
-export class EntriesUnderWay {
+export class EntriesInFlight {
   readonly #ranges = new Map<string, Range[]>();
 
   /**
-   * Whether every entry of this message is already on its way to the member. A message without entries asks whether the
-   * member has the entry at `previousIndex`; the answer is then whether that entry is on its way.
+   * Whether all entries of this message are already in flight to the member. For an empty append, which probes for the
+   * entry at `previousIndex`, whether that entry is in flight.
    */
   has({ to, term, body }: RaftMessage): boolean {
     const ranges = this.#ranges.get(to);
@@ -38,24 +37,24 @@ export class EntriesUnderWay {
   #forget(to: string): void {
     const ranges = this.#ranges.get(to) ?? [];
     let first = Number.POSITIVE_INFINITY;
-    for (const { isOver, previousIndex } of ranges) if (!isOver) first = Math.min(first, previousIndex);
-    const left = ranges.filter(({ isOver, previousIndex }) => !isOver || previousIndex > first);
+    for (const { isSettled, previousIndex } of ranges) if (!isSettled) first = Math.min(first, previousIndex);
+    const left = ranges.filter(({ isSettled, previousIndex }) => !isSettled || previousIndex > first);
     if (left.length > 0) this.#ranges.set(to, left);
     else this.#ranges.delete(to);
   }
 
   /**
-   * Notes a message that is about to be sent. The caller calls the returned function when the transport is done with
-   * the message. If the message overtakes earlier ones, the member keeps its entries until those come. So its entries
-   * count as on their way for as long as the earlier ones do.
+   * Records a message that is about to be sent. Call the returned function when the transport has finished with it. If
+   * the message overtakes earlier ones, the member stashes it, so its entries count as in flight for as long as the
+   * earlier ones do.
    */
   add({ to, term, body }: RaftMessage): () => void {
     if (body.type !== 'append') return () => {};
     const { previousIndex, entries } = body;
-    const range = { term, previousIndex, lastIndex: previousIndex + entries.length, isOver: false };
+    const range = { term, previousIndex, lastIndex: previousIndex + entries.length, isSettled: false };
     this.#ranges.set(to, [...(this.#ranges.get(to) ?? []), range]);
     return () => {
-      range.isOver = true;
+      range.isSettled = true;
       this.#forget(to);
     };
   }

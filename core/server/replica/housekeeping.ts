@@ -1,12 +1,12 @@
 /**
- * What a server does ten times a second, however busy it is: it checks its disk, its timing, and members that are
- * silent.
+ * Periodic maintenance, ten times a second regardless of load: checks the disk, the timing and unresponsive members.
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { Room } from './disk-admission.ts';
+import type { DiskAdmission } from './disk-admission.ts';
+import type { ReadyProcessor } from './interface.ts';
 import type { Membership } from './membership.ts';
 import type { PeerService } from './peer-service.ts';
 import type { Peers } from './peers.ts';
@@ -23,13 +23,12 @@ export interface HousekeepingOptions {
   readonly ticker: Ticker;
   readonly peers: Peers;
   readonly policy: Policy;
-  readonly room: Room;
+  readonly room: DiskAdmission;
   readonly snapshots: Snapshots;
   readonly membership: Membership;
   readonly peerService: PeerService;
   readonly clock: Clock;
-  /** Does what Raft asks for. */
-  readonly pump: () => void;
+  readonly replica: ReadyProcessor;
 }
 
 export class Housekeeping {
@@ -42,7 +41,7 @@ export class Housekeeping {
 
   /** Runs now, and again every EVERY_MS until `stop` is called. */
   run(): void {
-    const { raft, storage, ticker, peers, policy, snapshots, membership, peerService, clock, pump } =
+    const { raft, storage, ticker, peers, policy, snapshots, membership, peerService, clock, replica } =
       this.#options;
     const { syncP99Ms } = storage;
     const roundTripMs = Math.max(raft.roundTripMs, peers.roundTripFloorMs);
@@ -53,10 +52,10 @@ export class Housekeeping {
     snapshots.tick();
     membership.tick();
     peers.probe();
-    peers.suspectLost();
-    peerService.askToJoin();
-    peerService.noteMoves();
-    pump();
+    peers.suspectRestarts();
+    peerService.requestJoin();
+    peerService.updateMovedAddresses();
+    replica.processReady();
     this.#timer = clock.after(EVERY_MS, () => this.run());
   }
 

@@ -1,7 +1,7 @@
 /**
- * The leader's state on its way into a follower. The follower keeps its own state until the new one is durable. If the
- * memory has room for both, it decodes the new one as it arrives. Otherwise it collects the bytes on the disk, and
- * decodes them after it has dropped its own.
+ * Receives the leader's state on a follower, which keeps its own state until the new one is durable. If both fit in
+ * memory, the new state is decoded as it arrives. Otherwise it is spooled to disk and decoded after the old one is
+ * dropped.
  */
 
 import { StreamReader } from '../../base/byte-streams.ts';
@@ -55,7 +55,7 @@ export async function readSpool(spool: Spool, clock: Clock): Promise<MachineImag
   }
 }
 
-/** A machine without its large tables. It keeps what parked reads look at: the logs and the changes. */
+/** A state machine without its large tables. It keeps what parked reads need: the logs and the change history. */
 export function withoutTables(machine: Machine): Machine {
   const none = {
     sessions: [],

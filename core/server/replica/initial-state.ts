@@ -1,8 +1,8 @@
 /**
- * The state that a server starts with: what its data directory holds, or the first entry of a cluster that it founds.
+ * A server's initial state: recovered from its data directory, or the first entry of a cluster that it bootstraps.
  *
- * Data that cannot be decoded here was written wrongly, since the disk's own checksums were right. So an assertion ends
- * the process.
+ * The storage has already verified checksums, so data that cannot be decoded here was written incorrectly and fails an
+ * assertion.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -32,7 +32,7 @@ function readConfiguration(bytes: Uint8Array): Configuration {
   return decoded.value;
 }
 
-/** The first entry of a cluster's log. The founder writes it before any other server has a log. */
+/** The first entry of a cluster's log. The bootstrapping server writes it before any other server has a log. */
 export function foundingEntry(configuration: Configuration): LogEntry {
   return { index: 1, term: 1, type: 'configuration', data: encodeConfiguration(configuration) };
 }
@@ -55,17 +55,17 @@ function snapshotConfiguration({ snapshot }: Recovered): Configuration | null {
 
 /** The state after the snapshot and the backlog's entries. */
 export interface Replayed {
-  /** Returns the machine once. The server's options live for ever, and must not keep a state that it has replaced. */
+  /** Returns the machine only once, so that the long-lived server options do not pin a state that was replaced. */
   takeMachine(): Machine | undefined;
   readonly index: number;
   readonly term: number;
   readonly configuration: Configuration | null;
 }
 
-/** How often a replay looks whether the record files have caught up. */
+/** How often a replay polls whether the record files have caught up. */
 const POLL_MS = 20;
 
-function giveOnce<T>(value: T): () => T | undefined {
+function takeOnce<T>(value: T): () => T | undefined {
   const left = [value];
   return left.pop.bind(left);
 }
@@ -117,12 +117,11 @@ export async function replayBacklog(storage: Storage, clock: Clock): Promise<Rep
     while (storage.unpersistedBytes > 0 && storage.space !== 'full' && !hasFailed)
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   });
-  return { takeMachine: giveOnce(machine), index, term, configuration };
+  return { takeMachine: takeOnce(machine), index, term, configuration };
 }
 
 /**
- * Raft in the state in which this server stopped. If the server has just founded a cluster, the log holds only
- * `founding`.
+ * Restores Raft from the recovered state. If the server has just bootstrapped a cluster, the log holds only `founding`.
  */
 export function recoveredRaft(options: {
   readonly node: string;

@@ -1,8 +1,8 @@
 /**
- * Changes of the membership that a person asks for, one server at a time, and transfers of the leadership by hand.
+ * Membership changes, one server at a time, and leadership transfers that an operator requests.
  *
- * The leader answers the client when the change is committed. If it stops leading before that, it does not answer. The
- * client then asks the next leader, which changes nothing that is already changed.
+ * The leader responds when the change is committed. If it loses leadership first, it does not respond, and the client
+ * retries on the next leader. Changes are idempotent.
  */
 
 import { canonicalAddress } from '../../base/addresses.ts';
@@ -12,11 +12,11 @@ import { type Configuration, findMember, votersOf } from '../../raft/configurati
 import { majority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ClusterChange } from '../../state-machine/commands.ts';
-import type { Patience } from '../pause-aware-clock.ts';
+import type { PauseAwareClock } from '../pause-aware-clock.ts';
 import { type Policy, withMember, withoutMember } from './policy.ts';
 
-/** A member that has reported within this time counts as heard. The longest pause between two heartbeats is shorter. */
-const HEARD_MS = 500;
+/** A member that replied within this time counts as responsive. It exceeds the longest heartbeat interval. */
+const RESPONSIVE_MS = 500;
 
 type Done = (refused: Reason | null) => void;
 
@@ -25,14 +25,14 @@ export interface MembershipOptions {
   readonly raft: Raft;
   readonly policy: Policy;
   readonly clock: Clock;
-  readonly patience: Patience;
+  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
 }
 
 export class Membership {
   readonly #options: MembershipOptions;
   #waiting: { readonly index: number; readonly done: Done }[] = [];
-  #handingOver: Done[] = [];
+  #transferCallbacks: Done[] = [];
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -52,14 +52,14 @@ export class Membership {
   }
 
   /**
-   * Raises the cluster version to the highest that every member's program supports. A member that the leader does not
-   * hear counts as supporting none: it may be down because its previous program is being installed again. That goes on
-   * while this server stands still, so the real clock counts here.
+   * Raises the cluster version to the highest that all members support. An unresponsive member counts as supporting
+   * none, since it may be down for a rollback. A rollback continues while this server is paused, so this uses the real
+   * clock.
    */
   #raiseVersion(done: Done): void {
     const { raft, self, clock } = this.#options;
     const { configuration, versionMax } = raft;
-    const reports = (node: string): boolean => clock.now() - this.#reportedAt(node) < HEARD_MS;
+    const reports = (node: string): boolean => clock.now() - this.#reportedAt(node) < RESPONSIVE_MS;
     const supported = configuration.members.map(({ node }) =>
       node === self ? versionMax : reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,
     );
@@ -76,7 +76,7 @@ export class Membership {
       return this.#whenCommitted(raft.log.configurationIndex, done);
     }
     if (member !== null) return this.#propose(withMember(raft.configuration, { ...member, address }), done);
-    // Only the new server can say which disk it has, so it must have asked to join.
+    // Only the new server knows its storage id, so it must have sent a join request.
     const joiner = policy.joiner(node);
     if (joiner === null) return done('server-not-heard');
     const { storageId } = joiner;
@@ -90,30 +90,30 @@ export class Membership {
     if (member === null) return this.#whenCommitted(raft.log.configurationIndex, done);
     if (member.voter && votersOf(raft.configuration).length === 1) return done('last-voter');
     const next = withoutMember(raft.configuration, node);
-    if (member.voter && !this.#hearsMajorityOf(next)) return done('too-few-left');
+    if (member.voter && !this.#hasResponsiveMajority(next)) return done('too-few-left');
     this.#propose(next, done);
   }
 
   /**
-   * Whether a majority of the voters in `next` answers. Voters that could not commit the change would leave a cluster
-   * that can commit nothing.
+   * Whether a majority of the voters in `next` is responsive. Otherwise the change would leave a cluster without a
+   * quorum.
    */
-  #hearsMajorityOf(next: Configuration): boolean {
+  #hasResponsiveMajority(next: Configuration): boolean {
     const { self, policy } = this.#options;
     const voters = votersOf(next);
     const heard = voters.filter(({ node, storageId }) => {
-      // This member asks to join with another disk, so the voter with the old disk is gone.
+      // This node requests to join with a different storage id, so the voter's disk is lost.
       if ((policy.joiner(node)?.storageId ?? storageId) !== storageId) return false;
-      return node === self || this.#hears(node);
+      return node === self || this.#isResponsive(node);
     });
     return heard.length >= majority(voters.length);
   }
 
-  #hears(node: string): boolean {
-    return this.#options.patience.since(this.#reportedAt(node)) < HEARD_MS;
+  #isResponsive(node: string): boolean {
+    return this.#options.pauseAwareClock.since(this.#reportedAt(node)) < RESPONSIVE_MS;
   }
 
-  /** When the newest heartbeat was sent that this member has answered, on the real clock. */
+  /** The send time of the latest heartbeat that this member acknowledged, on the real clock. */
   #reportedAt(node: string): number {
     return this.#options.raft.progress(node)?.reportedAt ?? Number.NEGATIVE_INFINITY;
   }
@@ -141,28 +141,26 @@ export class Membership {
     if (successor === null) return done('no-successor');
     const refused = raft.transferTo(successor, clock.now(), { atOnce: false });
     if (refused === 'not-a-voter') return done('no-such-member');
-    // The client may have asked for the transfer that is already under way. It is then told the outcome.
-    const isUnderWay = refused === 'transferring' && (node === '' || node === raft.successor);
-    if (refused !== null && !isUnderWay) return done('change-under-way');
-    this.#handingOver.push(done);
+    // A request for the transfer already in progress waits for its outcome.
+    const isInProgress = refused === 'transferring' && (node === '' || node === raft.successor);
+    if (refused !== null && !isInProgress) return done('change-under-way');
+    this.#transferCallbacks.push(done);
   }
 
-  /** Called regularly: answers the changes that are committed by now, and the transfers that have failed. */
+  /** Called periodically. Completes committed changes and failed transfers. */
   tick(): void {
     const { raft } = this.#options;
-    const ready = this.#waiting.filter((one) => one.index <= raft.commitIndex);
-    this.#waiting = this.#waiting.filter((one) => one.index > raft.commitIndex);
+    const ready = this.#waiting.filter((change) => change.index <= raft.commitIndex);
+    this.#waiting = this.#waiting.filter((change) => change.index > raft.commitIndex);
     for (const { done } of ready) done(null);
     if (raft.role === 'leader' && !raft.transferring) {
-      for (const done of this.#handingOver.splice(0)) done('no-successor');
+      for (const done of this.#transferCallbacks.splice(0)) done('no-successor');
     }
   }
 
-  /**
-   * This server no longer leads, so a transfer has succeeded. Clients that wait for other changes ask the next leader.
-   */
+  /** Called on loss of leadership, which completes a transfer. Clients of other changes retry on the next leader. */
   stopServing(): void {
     this.#waiting = [];
-    for (const done of this.#handingOver.splice(0)) done(null);
+    for (const done of this.#transferCallbacks.splice(0)) done(null);
   }
 }

@@ -1,36 +1,52 @@
 /**
- * Writes and sends what Raft asks for. A message that tells of a write leaves only once that write is durable: a vote,
- * a vote request, an acknowledgement, or any message of a term that is not on the disk yet. Every other message leaves
- * at once. Messages that wait leave in the order in which Raft made them.
+ * Persists Raft's entries and hard state, and sends its messages. A message that depends on a write is held until the
+ * write is durable: a vote, a vote request, an acknowledgement, or any message of a term that is not yet on disk. All
+ * others are sent at once. Held messages are sent in their original order.
  */
 
+import type { Clock } from '../../base/ports.ts';
 import type { Ready } from '../../raft/interface.ts';
 import type { RaftMessage } from '../../raft/messages.ts';
 import type { Storage, WriteNumber } from '../../storage/interface.ts';
+import type { Peers } from './peers.ts';
+import type { Notebook } from './trace-buffer.ts';
 
 interface Held {
   readonly message: RaftMessage;
   readonly after: WriteNumber;
 }
 
+export interface OutboxOptions {
+  readonly storage: Pick<Storage, 'write'>;
+  readonly peers: Pick<Peers, 'sendRaft'>;
+  readonly trace: Pick<Notebook, 'note'>;
+  readonly clock: Pick<Clock, 'now'>;
+}
+
 export class Outbox {
-  readonly #storage: Pick<Storage, 'write'>;
-  readonly #send: (message: RaftMessage) => void;
+  readonly #options: OutboxOptions;
   #lastWrite: WriteNumber = 0;
   #durable: WriteNumber = 0;
   #held: Held[] = [];
-  /** Writes that contained a hard state. When a write completes, they tell which term is durable. */
+  /** Pending writes that contain a hard state, with its term. */
   #terms: { readonly write: WriteNumber; readonly term: number }[] = [];
 
-  constructor(storage: Pick<Storage, 'write'>, send: (message: RaftMessage) => void) {
-    this.#storage = storage;
-    this.#send = send;
+  constructor(options: OutboxOptions) {
+    this.#options = options;
   }
 
-  /** Queues the write first, since the messages may tell of it. */
+  #send(message: RaftMessage): void {
+    const { peers, trace, clock } = this.#options;
+    trace.note('sent', message, clock.now());
+    peers.sendRaft(message);
+  }
+
+  /** Queues the write first, since the messages may depend on it. */
   put({ hardState, entries, messages }: Pick<Ready, 'hardState' | 'entries' | 'messages'>): void {
     if (hardState !== null || entries.length > 0) {
-      this.#lastWrite = this.#storage.write(hardState === null ? { entries } : { hardState, entries });
+      this.#lastWrite = this.#options.storage.write(
+        hardState === null ? { entries } : { hardState, entries },
+      );
       if (hardState !== null) this.#begin(hardState.term);
     }
     for (const { message, followsWrite } of messages) {
@@ -40,8 +56,7 @@ export class Outbox {
   }
 
   /**
-   * The newest write contains this term. Drops the waiting messages of older terms, since no server acts on them any
-   * more.
+   * Records the term of the latest write, and drops held messages of older terms, which their receivers would ignore.
    */
   #begin(term: number): void {
     this.#terms.push({ write: this.#lastWrite, term });
@@ -50,15 +65,14 @@ export class Outbox {
   }
 
   /**
-   * Lets a message wait for the newest write. A disk may hang for minutes, while other servers keep asking for votes
-   * and acknowledgements. So a message replaces an older one of the same kind that waits for the same write and goes to
-   * the same server: the newer one says all that the older one does.
+   * Holds a message until the latest write is durable. A disk may stall for minutes while requests keep arriving, so a
+   * message replaces an older one of the same type, receiver and write, which it supersedes.
    */
   #hold(message: RaftMessage): void {
     const after = this.#lastWrite;
     const { to, body } = message;
     const older = this.#held.findLastIndex(
-      (one) => one.after < after || (one.message.to === to && one.message.body.type === body.type),
+      (item) => item.after < after || (item.message.to === to && item.message.body.type === body.type),
     );
     if (this.#held[older]?.after === after) this.#held.splice(older, 1);
     this.#held.push({ message, after });
@@ -71,12 +85,12 @@ export class Outbox {
   durable(write: WriteNumber): number {
     this.#durable = write;
     for (const { message } of takeWhile(this.#held, ({ after }) => after <= write)) this.#send(message);
-    return takeWhile(this.#terms, (one) => one.write <= write).at(-1)?.term ?? 0;
+    return takeWhile(this.#terms, (item) => item.write <= write).at(-1)?.term ?? 0;
   }
 }
 
-/** Removes and returns the first items, up to the first one that does not fit. */
-function takeWhile<Item>(items: Item[], fits: (item: Item) => boolean): Item[] {
-  const end = items.findIndex((item) => !fits(item));
+/** Removes and returns the longest prefix whose items match the predicate. */
+function takeWhile<Item>(items: Item[], matches: (item: Item) => boolean): Item[] {
+  const end = items.findIndex((item) => !matches(item));
   return items.splice(0, end === -1 ? items.length : end);
 }

@@ -1,9 +1,9 @@
 /**
- * What the server does with the messages of other servers, and how it asks to join the cluster. It asks while the
- * configuration does not name it with its disk, and when it may have been removed without its knowledge.
+ * Handles messages from other servers, and sends join requests. A server requests to join while the configuration does
+ * not contain its node and storage id, and when it may have been removed without noticing.
  *
- * Invariants: a message that is sealed with a client's or an observer's key is refused before it is decoded; nothing is
- * appended while the leader's snapshot replaces the state.
+ * Invariants: a message encrypted with a client or observer key is refused before it is decoded; nothing is appended
+ * while a snapshot is being installed.
  */
 
 import { canonicalAddress } from '../../base/addresses.ts';
@@ -17,18 +17,18 @@ import { decodePeerMessage, encodePeerMessage } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { decodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
-import type { Patience } from '../pause-aware-clock.ts';
-import type { Room } from './disk-admission.ts';
+import type { PauseAwareClock } from '../pause-aware-clock.ts';
+import type { DiskAdmission } from './disk-admission.ts';
 import type { Peers } from './peers.ts';
 import { type Policy, withMember } from './policy.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { Notebook } from './trace-buffer.ts';
 
-/** How often a server asks to join. */
+/** The interval between join requests. */
 const JOIN_EVERY_MS = 1_000;
 /**
- * A member that has known no leader for this long may have been removed: the others stop sending to it before it gets
- * the entry that removes it. So it asks to join. If it is still a member, that changes nothing.
+ * A member without a leader for this long may have been removed, since replication to it stops before it receives the
+ * entry that removes it. So it sends join requests, which are harmless if it is still a member.
  */
 const LEADERLESS_MS_MAX = 3_000;
 
@@ -38,17 +38,17 @@ export interface PeerServiceOptions {
   readonly address: string;
   readonly clusterName: string;
   readonly clusterId: string;
-  /** Addresses of servers that this server asks to let it join, besides the members that it knows. */
+  /** Addresses to send join requests to, in addition to the known members. */
   readonly contacts: readonly string[];
   readonly raft: Raft;
   readonly peers: Peers;
   readonly policy: Policy;
-  readonly room: Room;
+  readonly room: DiskAdmission;
   readonly snapshots: Snapshots;
-  readonly notebook: Notebook;
+  readonly trace: Notebook;
   readonly endpoint: Endpoint;
   readonly clock: Clock;
-  readonly patience: Patience;
+  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
   readonly counters: Counters;
 }
@@ -56,15 +56,15 @@ export interface PeerServiceOptions {
 export class PeerService {
   readonly #options: PeerServiceOptions;
   #joinAt = 0;
-  #ledAt: number;
-  /** Copies of members' disks that this server has warned of: the copy's address, by member. */
+  #leaderSeenAt: number;
+  /** The cloned disks already warned about: the clone's address, by member. */
   readonly #copies = new Map<string, string>();
   /** Join replies received since the last leader was known. */
-  #answers = 0;
+  #joinReplies = 0;
 
   constructor(options: PeerServiceOptions) {
     this.#options = options;
-    this.#ledAt = options.clock.now();
+    this.#leaderSeenAt = options.clock.now();
   }
 
   receive(remote: Remote, message: Uint8Array): void {
@@ -78,20 +78,20 @@ export class PeerService {
   }
 
   #receiveRaft(remote: Remote, message: Uint8Array): void {
-    const { raft, peers, snapshots, notebook, clock, counters } = this.#options;
+    const { raft, peers, snapshots, trace, clock, counters } = this.#options;
     const decoded = decodeRaftMessage(message);
     if (!decoded.ok) return counters.add('malformed');
     const { from, body } = decoded.value;
     peers.heard(from.node, remote);
-    // While this server hears no leader, it must be able to answer a member that speaks from a new address.
-    if (this.#isLost) this.#lookFor(from, remote);
+    // Without a leader, this server must be able to reply to a member whose address has changed.
+    if (this.#isLeaderless) this.#checkAddress(from, remote);
     const now = clock.now();
-    notebook.note('received', decoded.value, now);
+    trace.note('received', decoded.value, now);
     // No entry may be appended while a snapshot replaces the state. The leader will send these entries again.
     if (body.type === 'append' && snapshots.installing) return;
     const accepted = body.type === 'append' ? this.#options.room.accepted(body) : body;
     raft.step(accepted === body ? decoded.value : { ...decoded.value, body: accepted }, now);
-    notebook.look(now);
+    trace.look(now);
   }
 
   #receivePeer(remote: Remote, message: Uint8Array): void {
@@ -115,31 +115,33 @@ export class PeerService {
         peers.probed(value.from.node, value.number);
         return;
       case 'join':
-        policy.joinAsked({ ...value.from, address: canonicalAddress(value.address), heardAt: clock.now() });
-        return this.#answerJoin(remote, value.from, message);
+        policy.recordJoinRequest({
+          ...value.from,
+          address: canonicalAddress(value.address),
+          heardAt: clock.now(),
+        });
+        return this.#onJoinRequest(remote, value.from, message);
       case 'room':
         return this.#options.room.reported(value);
       case 'no-member':
-        return this.#sayOutside(value);
+        return this.#logNotMember(value);
       default:
         return snapshots.receive(value);
     }
   }
 
   /**
-   * Answers a server that asks to join. The leader tells the server if it is no member. A follower passes the request
-   * on to the leader, since a server outside the cluster may know only one follower. A request that was passed on gets
-   * no answer.
+   * Handles a join request. The leader replies if the sender is not a member. A follower forwards the request to the
+   * leader, since an outside server may know only one follower. A forwarded request gets no reply.
    *
-   * A member also asks when it hears no other server. Its address may then have changed, so the server looks at where
-   * the request came from.
+   * An isolated member also sends join requests. Its address may have changed, so the source address is checked.
    */
-  #answerJoin(remote: Remote, from: ServerId, join: Uint8Array): void {
+  #onJoinRequest(remote: Remote, from: ServerId, join: Uint8Array): void {
     const { self, raft, peers, endpoint } = this.#options;
-    if (peers.isAnother(from.node, remote)) return;
+    if (peers.isOtherServer(from.node, remote)) return;
     const original = peers.copied(from, remote);
-    if (original !== null) return this.#sayCopied(from.node, remote.address, original);
-    this.#lookFor(from, remote);
+    if (original !== null) return this.#warnClonedDisk(from.node, remote.address, original);
+    this.#checkAddress(from, remote);
     if (raft.role !== 'leader') {
       if (raft.leader !== null) peers.send(raft.leader, join);
       return;
@@ -150,14 +152,14 @@ export class PeerService {
   }
 
   /** Whether this server has known no leader for so long that something must be wrong. */
-  get #isLost(): boolean {
-    return this.#options.patience.since(this.#ledAt) >= LEADERLESS_MS_MAX;
+  get #isLeaderless(): boolean {
+    return this.#options.pauseAwareClock.since(this.#leaderSeenAt) >= LEADERLESS_MS_MAX;
   }
 
-  /** If a member speaks from another address than the configuration has, warns its owner once and says what to do. */
-  #lookFor(member: ServerId, remote: Remote): void {
+  /** Warns once, with the remedy, if a member's source address differs from the configured one. */
+  #checkAddress(member: ServerId, remote: Remote): void {
     const { peers, logger } = this.#options;
-    const before = peers.moved(member, remote, this.#isLost);
+    const before = peers.moved(member, remote, this.#isLeaderless);
     if (before === null) return;
     logger.log('warn', `${member.node} is at ${remote.address}, and the cluster has it at ${before}`, {
       do: `bramble members add ${member.node}=${remote.address}`,
@@ -165,65 +167,58 @@ export class PeerService {
   }
 
   /**
-   * Warns once that a member runs twice, the second time on a copy of its disk. The other servers do not talk to the
-   * copy. If the copy ever took the member's place, it would lack what the member has acknowledged since the copy was
-   * made.
+   * Warns once that a second server runs on a clone of a member's disk. The cluster ignores the clone: it lacks
+   * everything that the member has acknowledged since the disk was copied.
    */
-  #sayCopied(node: string, copy: string, original: string): void {
+  #warnClonedDisk(node: string, copy: string, original: string): void {
     if (this.#copies.get(node) === copy) return;
     this.#copies.set(node, copy);
     this.#options.logger.log(
       'warn',
-      `${node} runs twice: at ${original}, and at ${copy} on a copy of its disk`,
+      `${node} is running twice: at ${original}, and at ${copy} on a clone of its disk`,
       {
-        do: `stop the one at ${copy}; with an empty --data and another --node it can join`,
+        do: `stop the server at ${copy}; with an empty --data and another --node it can join`,
       },
     );
   }
 
-  /**
-   * Reports that this server is no member. Its owner would otherwise look for a fault, since this server hears no
-   * leader and cannot serve clients.
-   */
-  #sayOutside({ from, seenAt }: Extract<PeerMessage, { type: 'no-member' }>): void {
+  /** Logs that this server is not a member, which explains to the operator why it has no leader. */
+  #logNotMember({ from, seenAt }: Extract<PeerMessage, { type: 'no-member' }>): void {
     const { self, raft, logger } = this.#options;
     if (raft.leader !== null) return;
-    this.#answers += 1;
-    // When the first reply comes, a heartbeat may still be on its way.
-    if (this.#answers !== 2) return;
+    this.#joinReplies += 1;
+    // At the first reply, a heartbeat may still be in flight.
+    if (this.#joinReplies !== 2) return;
     const leader = from.node;
     const add = `bramble members add ${self.node}=${seenAt}`;
     if (raft.configuration.members.length === 0)
-      return logger.log('info', 'waiting to be let into the cluster', { leader, do: add });
-    const remedy = `stop it, or let it in again: ${add}`;
+      return logger.log('info', 'waiting to be added to the cluster', { leader, do: add });
+    const remedy = `stop it, or add it again: ${add}`;
     logger.log('warn', 'this server was removed from the cluster', { leader, do: remedy });
   }
 
-  /** If a member has moved together with its host name, the leader writes its new address into the configuration. */
-  noteMoves(): void {
+  /** On the leader, updates the configuration if a member's host name resolves to its new address. */
+  updateMovedAddresses(): void {
     const { raft, peers } = this.#options;
     if (raft.role !== 'leader' || !raft.serving) return;
-    const moved = peers.movedHome();
-    // If another change is under way, Raft refuses this one, and the leader tries again later.
+    const moved = peers.relocatedMember();
+    // Raft refuses this while another change is in progress, and the next call retries.
     if (moved !== null) raft.proposeConfiguration(withMember(raft.configuration, moved));
   }
 
-  /**
-   * Asks to join, once every JOIN_EVERY_MS, if the configuration does not name this server with its disk or may be out
-   * of date.
-   */
-  askToJoin(): void {
+  /** Sends a join request every JOIN_EVERY_MS if the configuration lacks this node and storage id, or may be stale. */
+  requestJoin(): void {
     const { self, address, contacts, raft, peers, endpoint, clock } = this.#options;
     const now = clock.now();
     if (raft.leader !== null) {
-      this.#ledAt = now;
-      this.#answers = 0;
+      this.#leaderSeenAt = now;
+      this.#joinReplies = 0;
     }
     const isNamed = findMember(raft.configuration, self.node)?.storageId === self.storageId;
-    if ((isNamed && !this.#isLost) || now < this.#joinAt) return;
+    if ((isNamed && !this.#isLeaderless) || now < this.#joinAt) return;
     this.#joinAt = now + JOIN_EVERY_MS;
     const join = encodePeerMessage({ type: 'join', from: self, address });
-    const members = raft.configuration.members.map((one) => one.address);
+    const members = raft.configuration.members.map((member) => member.address);
     for (const contact of new Set([...contacts, ...members])) {
       if (contact !== address) endpoint.send(contact, join);
     }

@@ -1,12 +1,12 @@
 /**
- * The other servers: where each one is, when it was last heard, and how a message gets there.
+ * Tracks the other servers' addresses and last contact, and sends messages to them.
  *
- * Addresses come from the configuration. A server that is in no configuration yet has an empty log or is about to join.
- * It is answered at the address from which it spoke. A silent member may have restarted as another boot, so the
- * endpoint is told to ask the address who is there.
+ * Addresses come from the configuration. A server that is not in it yet (it has an empty log or is about to join) is
+ * reached at the source address of its messages. An unresponsive member may have restarted with a new boot id, so the
+ * endpoint is told to repeat the handshake.
  *
- * Followers have nothing to say to each other. So every server probes every other one: only then does a cut or slow
- * link show before it is needed.
+ * Followers exchange no Raft messages, so every server probes every other one. That reveals a broken or slow link
+ * before an election needs it.
  */
 
 import { canonicalAddress } from '../../base/addresses.ts';
@@ -27,25 +27,25 @@ import { encodePeerMessage } from '../../wire/peer-codec.ts';
 import { encodeRaftMessage } from '../../wire/raft-codec.ts';
 import type { Counters } from '../counters.ts';
 import type { NamedNumber } from '../telemetry.ts';
-import { EntriesUnderWay } from './entries-in-flight.ts';
+import { EntriesInFlight } from './entries-in-flight.ts';
 
 const SUSPECT_AFTER_MS = 400;
-/** A member that is not heard at its configured address for this long is not there: it would have sent many probes. */
+/** A member with no traffic from its configured address for this long has left it: it would have sent many probes. */
 const MOVED_AFTER_MS = 2_000;
 
-/** A member that runs is heard far more often. After a longer silence, it or this server stood still or was cut off. */
-const AWAY_MS = 2 * PROBE_EVERY_MS;
+/** A longer gap between a member's messages means that one side was paused or partitioned. */
+const OUTAGE_MS = 2 * PROBE_EVERY_MS;
 
 interface Probe {
-  /** When the newest probes were sent, by number. An answer may come after the next probe has left. */
+  /** Send times of recent probes, by number. A reply may arrive after the next probe was sent. */
   readonly sentAt: Map<number, number>;
-  /** Smoothed as in RFC 6298; null before the first answer. */
+  /** Smoothed as in RFC 6298; null before the first reply. */
   roundTripMs: number | null;
-  /** The round trips of the newest answers. */
+  /** The most recent round-trip times. */
   readonly recentMs: number[];
 }
 
-/** The answers to this many newest probes count. A link that takes longer than that is as good as none. */
+/** Only replies to this many recent probes count. A slower link is treated as down. */
 const PROBES_KEPT = 16;
 const SMOOTHING = 1 / 8;
 /** As many as are sent in two seconds. */
@@ -57,7 +57,7 @@ export interface PeersOptions {
   readonly clock: Clock;
   readonly counters: Counters;
   readonly configuration: () => Configuration;
-  /** The address that a member's host name leads to now; null if it has none. */
+  /** The address that a member's host name currently resolves to; null if it has no host name. */
   readonly home: (node: string) => string | null;
 }
 
@@ -65,95 +65,97 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #remotes = new Map<string, Remote>();
   readonly #heardAt = new Map<string, number>();
-  /** When each member was heard again after a silence. */
-  readonly #backAt = new Map<string, number>();
-  /** When each member was last heard at its configured address, and from which boot. */
-  readonly #heardAtHome = new Map<string, { readonly at: number; readonly boot: string }>();
-  /** When each member first asked from another address to join, and from which boot. */
-  readonly #askedAway = new Map<string, { readonly at: number; readonly boot: string }>();
-  /**
-   * Members that this server reaches at another address than the configured one, and when each was last heard there.
-   */
+  /** When each member became responsive again after a gap. */
+  readonly #resumedAt = new Map<string, number>();
+  /** The last contact with each member at its configured address, and its boot id. */
+  readonly #lastAtConfiguredAddress = new Map<string, { readonly at: number; readonly boot: string }>();
+  /** The first join request of each member from a different address, and its boot id. */
+  readonly #foreignJoinRequests = new Map<string, { readonly at: number; readonly boot: string }>();
+  /** Members that are reached at an address other than the configured one, with the last contact there. */
   readonly #movedTo = new Map<string, { readonly address: string; heardAt: number }>();
-  /** The last other address from which each member spoke. */
-  readonly #strays = new Map<string, string>();
+  /** The last unexpected source address of each member. */
+  readonly #unexpectedAddresses = new Map<string, string>();
   readonly #probes = new Map<string, Probe>();
-  readonly #underWay = new EntriesUnderWay();
+  readonly #inFlight = new EntriesInFlight();
   #probeAt = Number.NEGATIVE_INFINITY;
   #nextProbe = 1;
 
   constructor(options: PeersOptions) {
-    this.#options = { ...options, configuration: inCanonicalForm(options.configuration) };
+    this.#options = { ...options, configuration: withCanonicalAddresses(options.configuration) };
   }
 
-  /** Notes that a message came from this node. */
+  /** Records a message from this node. */
   heard(node: string, remote: Remote): void {
     if (!this.#heardAt.has(node) && this.#heardAt.size >= PEERS_KNOWN_MAX) {
       this.#options.counters.add('dropped.too-many-peers');
       return;
     }
-    // The node has restarted. Messages to its previous boot are lost, so the endpoint must look for the new boot now,
-    // and not only when the node falls silent.
+    // The node has restarted. Messages to its previous boot id are lost, so repeat the handshake now instead of waiting
+    // for a timeout.
     if (this.#remotes.get(node)?.boot !== remote.boot) this.#suspect(node, remote);
     const now = this.#options.clock.now();
     this.#remotes.set(node, remote);
-    if (now - (this.#heardAt.get(node) ?? Number.NEGATIVE_INFINITY) > AWAY_MS) this.#backAt.set(node, now);
+    if (now - (this.#heardAt.get(node) ?? Number.NEGATIVE_INFINITY) > OUTAGE_MS)
+      this.#resumedAt.set(node, now);
     this.#heardAt.set(node, now);
     const moved = this.#movedTo.get(node);
     if (moved?.address === remote.address) moved.heardAt = now;
     if (findMember(this.#options.configuration(), node)?.address !== remote.address) return;
-    this.#heardAtHome.set(node, { at: now, boot: remote.boot });
-    // If two servers run on copies of one disk, this server stays with the one that it talks to: that one has what the
-    // other lacks.
+    this.#lastAtConfiguredAddress.set(node, { at: now, boot: remote.boot });
+    // If two servers run on clones of one disk, keep using the current one: it has entries that the other lacks.
     if (moved !== undefined && (moved.address === remote.address || now - moved.heardAt >= MOVED_AFTER_MS))
       this.#movedTo.delete(node);
   }
 
-  /** Whether this remote is known to be another server than `node`. */
-  isAnother(node: string, { boot, address }: Remote): boolean {
+  /** Whether this remote is known to be a server other than `node`. */
+  isOtherServer(node: string, { boot, address }: Remote): boolean {
     for (const [other, remote] of this.#remotes) if (other !== node && remote.boot === boot) return true;
-    return this.#options.configuration().members.some((one) => one.node !== node && one.address === address);
+    return this.#options
+      .configuration()
+      .members.some((member) => member.node !== node && member.address === address);
   }
 
   /**
-   * A member speaks from `remote`. If it is not heard at its configured address, it may have moved, as when a router
-   * has given out new addresses.
+   * Handles a message from a member at an unexpected address. If its configured address is unresponsive, it may have
+   * moved, for example after a DHCP change.
    *
-   * From now on this server reaches it at the new address in two cases: if the member's host name leads there, or if
-   * `isLost`, when there is no leader that could change the configuration. In any other case the sender may be a copy
-   * of the member's disk. The copy's votes and acknowledgements would not hold once the member itself is back.
+   * This server switches to the new address only if the member's host name resolves to it, or if `isLeaderless`, when
+   * no leader can change the configuration. Otherwise the sender may run on a clone of the member's disk, whose votes
+   * and acknowledgements would be void once the original returns.
    *
-   * Returns the configured address, or null if there is nothing new.
+   * Returns the configured address the first time that a new address is seen, else null.
    */
-  moved({ node, storageId }: ServerId, { address }: Remote, isLost: boolean): string | null {
+  moved({ node, storageId }: ServerId, { address }: Remote, isLeaderless: boolean): string | null {
     const member = findMember(this.#options.configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
     const now = this.#options.clock.now();
-    if (now - (this.#heardAtHome.get(node)?.at ?? Number.NEGATIVE_INFINITY) < MOVED_AFTER_MS) return null;
-    if (isLost || this.#options.home(node) === address) this.#movedTo.set(node, { address, heardAt: now });
-    if (this.#strays.get(node) === address) return null;
-    this.#strays.set(node, address);
+    if (now - (this.#lastAtConfiguredAddress.get(node)?.at ?? Number.NEGATIVE_INFINITY) < MOVED_AFTER_MS)
+      return null;
+    if (isLeaderless || this.#options.home(node) === address)
+      this.#movedTo.set(node, { address, heardAt: now });
+    if (this.#unexpectedAddresses.get(node) === address) return null;
+    this.#unexpectedAddresses.set(node, address);
     return member.address;
   }
 
   /**
-   * A member asks from `remote` to join. If it is still heard at its configured address, another process has a copy of
-   * its disk, as when a memory card was copied. A member that has moved is no longer heard there after it has asked.
-   * Returns the configured address if there is a copy, else null.
+   * Detects a cloned disk, such as a copied SD card, from a join request. If the member's configured address stays
+   * active after the request, two processes share one storage id; a member that merely moved would be silent there.
+   * Returns the configured address if there is a clone, else null.
    */
   copied({ node, storageId }: ServerId, { boot, address }: Remote): string | null {
     const { self, endpoint, clock, configuration } = this.#options;
     const member = findMember(configuration(), node);
     if (member?.storageId !== storageId || member.address === address) return null;
     if (node === self.node) return boot === endpoint.boot ? null : member.address;
-    const asked = this.#askedAway.get(node);
-    if (asked?.boot !== boot) {
-      this.#askedAway.set(node, { at: clock.now(), boot });
+    const joinRequest = this.#foreignJoinRequests.get(node);
+    if (joinRequest?.boot !== boot) {
+      this.#foreignJoinRequests.set(node, { at: clock.now(), boot });
       return null;
     }
-    const home = this.#heardAtHome.get(node);
-    // A late datagram of a process that has ended does not prove that there are two.
-    const isAlive = home !== undefined && home.boot !== boot && home.at - asked.at >= MOVED_AFTER_MS;
+    const home = this.#lastAtConfiguredAddress.get(node);
+    // A delayed datagram from a process that has exited does not prove a clone.
+    const isAlive = home !== undefined && home.boot !== boot && home.at - joinRequest.at >= MOVED_AFTER_MS;
     return isAlive ? member.address : null;
   }
 
@@ -162,8 +164,8 @@ export class Peers {
     return this.#movedTo.get(node)?.address ?? findMember(this.#options.configuration(), node)?.address;
   }
 
-  /** A member that has moved together with its host name, with its new address; null if there is none. */
-  movedHome(): Member | null {
+  /** Returns a member whose host name resolves to its new address, with that address; null if there is none. */
+  relocatedMember(): Member | null {
     const { self, configuration, home } = this.#options;
     for (const member of configuration().members) {
       const isSelf = member.node === self.node;
@@ -183,7 +185,7 @@ export class Peers {
       .map((member) => ({ ...member, address: this.#movedTo.get(member.node)?.address ?? member.address }));
   }
 
-  /** A server whose log has no configuration yet knows the others only by the addresses from which they speak. */
+  /** A server without a configuration knows its peers only by their source addresses. */
   #suspect(node: string, remote: Remote): void {
     this.#options.endpoint.suspect(this.addressOf(node) ?? remote.address);
   }
@@ -209,7 +211,7 @@ export class Peers {
     for (const node of this.#probes.keys()) if (!named.has(node)) this.#probes.delete(node);
   }
 
-  /** Notes the answer to a probe. */
+  /** Records the reply to a probe. */
   probed(node: string, number: number): void {
     const probe = this.#probes.get(node);
     const sentAt = probe?.sentAt.get(number);
@@ -218,31 +220,31 @@ export class Peers {
     const sample = this.#options.clock.now() - sentAt;
     probe.recentMs.push(sample);
     if (probe.recentMs.length > RECENT_PROBES) probe.recentMs.shift();
-    // The probe or its answer waited until the member was back. That says nothing about the link.
-    if (sentAt < (this.#backAt.get(node) ?? Number.NEGATIVE_INFINITY)) return;
+    // This probe was delayed by a pause or partition, so it does not measure the link.
+    if (sentAt < (this.#resumedAt.get(node) ?? Number.NEGATIVE_INFINITY)) return;
     probe.roundTripMs =
       probe.roundTripMs === null ? sample : probe.roundTripMs + SMOOTHING * (sample - probe.roundTripMs);
   }
 
   /**
-   * The least round trip that the election timeout is computed from. It matters while no leader has measured how soon a
-   * majority answers. It is a third of the probes' round trip: the timeout is ten round trips for comfort, and three
-   * are enough to elect a leader. Of each member's newest probes only the fastest counts, since a slower one tells of a
-   * server that was held up. 0 while nothing is known.
+   * A lower bound on the round-trip time used for the election timeout, which matters until a leader has measured its
+   * own. It is a third of the probe round trip to a majority: the timeout is normally ten round trips, but three
+   * suffice for an election. Only each member's fastest recent probe counts, since slower ones indicate a pause. 0
+   * before the first measurement.
    */
   get roundTripFloorMs(): number {
     const { self, configuration } = this.#options;
     const voters = votersOf(configuration());
-    // This server has yet to hear who is in the cluster.
+    // This server has not received a configuration yet.
     if (voters.length === 0) return 0;
-    const trips = voters.map(({ node }) =>
+    const roundTrips = voters.map(({ node }) =>
       node === self.node ? 0 : Math.min(...(this.#probes.get(node)?.recentMs ?? [])),
     );
-    const trip = trips.sort((a, b) => a - b)[majority(voters.length) - 1] as number;
-    return Number.isFinite(trip) ? trip / 3 : 0;
+    const roundTripMs = roundTrips.sort((a, b) => a - b)[majority(voters.length) - 1] as number;
+    return Number.isFinite(roundTripMs) ? roundTripMs / 3 : 0;
   }
 
-  /** What is known of the link to each member, for the status. */
+  /** Link metrics for each member. */
   numbers(): NamedNumber[] {
     const { endpoint, clock } = this.#options;
     return this.#others().flatMap(({ node, address }): NamedNumber[] => {
@@ -253,7 +255,7 @@ export class Peers {
       return [
         ...(heardAt === undefined ? [] : [[`peer_silent_ms.${node}`, clock.now() - heardAt] as const]),
         ...(roundTripMs === null ? [] : [[`peer_round_trip_ms.${node}`, roundTripMs] as const]),
-        ...(way === null ? [] : wayNumbers(node, way)),
+        ...(way === null ? [] : pathMetrics(node, way)),
         [`peer_sent.${node}`, link.datagramsSent],
         [`peer_received.${node}`, link.datagramsReceived],
         [`peer_lost.${node}`, link.datagramsLost],
@@ -265,21 +267,20 @@ export class Peers {
   }
 
   sendRaft(message: RaftMessage): void {
-    if (this.#underWay.has(message)) return;
+    if (this.#inFlight.has(message)) return;
     const bytes = encodeRaftMessage(message);
     if (bytes.length <= DATAGRAM_BYTES_MAX) return this.send(message.to, bytes);
-    const over = this.#underWay.add(message);
+    const onSettled = this.#inFlight.add(message);
     this.send(message.to, bytes, (isDelivered) => {
-      over();
-      // A message of this size needs fragments on every path. Once all of them have arrived, its bytes are not read
-      // again.
+      onSettled();
+      // A message of this size is fragmented on every path. Once it is delivered, its buffer is never read again.
       if (isDelivered && bytes.length > DATAGRAM_BYTES_ACCEPTED) discard(bytes);
     });
   }
 
   /**
-   * Sends a message to a node by name. A message that cannot be sent is lost, as on a network. `onOver` is called as by
-   * an endpoint, and also if the message could not be sent.
+   * Sends a message to a node, or drops it if it cannot be sent. The callback runs as for `Endpoint.send`, and also
+   * after a drop.
    */
   send(node: string, message: Uint8Array, onOver?: OnOver): void {
     const { endpoint, counters } = this.#options;
@@ -290,16 +291,15 @@ export class Peers {
         ? endpoint.send(address, message, onOver)
         : remote !== undefined && endpoint.reply(remote, message);
     if (!sent) counters.add('dropped.peer-message');
-    // The endpoint does not report what became of a reply.
+    // The endpoint does not report the delivery of a reply.
     if (!sent || address === undefined) onOver?.(false);
   }
 
   /**
-   * Tells the endpoint which members may have another boot by now: those that have been silent for a while, and also
-   * those that are heard. A late answer to a hello can name the previous boot, and what is sent to that one is lost for
-   * ever.
+   * Tells the endpoint which members may have restarted. This includes responsive members: a delayed handshake reply
+   * can carry the previous boot id, and messages sent to that id would be lost forever.
    */
-  suspectLost(): void {
+  suspectRestarts(): void {
     const { endpoint, clock } = this.#options;
     const now = clock.now();
     for (const member of this.#others()) {
@@ -309,24 +309,24 @@ export class Peers {
   }
 }
 
-function wayNumbers(node: string, { datagramBytes, lostBytes }: Way): readonly NamedNumber[] {
+function pathMetrics(node: string, { datagramBytes, lostBytes }: Way): readonly NamedNumber[] {
   return [
     [`peer_datagram_bytes.${node}`, datagramBytes],
     [`peer_datagram_lost_bytes.${node}`, lostBytes],
   ];
 }
 
-/** Earlier versions have stored IPv6 addresses as they were typed. */
-function inCanonicalForm(read: () => Configuration): () => Configuration {
+/** Older releases stored IPv6 addresses as the operator typed them. */
+function withCanonicalAddresses(read: () => Configuration): () => Configuration {
   let last: Configuration | null = null;
   let canonical: Configuration | null = null;
   return () => {
     const configuration = read();
     if (configuration !== last || canonical === null) {
       last = configuration;
-      const members = configuration.members.map((one) => ({
-        ...one,
-        address: canonicalAddress(one.address),
+      const members = configuration.members.map((member) => ({
+        ...member,
+        address: canonicalAddress(member.address),
       }));
       canonical = { ...configuration, members };
     }

@@ -1,27 +1,24 @@
 /**
- * What a leader does without being asked. It hands the leadership over when its own disk is stalled or full. It lets a
- * member come back whose disk was wiped. It counts the voters whose disks have room.
+ * The leader's automatic decisions: it transfers leadership when its disk is stalled or full, readmits a member whose
+ * disk was wiped, and counts the voters with free space.
  *
- * A leader with a stalled or full disk hands over only if another voter's disk is better. Otherwise it stays, since a
- * slow leader is better than none.
+ * It transfers leadership only to a voter with a healthier disk, since a slow leader is better than none.
  */
 
 import { ELECTION_TIMEOUT_FLOOR_MS, STALL_LIMIT_MS } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
-import { type Configuration, findMember, type Member, votersOf } from '../../raft/configuration.ts';
+import { type Configuration, findMember, isVoter, type Member, votersOf } from '../../raft/configuration.ts';
 import { majority } from '../../raft/quorum.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { Patience } from '../pause-aware-clock.ts';
+import type { PauseAwareClock } from '../pause-aware-clock.ts';
 
-/** After an attempt to hand over, the leader waits this long before the next one. */
+/** The minimum time between two transfer attempts. */
 const TRANSFER_PAUSE_MS = 5_000;
-/** A server asks to join every second. One that has not asked for this long is gone. */
+/** A join request expires after this time. A joining server sends one every second. */
 const JOIN_FRESH_MS = 5_000;
-/**
- * A member that was heard within this time is alive. So a server that asks to join under the same name is another one.
- */
+/** A member that replied within this time is alive, so a join request with its name comes from a different server. */
 const ALIVE_MS = 1_000;
 
 export interface Joiner extends ServerId {
@@ -34,18 +31,18 @@ export interface PolicyOptions {
   readonly raft: Raft;
   readonly storage: Storage;
   readonly clock: Clock;
-  readonly patience: Patience;
+  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
   readonly stallLimitMs?: number;
-  /** Called before the leader hands over, unless its disk is stalled. */
+  /** Called before a leadership transfer, unless the disk is stalled. */
   readonly onLeaving?: () => void;
 }
 
 export class Policy {
   readonly #options: PolicyOptions;
   readonly #joiners = new Map<string, Joiner>();
-  /** The other disk under a member's name that this leader has warned of, by member. */
-  readonly #namesakes = new Map<string, string>();
+  /** The storage ids of duplicate node names already warned about, by member. */
+  readonly #duplicateNames = new Map<string, string>();
   #transferAt = Number.NEGATIVE_INFINITY;
   #steppingDownAt: number | null = null;
 
@@ -57,21 +54,18 @@ export class Policy {
     return this.#options.stallLimitMs ?? STALL_LIMIT_MS;
   }
 
-  /**
-   * How long the disk has kept this server waiting. Time in which the server stood still does not count: the disk may
-   * have finished, and the server has yet to hear of it.
-   */
+  /** How long the current disk operation has taken, excluding process pauses: it may have completed during one. */
   get #stalledMs(): number {
-    const { storage, clock, patience } = this.#options;
-    return storage.stalledMs === 0 ? 0 : patience.since(clock.now() - storage.stalledMs);
+    const { storage, clock, pauseAwareClock } = this.#options;
+    return storage.stalledMs === 0 ? 0 : pauseAwareClock.since(clock.now() - storage.stalledMs);
   }
 
-  /** Tells Raft how this server's own disk is. `fit` is false if anything else keeps this server from leading. */
-  reportDisk(syncP99Ms: number, fit: boolean): void {
+  /** Reports the disk's health to Raft. `canLead` is false if something else prevents this server from leading. */
+  reportDisk(syncP99Ms: number, canLead: boolean): void {
     const { raft, storage } = this.#options;
     const { space } = storage;
     const stalledMs = this.#stalledMs;
-    raft.setDisk({ roomy: space === 'ok', stalledMs, syncP99Ms }, fit && stalledMs < this.#stallLimitMs);
+    raft.setDisk({ roomy: space === 'ok', stalledMs, syncP99Ms }, canLead && stalledMs < this.#stallLimitMs);
   }
 
   /** Whether this server and a majority of the voters have room for growing commands. */
@@ -90,11 +84,13 @@ export class Policy {
   }
 
   /**
-   * Whether a majority has answered this leader within the shortest election timeout, by the real clock. Those voters
-   * have elected no other leader since.
+   * Whether this leader is a voter and a majority has replied within the minimum election timeout, on the real clock.
+   * Those voters cannot have elected another leader since.
    */
-  isFollowed(): boolean {
+  hasRecentQuorum(): boolean {
     const { raft, clock, self } = this.#options;
+    // A leader that is removing itself steps down on commit, and could not write a deferred release afterwards.
+    if (!isVoter(raft.configuration, self)) return false;
     const since = clock.now() - ELECTION_TIMEOUT_FLOOR_MS;
     let voters = 0;
     let heard = 0;
@@ -113,38 +109,38 @@ export class Policy {
       this.#steppingDownAt = null;
       return;
     }
-    this.#handOverBadDisk(clock.now());
-    this.#letJoinersIn();
+    this.#transferIfDiskUnhealthy(clock.now());
+    this.#readmitJoiners();
   }
 
-  #handOverBadDisk(now: number): void {
+  #transferIfDiskUnhealthy(now: number): void {
     const { raft, storage, logger } = this.#options;
     const stalledMs = this.#stalledMs;
     const stalled = stalledMs >= this.#stallLimitMs;
     if (this.#steppingDownAt !== null && now >= this.#steppingDownAt) {
       this.#steppingDownAt = null;
-      // The transfer has not succeeded within an election timeout, so the leader steps down without a successor. Raft
-      // may not have given the transfer up yet.
+      // The transfer did not succeed within an election timeout, so step down without a successor. Raft may not have
+      // aborted the transfer yet.
       if (stalled) raft.stepDown(now);
       return;
     }
     if ((!stalled && storage.space === 'ok') || now - this.#transferAt < TRANSFER_PAUSE_MS) return;
     const best = this.bestSuccessor({ needsRoom: !stalled });
-    // If another transfer is under way, the pause does not begin: it may fail, and the leader must then try again soon.
+    // Do not start the pause while another transfer is in progress: if that one fails, this must retry soon.
     if (best === null || (raft.transferring && !stalled)) return;
     this.#transferAt = now;
     const because = stalled ? `disk stalled for ${Math.round(stalledMs)} ms` : `disk ${storage.space}`;
-    logger.log('warn', `handing leadership to ${best}`, { because });
+    logger.log('warn', `transferring leadership to ${best}`, { because });
     if (!stalled) this.#options.onLeaving?.();
     raft.transferTo(best, now, { atOnce: stalled });
     if (stalled) this.#steppingDownAt = now + 500;
   }
 
   /**
-   * Hands over because this server cannot read records that a follower or a client needs, and never will. Another voter
-   * has them. If no voter can take over, the leader stays.
+   * Transfers leadership because records that a follower or client needs are permanently unreadable here. If no voter
+   * can take over, this server remains the leader.
    */
-  handOverDamaged(problem: string): void {
+  transferAfterCorruption(problem: string): void {
     const { raft, clock, logger } = this.#options;
     const now = clock.now();
     if (now - this.#transferAt < TRANSFER_PAUSE_MS) return;
@@ -156,18 +152,19 @@ export class Policy {
     if (successor !== null) raft.transferTo(successor, now, { atOnce: false });
   }
 
-  /** Whether this server's disk has no room and another voter's has, so that the leadership goes there. */
-  knowsBetterDisk(): boolean {
+  /** Whether this server's disk is full and another voter's is not, so that leadership will move there. */
+  hasHealthierSuccessor(): boolean {
     return this.#options.storage.space !== 'ok' && this.bestSuccessor({ needsRoom: true }) !== null;
   }
 
-  /** The voter with the longest durable log, of those that answer and whose disks are well. Null if there is none. */
+  /** The responsive voter with a healthy disk and the longest durable log, or null. */
   bestSuccessor(options: { readonly needsRoom: boolean }): string | null {
-    const { raft, self, patience } = this.#options;
+    const { raft, self, pauseAwareClock } = this.#options;
     let best: { readonly node: string; readonly matchIndex: number } | null = null;
     for (const voter of votersOf(raft.configuration)) {
       const progress = raft.progress(voter.node);
-      if (voter.node === self.node || progress === null || patience.since(progress.heardAt) > 500) continue;
+      if (voter.node === self.node || progress === null || pauseAwareClock.since(progress.heardAt) > 500)
+        continue;
       if (progress.disk.stalledMs >= this.#stallLimitMs || (options.needsRoom && !progress.disk.roomy))
         continue;
       if (best === null || progress.matchIndex > best.matchIndex) {
@@ -177,25 +174,26 @@ export class Policy {
     return best?.node ?? null;
   }
 
-  // --- servers that would join ---------------------------------------------------------------------------------------
+  // --- join requests -------------------------------------------------------------------------------------------------
 
-  joinAsked(joiner: Joiner): void {
+  recordJoinRequest(joiner: Joiner): void {
     if (this.#joiners.size >= 64 && !this.#joiners.has(joiner.node)) return;
     this.#joiners.set(joiner.node, joiner);
   }
 
-  /** The server of this name that has just asked to join, or null. */
+  /** Returns the unexpired join request of this node, or null. */
   joiner(node: string): Joiner | null {
     const joiner = this.#joiners.get(node);
-    if (joiner === undefined || this.#options.patience.since(joiner.heardAt) > JOIN_FRESH_MS) return null;
+    if (joiner === undefined || this.#options.pauseAwareClock.since(joiner.heardAt) > JOIN_FRESH_MS)
+      return null;
     return joiner;
   }
 
   /**
-   * Lets members come back with another disk. The old voter is demoted first. Then the new disk becomes a learner, and
-   * later a voter.
+   * Readmits members that return with a new disk. The old voter is demoted first; the new disk then joins as a learner
+   * and is promoted later.
    */
-  #letJoinersIn(): void {
+  #readmitJoiners(): void {
     const { raft } = this.#options;
     for (const node of this.#joiners.keys()) {
       const joiner = this.joiner(node);
@@ -207,12 +205,12 @@ export class Policy {
   }
 
   #replace(member: Member, joiner: Joiner): void {
-    const { raft, clock, patience, logger } = this.#options;
-    // A leader keeps no progress of itself, so it counts as heard now. A member that it has not heard yet has ALIVE_MS
-    // to answer, counted from the election.
+    const { raft, clock, pauseAwareClock, logger } = this.#options;
+    // A leader has no Progress for itself, so it counts as responsive. A member that has not replied yet gets ALIVE_MS
+    // from the election.
     const { heardAt = clock.now(), repliedRound = null } = raft.progress(member.node) ?? {};
-    if (patience.since(heardAt) < ALIVE_MS) {
-      if (repliedRound !== 0) this.#sayTwice(member, joiner);
+    if (pauseAwareClock.since(heardAt) < ALIVE_MS) {
+      if (repliedRound !== 0) this.#warnDuplicateName(member, joiner);
       return;
     }
     const next: Member = member.voter
@@ -222,7 +220,7 @@ export class Policy {
     if (typeof proposed !== 'number') return;
     logger.log(
       'info',
-      member.voter ? 'a voter lost its disk and is a voter no more' : 'its new disk is a learner',
+      member.voter ? 'demoting a voter that lost its disk' : 'adding a member with a new disk as a learner',
       {
         member: member.node,
         storageId: next.storageId,
@@ -230,13 +228,13 @@ export class Policy {
     );
   }
 
-  #sayTwice({ node, storageId }: Member, other: Joiner): void {
-    if (this.#namesakes.get(node) === other.storageId) return;
-    this.#namesakes.set(node, other.storageId);
-    this.#options.logger.log('warn', `two servers call themselves ${node}`, {
+  #warnDuplicateName({ node, storageId }: Member, other: Joiner): void {
+    if (this.#duplicateNames.get(node) === other.storageId) return;
+    this.#duplicateNames.set(node, other.storageId);
+    this.#options.logger.log('warn', `two servers have the name ${node}`, {
       known: storageId,
       other: other.storageId,
-      do: `stop the one at ${other.address}, or give it another --node`,
+      do: `stop the server at ${other.address}, or give it another --node`,
     });
   }
 }
@@ -245,7 +243,7 @@ export class Policy {
 export function withMember(configuration: Configuration, member: Member): Configuration {
   const known = findMember(configuration, member.node) !== null;
   const members = known
-    ? configuration.members.map((one) => (one.node === member.node ? member : one))
+    ? configuration.members.map((other) => (other.node === member.node ? member : other))
     : [...configuration.members, member];
   return { ...configuration, members };
 }

@@ -1,9 +1,9 @@
-/** Compares a server's record files with the logs that a snapshot lists, and brings the files in line. */
+/** Compares a server's record files with a snapshot's manifest, and reconciles them. */
 
 import type { LogInfo } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 
-/** A record's place in the index of its file. */
+/** The size of a record's index entry. */
 const INDEX_BYTES = 12;
 
 /**
@@ -24,9 +24,9 @@ export function manifestOf(storage: Storage, logs: readonly LogInfo[]): LogInfo[
 
 /** Deletes the logs and trims the records that a manifest does not have. Returns whether the files now match it. */
 export function matchFiles(storage: Storage, manifest: readonly LogInfo[]): boolean {
-  const kept = new Map(manifest.map((log) => [log.id, log]));
+  const logsById = new Map(manifest.map((log) => [log.id, log]));
   for (const { id, name, start } of storage.fileStates()) {
-    const log = kept.get(id);
+    const log = logsById.get(id);
     if (log === undefined) storage.applyFiles([{ type: 'delete', id, name }]);
     else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);
   }
@@ -47,9 +47,12 @@ export function trimAhead(storage: Storage, manifest: readonly LogInfo[]): boole
   return trims.length > 0;
 }
 
-/** The disk space that a log's records take from one place on. */
-export function bytesFrom(log: LogInfo, place: { readonly count: number; readonly bytes: number }): number {
-  return Math.max(0, log.bytes - place.bytes + (log.count - place.count) * INDEX_BYTES);
+/** The disk space that a log's records take from a given position to its end. */
+export function bytesFrom(
+  log: LogInfo,
+  position: { readonly count: number; readonly bytes: number },
+): number {
+  return Math.max(0, log.bytes - position.bytes + (log.count - position.count) * INDEX_BYTES);
 }
 
 /** The space that the missing records need. A manifest does not say how large a log's trimmed part was. */

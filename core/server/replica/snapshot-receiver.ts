@@ -1,18 +1,17 @@
 /**
- * The follower's side of a snapshot's transfer. The follower fetches the state, then the records that it lacks of each
- * log, and then puts everything in place at once.
+ * The follower's side of a snapshot transfer. The follower fetches the state, then the missing records of each log, and
+ * then installs everything atomically.
  *
- *   offered ──parts──▶ state complete ──records──▶ all logs as the manifest has them ──saveSnapshot──▶ installed
+ *   offered ──parts──▶ state complete ──records──▶ all logs match the manifest ──saveSnapshot──▶ installed
  *
- * A follower that has no room for the records refuses the snapshot, and later gets a newer one.
+ * A follower without space for the records refuses the snapshot, and is later offered a newer one.
  *
- * Records go into the files as they come, ahead of the state machine. So a fetch that is interrupted continues where it
- * was. The old snapshot and the old log stand until the new snapshot is durable. A crash before that leaves the server
- * as it was.
+ * Records are written as they arrive, ahead of the state machine, so an interrupted fetch resumes where it stopped. The
+ * old snapshot and log remain valid until the new snapshot is durable, so a crash before then changes nothing.
  *
- * Invariants: the follower takes a record only if both sides have the same chain value before it, so that no file is
- * ever a mixture; if the entries came after all and the server is past the snapshot, the snapshot changes no file,
- * since it would take records back.
+ * Invariants: a record is accepted only if both sides have the same chain checksum before it, so a file never mixes two
+ * histories; once replication has passed the snapshot's index, the snapshot changes no file, since that would roll back
+ * records.
  */
 
 import type { StreamReader } from '../../base/byte-streams.ts';
@@ -24,6 +23,7 @@ import type { LogInfo } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import { encodePeerMessage, readSnapshotHead, type SnapshotHead } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
+import type { Peers } from './peers.ts';
 import { bytesFrom } from './snapshot-files.ts';
 import { RETRY_MS, StateDownload, type Wait } from './state-download.ts';
 
@@ -32,25 +32,30 @@ const REPORT_EVERY_BYTES = 16 * 1_048_576;
 /** A snapshot whose state is decoded. */
 export type Fetched<State> = SnapshotHead & { readonly state: State };
 
+/** The follower's state, as the receiver needs it. Implemented by `Snapshots`. */
+export interface SnapshotTarget<State> {
+  readonly appliedIndex: number;
+  /** Whether a local snapshot is being saved. Only one snapshot is saved at a time. */
+  readonly saving: boolean;
+  /** The term of the entry at `index` in the local log, applied or not; null if there is none. */
+  termAt(index: number): number | null;
+  /** Whether to accept a snapshot with this header. Called before the state and the records are fetched. */
+  accepts(head: SnapshotHead, stateBytes: number): boolean;
+  /** Whether the disk has space for this many bytes of records. */
+  hasRoom(bytes: number): boolean;
+  /** Returns null if the state could not be stored. */
+  readState(input: StreamReader, wait: Wait): Steps<State | null>;
+  /** Makes the complete snapshot durable and adopts its state. Resolves to false on failure. */
+  install(payload: Fetched<State>): Promise<boolean>;
+}
+
 export interface SnapshotReceiverOptions<State> {
   readonly self: ServerId;
   readonly storage: Storage;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly send: (node: string, message: Uint8Array) => void;
-  readonly appliedIndex: () => number;
-  /** The term of the entry at `index` in this server's log, applied or not; null if there is none. */
-  readonly termAt: (index: number) => number | null;
-  /** Whether this server is saving a snapshot of its own. It saves one at a time. */
-  readonly saving: () => boolean;
-  /** Whether this server can take a snapshot with this head. Called before the state and the records are fetched. */
-  readonly accepts: (head: SnapshotHead, stateBytes: number) => boolean;
-  /** Whether the disk has room for this many bytes of records. */
-  readonly hasRoom: (bytes: number) => boolean;
-  /** Returns null if the state could not be kept. */
-  readonly readState: (input: StreamReader, wait: Wait) => Steps<State | null>;
-  /** Makes the complete snapshot durable, and its state the server's. Resolves to false if that could not be done. */
-  readonly install: (payload: Fetched<State>) => Promise<boolean>;
+  readonly peers: Pick<Peers, 'send'>;
+  readonly target: SnapshotTarget<State>;
 }
 
 type Message<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
@@ -63,10 +68,10 @@ interface Fetching<State> {
   payload: Fetched<State> | null;
   /** The position in the manifest of the log that is being fetched. */
   at: number;
-  /** This server has other records in that log, so it fetches the log anew from the manifest's start. */
-  anew: boolean;
-  recordsAskedAt: number;
-  /** The disk must catch up before the follower asks for more, or puts the snapshot in place. */
+  /** The local records of that log diverge, so it is refetched from the manifest's start offset. */
+  refetch: boolean;
+  recordsRequestedAt: number;
+  /** The disk must catch up before the follower requests more or installs the snapshot. */
   waitsForDisk: boolean;
   receivedBytes: number;
   reportedBytes: number;
@@ -128,8 +133,8 @@ export class SnapshotReceiver<State> {
       }),
       payload: null,
       at: 0,
-      anew: false,
-      recordsAskedAt: Number.NEGATIVE_INFINITY,
+      refetch: false,
+      recordsRequestedAt: Number.NEGATIVE_INFINITY,
       waitsForDisk: false,
       receivedBytes: 0,
       reportedBytes: 0,
@@ -140,53 +145,53 @@ export class SnapshotReceiver<State> {
   }
 
   #isPast(index: number): boolean {
-    return index <= this.#options.appliedIndex();
+    return index <= this.#options.target.appliedIndex;
   }
 
   /**
    * Tells the leader how the fetch ended. `installed` is also true if this server did not need the snapshot any more.
    */
   #report({ from, index }: Pick<Fetching<State>, 'from' | 'index'>, installed: boolean): void {
-    const { self, send } = this.#options;
-    send(from, encodePeerMessage({ type: 'snapshot-result', from: self, index, installed }));
+    const { self, peers } = this.#options;
+    peers.send(from, encodePeerMessage({ type: 'snapshot-result', from: self, index, installed }));
   }
 
-  /** Asks again for what has not arrived. */
+  /** Retries overdue requests. */
   tick(): void {
     const fetching = this.#fetching;
     if (fetching === null) return;
-    if (fetching.installing || fetching.waitsForDisk) return this.#stillThere(fetching);
+    if (fetching.installing || fetching.waitsForDisk) return this.#sendKeepAlive(fetching);
     if (this.#isPast(fetching.index)) this.#end(fetching, true);
     else if (fetching.payload === null) fetching.download.request();
-    else if (this.#options.clock.now() - fetching.recordsAskedAt > RETRY_MS) this.#nextLog(fetching);
+    else if (this.#options.clock.now() - fetching.recordsRequestedAt > RETRY_MS) this.#nextLog(fetching);
   }
 
   /**
-   * Tells the leader that this follower is still there. A slow card needs longer for a large state than the leader
-   * waits for a silent follower. The leader would then make another snapshot, and this one would be in vain. The
-   * follower asks for the part behind the end of the state, where the leader has nothing to send.
+   * Sends a keep-alive. On a slow disk, saving a large state takes longer than the leader's idle timeout, after which
+   * the leader would start over. The keep-alive requests the part past the end of the state, so the leader sends
+   * nothing.
    */
-  #stillThere(fetching: Fetching<State>): void {
+  #sendKeepAlive(fetching: Fetching<State>): void {
     const { self, clock } = this.#options;
-    if (clock.now() - fetching.recordsAskedAt <= RETRY_MS) return;
-    fetching.recordsAskedAt = clock.now();
+    if (clock.now() - fetching.recordsRequestedAt <= RETRY_MS) return;
+    fetching.recordsRequestedAt = clock.now();
     const { index, sizeBytes } = fetching;
     this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset: sizeBytes });
   }
 
   #send(fetching: Fetching<State>, message: PeerMessage): void {
-    this.#options.send(fetching.from, encodePeerMessage(message));
+    this.#options.peers.send(fetching.from, encodePeerMessage(message));
   }
 
   /** Returns null if this server does not take the snapshot. */
   *#decode(input: StreamReader, wait: Wait): Steps<Fetched<State> | null> {
-    const { accepts, readState } = this.#options;
+    const { target } = this.#options;
     const head = yield* input.read(readSnapshotHead);
     const { index, term } = head;
     if (index > this.#newest.index) this.#newest = { index, term };
     const stateBytes = yield* input.read((reader) => reader.varint());
-    if (!this.#isPast(index) && !accepts(head, stateBytes)) return null;
-    const state = yield* readState(input, wait);
+    if (!this.#isPast(index) && !target.accepts(head, stateBytes)) return null;
+    const state = yield* target.readState(input, wait);
     return state === null ? null : { ...head, state };
   }
 
@@ -203,13 +208,13 @@ export class SnapshotReceiver<State> {
     this.#report(fetching, installed);
   }
 
-  /** Skips the logs that are complete already, and asks for the first missing records. */
+  /** Skips complete logs, and requests the first missing records. */
   #nextLog(fetching: Fetching<State>): void {
-    const { self, storage, clock, saving } = this.#options;
+    const { self, storage, clock, target } = this.#options;
     const { logs } = fetching.payload as Fetched<State>;
     // The disk must keep up with the network.
     if (fetching.waitsForDisk) return;
-    if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4 || saving()) {
+    if (storage.unpersistedBytes > UNPERSISTED_BYTES_MAX / 4 || target.saving) {
       fetching.waitsForDisk = true;
       clock.after(20, () => {
         fetching.waitsForDisk = false;
@@ -218,27 +223,26 @@ export class SnapshotReceiver<State> {
       });
       return;
     }
-    for (; fetching.at < logs.length; fetching.at += 1, fetching.anew = false) {
+    for (; fetching.at < logs.length; fetching.at += 1, fetching.refetch = false) {
       const wanted = logs[fetching.at] as LogInfo;
       if (this.#isAhead(wanted)) {
-        this.#tellCommitted(fetching.from);
+        this.#reportCommitted(fetching.from);
         return this.#end(fetching, false);
       }
-      const ask = this.#lacks(wanted, fetching.anew);
-      if (ask === null) continue;
-      fetching.recordsAskedAt = clock.now();
+      const missing = this.#firstMissing(wanted, fetching.refetch);
+      if (missing === null) continue;
+      fetching.recordsRequestedAt = clock.now();
       const { index } = fetching;
-      this.#send(fetching, { type: 'records-fetch', from: self, index, log: wanted.id, ...ask });
+      this.#send(fetching, { type: 'records-fetch', from: self, index, log: wanted.id, ...missing });
       return;
     }
     this.#install(fetching);
   }
 
   /**
-   * Whether the files have more of this log than the snapshot. This happens if n1 led and had applied more than n2 has
-   * now, and this server was still fetching n1's snapshot when n2 became leader. To fetch the log anew from n2 would
-   * take back records that are applied here, or whose entries may still come. The next snapshot of n2 will have them
-   * all.
+   * Whether the local files are ahead of the snapshot for this log. Example: this server was fetching a snapshot from
+   * n1 when n2, which has applied less, became leader. Refetching the log from n2 would roll back records that are
+   * applied here or whose entries may still arrive. A later snapshot from n2 will contain them.
    */
   #isAhead({ id, start, count }: LogInfo): boolean {
     const present = this.#options.storage.fileState(id);
@@ -253,22 +257,22 @@ export class SnapshotReceiver<State> {
    * server lacks entries that the leader has compacted. Once the leader has applied the entry, its next snapshot has
    * all records.
    */
-  #tellCommitted(leader: string): void {
+  #reportCommitted(leader: string): void {
     const { index, term } = this.#newest;
-    const { self, send } = this.#options;
-    send(leader, encodePeerMessage({ type: 'committed', from: self, index, entryTerm: term }));
+    const { self, peers } = this.#options;
+    peers.send(leader, encodePeerMessage({ type: 'committed', from: self, index, entryTerm: term }));
   }
 
   /**
-   * Where the missing records of a log begin, or null if none are missing. `any`: the follower takes them whatever the
-   * chain value is, since it begins the log anew.
+   * The offset of a log's first missing record, or null if it is complete. `any`: accept any chain checksum, because
+   * the log is refetched from its start.
    */
-  #lacks(wanted: LogInfo, anew: boolean): { start: number; chain: number; any: boolean } | null {
+  #firstMissing(wanted: LogInfo, refetch: boolean): { start: number; chain: number; any: boolean } | null {
     const { storage } = this.#options;
     const present = storage.fileState(wanted.id);
     const whole = { start: wanted.start, chain: 0, any: true };
-    if (anew || present === null) {
-      if (wanted.count > 0 || anew) return whole;
+    if (refetch || present === null) {
+      if (wanted.count > 0 || refetch) return whole;
       storage.stage([{ type: 'begin', id: wanted.id, name: wanted.name, start: 0, bytes: 0, chain: 0 }]);
       return null;
     }
@@ -278,22 +282,22 @@ export class SnapshotReceiver<State> {
   }
 
   #onRecords(fetching: Fetching<State>, part: Message<'records-part'>): void {
-    const { storage, logger, hasRoom } = this.#options;
+    const { storage, logger, target } = this.#options;
     const wanted = fetching.payload?.logs[fetching.at];
     if (wanted === undefined || part.log !== wanted.id) return;
     if (!part.agrees) {
-      fetching.anew = true;
+      fetching.refetch = true;
       return this.#nextLog(fetching);
     }
-    const ask = this.#lacks(wanted, fetching.anew);
-    if (ask === null || ask.start !== part.start) return;
-    if (!hasRoom(bytesFrom(wanted, { count: part.start, bytes: part.bytes })))
+    const missing = this.#firstMissing(wanted, fetching.refetch);
+    if (missing === null || missing.start !== part.start) return;
+    if (!target.hasRoom(bytesFrom(wanted, { count: part.start, bytes: part.bytes })))
       return this.#end(fetching, false);
-    if (ask.any) {
+    if (missing.any) {
       const { id, name } = wanted;
       storage.stage([{ type: 'begin', id, name, start: part.start, bytes: part.bytes, chain: part.chain }]);
-      fetching.anew = false;
-    } else if (part.chain !== ask.chain) return;
+      fetching.refetch = false;
+    } else if (part.chain !== missing.chain) return;
     // The leader may have more records by now. The manifest says where this snapshot ends.
     const records = part.records.slice(0, wanted.count - part.start);
     storage.stage(records.map((data) => ({ type: 'record', id: wanted.id, data })));
@@ -311,25 +315,25 @@ export class SnapshotReceiver<State> {
   }
 
   /**
-   * All records have arrived. Entries that came in this turn of the loop are on their way into the log, and must be in
-   * it before the follower decides.
+   * Called when all records have arrived. Entries received in this turn must reach the log before the follower decides
+   * whether to install.
    */
   #install(fetching: Fetching<State>): void {
     fetching.installing = true;
-    const { clock, termAt } = this.#options;
+    const { clock, target } = this.#options;
     const { index, term } = fetching.payload as Fetched<State>;
     clock.soon(() => {
-      if (!this.#isPast(index) && termAt(index) !== term) return this.#replace(fetching);
-      // The log has reached the snapshot's last entry by itself, so the leader goes on from there. The server keeps
-      // what it has, since the disk may have no room for the snapshot.
+      if (!this.#isPast(index) && target.termAt(index) !== term) return this.#replace(fetching);
+      // Replication has reached the snapshot's last entry, so the leader continues from there. Skip the installation,
+      // since the disk may have no space for it.
       this.#end(fetching, true);
     });
   }
 
   #replace(fetching: Fetching<State>): void {
-    const { install, logger } = this.#options;
+    const { target, logger } = this.#options;
     const { index, receivedBytes } = fetching;
-    void install(fetching.payload as Fetched<State>).then((installed) => {
+    void target.install(fetching.payload as Fetched<State>).then((installed) => {
       logger.log('info', installed ? 'installed a snapshot' : 'could not install a snapshot', {
         index,
         receivedBytes,

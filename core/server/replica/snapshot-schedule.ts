@@ -11,7 +11,7 @@ import { costOf } from './disk-admission.ts';
 
 /** Writing a state up to this size costs less than a few syncs. */
 const SMALL_STATE_BYTES = 262_144;
-/** The estimate counts this much for each session, grant, key and so on. The longest take ITEM_BYTES_MAX. */
+/** The estimated size of a session, grant, key or similar item. The largest take ITEM_BYTES_MAX. */
 const ITEM_BYTES = 48;
 const ITEM_BYTES_MAX = 512;
 /** This many items take as much memory as a long log. */
@@ -26,7 +26,7 @@ const NO_ROOM_PAUSE_MS = 10_000;
 
 const isTight = ({ isShort, bytes }: DiskRoom): boolean => isShort || bytes < TIGHT_BYTES;
 
-/** What the estimate of a state's size is computed from. */
+/** The inputs for estimating a state's size. */
 export interface Extent {
   readonly index: number;
   readonly items: number;
@@ -60,11 +60,12 @@ export class SnapshotSchedule {
   /** The estimated size of the encoded state. */
   get stateBytes(): number {
     const { items, valueBytes } = this.#options.extent();
-    const known = this.#measured;
-    const itemBytes = known.bytes - known.valueBytes;
-    const added = items - known.items;
+    const baseline = this.#measured;
+    const itemBytes = baseline.bytes - baseline.valueBytes;
+    const added = items - baseline.items;
     return (
-      valueBytes + Math.ceil(added >= 0 ? itemBytes + added * ITEM_BYTES : (itemBytes * items) / known.items)
+      valueBytes +
+      Math.ceil(added >= 0 ? itemBytes + added * ITEM_BYTES : (itemBytes * items) / baseline.items)
     );
   }
 
@@ -76,10 +77,10 @@ export class SnapshotSchedule {
   get needsMeasuring(): boolean {
     const { storage, extent, afterEntries } = this.#options;
     const { index, items } = extent();
-    const known = this.#measured;
-    const tolerated = Math.max(64, known.items / 4, storage.room.reserveBytes / 4 / ITEM_BYTES_MAX);
-    const isOld = index - known.index >= afterEntries && this.stateBytes > SMALL_STATE_BYTES;
-    return isOld || items - known.items > tolerated;
+    const baseline = this.#measured;
+    const tolerated = Math.max(64, baseline.items / 4, storage.room.reserveBytes / 4 / ITEM_BYTES_MAX);
+    const isOld = index - baseline.index >= afterEntries && this.stateBytes > SMALL_STATE_BYTES;
+    return isOld || items - baseline.items > tolerated;
   }
 
   /** Whether the log after the snapshot, with this many entries, is too large to stay in memory beside the state. */
@@ -103,19 +104,19 @@ export class SnapshotSchedule {
     const isOrdinary = hasMuchGarbage || this.#isLong(entries);
     if ((!isFull && !isOrdinary) || (entries <= 0 && replacedBytes === 0)) return false;
     const attempt = this.#attempt;
-    const isHopeless = !attempt.isSaved && replacedBytes <= attempt.replacedBytes;
-    if (now - attempt.at < (isHopeless ? NO_ROOM_PAUSE_MS : FULL_PAUSE_MS)) return false;
+    const isLikelyToFail = !attempt.isSaved && replacedBytes <= attempt.replacedBytes;
+    if (now - attempt.at < (isLikelyToFail ? NO_ROOM_PAUSE_MS : FULL_PAUSE_MS)) return false;
     const { stateBytes } = this;
     if (isOrdinary && (stateBytes <= SMALL_STATE_BYTES || logBytes >= stateBytes * ESTIMATE_MARGIN))
       return true;
     if (hasMuchGarbage && room.isScarce) return true;
-    // A full disk takes no appends, so its log would never grow long enough.
+    // A full disk accepts no appends, so its log would never reach the threshold.
     const freed = replacedBytes + room.walBytes + storage.counters.snapshotBytes - stateBytes;
     const worthwhile = replacedBytes > 0 ? 1 : Math.min(SNAPSHOT_FREES_BYTES_MIN, room.reserveBytes / 4);
     return isFull && freed >= worthwhile;
   }
 
-  /** A snapshot was saved, or found no room. */
+  /** Records whether a snapshot was saved or failed for lack of space. */
   attempted(isSaved: boolean): void {
     const { storage, clock } = this.#options;
     const { replacedBytes, room } = storage;

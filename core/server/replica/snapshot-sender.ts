@@ -1,10 +1,10 @@
 /**
- * The leader's side of a snapshot's transfer. The leader offers the snapshot and the follower fetches it at its own
- * pace, so that a slow follower holds up no other server. Of the append-only files the leader sends only what the
- * follower lacks, and only if both have the same chain value there.
+ * The leader's side of a snapshot transfer. The leader offers the snapshot and the follower fetches it at its own pace,
+ * so a slow follower delays nobody else. From the append-only record files the leader sends only what the follower
+ * lacks, and only if their chain checksums match at that offset.
  *
- * The follower asks for each part by its place. While it waits for a part, it asks again every second, however slow the
- * line is. So the leader remembers only the parts that are still on their way, and does not send those twice.
+ * The follower requests each part by position and retries every second, however slow the link is. So the leader tracks
+ * the parts in flight and does not send them twice.
  */
 
 import {
@@ -16,21 +16,18 @@ import {
 import type { Clock, Logger } from '../../base/ports.ts';
 import type { ServerId } from '../../raft/types.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { OnOver } from '../../transport/interface.ts';
 import { encodePeerMessage, SnapshotBytes } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import type { Capture } from './capture.ts';
+import type { Peers } from './peers.ts';
 
 const OFFER_EVERY_MS = 500;
-/** A larger state is let go as soon as the follower has it. */
+/** A larger state is freed as soon as the follower has received it. */
 const STATE_KEPT_BYTES_MAX = 16 * 1_048_576;
 /** The pause after a refusal doubles up to this time. */
 const REFUSED_PAUSE_MS_MAX = 8_000;
 
-/**
- * The records of a log from one place on, as many as fit one part. `bytes` and `chain` are those of the log before that
- * place.
- */
+/** One part's worth of records from a given offset. `bytes` and `chain` describe the log before that offset. */
 interface Records {
   readonly bytes: number;
   readonly chain: number;
@@ -44,12 +41,23 @@ interface Offer {
   /** Null once the follower has the state. Fetching the records may take long, and values may be overwritten meanwhile. */
   bytes: SnapshotBytes | null;
   heardAt: number;
-  /** The places of the parts that are on their way. */
-  readonly underWay: Set<string>;
-  /** What the follower will most likely ask for next. The leader reads it while the part before is on its way. */
-  ahead: { readonly log: number; readonly start: number; readonly found: Promise<Records> } | null;
+  /** The positions of the parts in flight. */
+  readonly inFlight: Set<string>;
+  /** Read-ahead: the records that the follower will most likely request next. */
+  readAhead: { readonly log: number; readonly start: number; readonly found: Promise<Records> } | null;
   /** Until this is called, the records of the snapshot can be read, even if they are trimmed or deleted meanwhile. */
   readonly release: () => void;
+}
+
+/** The leader's state, as the sender needs it. Implemented by `Snapshots`. */
+export interface SnapshotSource {
+  readonly term: number;
+  /** Captures the applied state. */
+  take(): Promise<Capture>;
+  /** Reports that the follower installed the snapshot at `index`, or that the transfer failed (null). */
+  finished(node: string, index: number | null): void;
+  /** Reports that records which a follower requested are corrupt or unreadable. The follower will retry. */
+  unreadable(error: Error): void;
 }
 
 export interface SnapshotSenderOptions {
@@ -57,17 +65,8 @@ export interface SnapshotSenderOptions {
   readonly storage: Storage;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly send: (node: string, message: Uint8Array, onOver?: OnOver) => void;
-  readonly term: () => number;
-  /** Takes a snapshot of the applied state. */
-  readonly take: () => Promise<Capture>;
-  /** The follower has the snapshot up to `index`, or did not get it (null). */
-  readonly finished: (node: string, index: number | null) => void;
-  /**
-   * This server cannot read the records that a follower asks for: they are damaged, or the disk does not deliver them.
-   * The follower will ask again.
-   */
-  readonly unreadable: (error: Error) => void;
+  readonly peers: Pick<Peers, 'send'>;
+  readonly source: SnapshotSource;
 }
 
 type Fetch<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
@@ -77,16 +76,16 @@ export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #offers = new Map<string, Offer>();
   /**
-   * Followers that refused a snapshot, and when they get the next one. At once, they would refuse it for the same
-   * reason, and each snapshot costs both sides time.
+   * Followers that refused a snapshot, and when to offer the next. An immediate offer would be refused for the same
+   * reason, and each snapshot is expensive for both sides.
    */
   readonly #refusedBy = new Map<string, number>();
   /** The last such pause, by follower. */
   readonly #pausesMs = new Map<string, number>();
   readonly #taking = new Set<string>();
   #offeredAt = Number.NEGATIVE_INFINITY;
-  /** Grows when this server loses the leadership. It then offers no snapshot that it began to take before. */
-  #reign = 0;
+  /** Incremented on loss of leadership, which invalidates captures in progress. */
+  #epoch = 0;
 
   constructor(options: SnapshotSenderOptions) {
     this.#options = options;
@@ -99,15 +98,15 @@ export class SnapshotSender {
 
   /** Takes a snapshot for a member that needs one, and offers it. */
   begin(node: string): void {
-    const { take, clock, logger, storage } = this.#options;
-    const reign = this.#reign;
-    // Ends an earlier offer: the member may be unable to finish that snapshot, and must no longer ask for it.
+    const { source, clock, logger, storage } = this.#options;
+    const epoch = this.#epoch;
+    // Withdraw an earlier offer: the member may be unable to finish it, and must stop fetching it.
     this.#drop(node);
     const release = storage.holdRecords();
     this.#taking.add(node);
-    void take().then((payload) => {
+    void source.take().then((payload) => {
       this.#taking.delete(node);
-      if (reign !== this.#reign) return release();
+      if (epoch !== this.#epoch) return release();
       this.#drop(node);
       const bytes = new SnapshotBytes(payload);
       this.#offers.set(node, {
@@ -116,8 +115,8 @@ export class SnapshotSender {
         sizeBytes: bytes.length,
         bytes,
         heardAt: clock.now(),
-        underWay: new Set(),
-        ahead: null,
+        inFlight: new Set(),
+        readAhead: null,
         release,
       });
       logger.log('info', `${node} needs a snapshot`, { index: payload.index, bytes: bytes.length });
@@ -128,27 +127,27 @@ export class SnapshotSender {
   #offer(node: string): void {
     const offer = this.#offers.get(node);
     if (offer === undefined) return;
-    const { self, term, send } = this.#options;
+    const { self, source, peers } = this.#options;
     const { index, sizeBytes } = offer;
     const type = 'snapshot-offer';
-    send(node, encodePeerMessage({ type, from: self, term: term(), index, sizeBytes }));
+    peers.send(node, encodePeerMessage({ type, from: self, term: source.term, index, sizeBytes }));
   }
 
   tick(): void {
-    const { clock, finished, logger } = this.#options;
+    const { clock, source, logger } = this.#options;
     const now = clock.now();
     if (now - this.#offeredAt < OFFER_EVERY_MS) return;
     this.#offeredAt = now;
     for (const [node, dueAt] of this.#refusedBy) {
       if (dueAt > now) continue;
       this.#refusedBy.delete(node);
-      finished(node, null);
+      source.finished(node, null);
     }
     for (const [node, offer] of [...this.#offers]) {
       if (now - offer.heardAt > SNAPSHOT_IDLE_MS) {
-        logger.log('warn', `${node} does not fetch its snapshot`, { index: offer.index });
+        logger.log('warn', `${node} stopped fetching its snapshot`, { index: offer.index });
         this.#drop(node);
-        finished(node, null);
+        source.finished(node, null);
       } else if (now - offer.heardAt > OFFER_EVERY_MS) this.#offer(node);
     }
   }
@@ -167,60 +166,59 @@ export class SnapshotSender {
     this.#drop(node);
     if (installed) {
       this.#pausesMs.delete(node);
-      return this.#options.finished(node, index);
+      return this.#options.source.finished(node, index);
     }
     const pauseMs = this.#pausesMs.get(node) ?? 0;
     this.#refusedBy.set(node, heardAt + pauseMs);
     this.#pausesMs.set(node, Math.min(REFUSED_PAUSE_MS_MAX, Math.max(OFFER_EVERY_MS, 2 * pauseMs)));
   }
 
-  /** Sends a part, unless it is on its way already. `place` names the part as the follower asks for it. */
-  #send(offer: Offer, place: string, part: Part): void {
-    if (offer.underWay.has(place)) return;
-    offer.underWay.add(place);
-    this.#options.send(offer.node, encodePeerMessage(part), () => offer.underWay.delete(place));
+  /** Sends a part unless it is already in flight. `position` identifies the part as the follower requested it. */
+  #send(offer: Offer, position: string, part: Part): void {
+    if (offer.inFlight.has(position)) return;
+    offer.inFlight.add(position);
+    this.#options.peers.send(offer.node, encodePeerMessage(part), () => offer.inFlight.delete(position));
   }
 
   #sendPart(offer: Offer, { index, offset }: Fetch<'snapshot-fetch'>): void {
     const { self } = this.#options;
-    const place = `state ${offset}`;
-    if (offset >= offer.sizeBytes || offer.underWay.has(place)) return;
+    const position = `state ${offset}`;
+    if (offset >= offer.sizeBytes || offer.inFlight.has(position)) return;
     // The follower has restarted.
     if (offer.bytes === null) return this.begin(offer.node);
     const bytes = offer.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
-    this.#send(offer, place, { type: 'snapshot-part', from: self, index, offset, bytes });
+    this.#send(offer, position, { type: 'snapshot-part', from: self, index, offset, bytes });
   }
 
   async #sendRecords(offer: Offer, fetch: Fetch<'records-fetch'>): Promise<void> {
     const { index, log, start, any } = fetch;
     if (offer.sizeBytes > STATE_KEPT_BYTES_MAX) offer.bytes = null;
-    const place = `log ${log} ${start} ${any}`;
-    if (offer.underWay.has(place)) return;
-    const { ahead } = offer;
-    const isRead = ahead?.log === log && ahead.start === start;
+    const position = `log ${log} ${start} ${any}`;
+    if (offer.inFlight.has(position)) return;
+    const { readAhead } = offer;
+    const isRead = readAhead?.log === log && readAhead.start === start;
     try {
-      const { bytes, chain, records } = await (isRead ? ahead.found : this.#read(log, start));
+      const { bytes, chain, records } = await (isRead ? readAhead.found : this.#read(log, start));
       const agrees = any || chain === fetch.chain;
       const reply = { type: 'records-part', from: this.#options.self, index, log, start } as const;
-      this.#send(offer, place, { ...reply, agrees, chain, bytes, records: agrees ? records : [] });
+      this.#send(offer, position, { ...reply, agrees, chain, bytes, records: agrees ? records : [] });
       const next = start + records.length;
       const found = this.#read(log, next);
-      // If this fails, the error is handled when the follower asks for these records.
+      // An error is handled when the follower requests these records.
       found.catch(() => {});
-      offer.ahead = { log, start: next, found };
+      offer.readAhead = { log, start: next, found };
     } catch (error) {
       if (this.#offers.get(fetch.from.node)?.index !== index) return;
       // The records were trimmed after the snapshot was taken, since the disk had no room to keep them. So the leader
       // offers a newer snapshot.
       if (error instanceof RangeError) return this.begin(fetch.from.node);
-      offer.ahead = null;
-      this.#options.unreadable(error as Error);
+      offer.readAhead = null;
+      this.#options.source.unreadable(error as Error);
     }
   }
 
   /**
-   * Reads up to as many bytes as the largest record may have. While clients write, a round trip takes long, however
-   * little it brings. So parts are large.
+   * Reads up to RECORD_BYTES_MAX. Parts are large because under write load a round trip is slow regardless of its size.
    */
   async #read(log: number, start: number): Promise<Records> {
     const { storage } = this.#options;
@@ -232,7 +230,7 @@ export class SnapshotSender {
 
   /** This server no longer leads: ends all offers. */
   clear(): void {
-    this.#reign += 1;
+    this.#epoch += 1;
     this.#pausesMs.clear();
     this.#refusedBy.clear();
     for (const node of [...this.#offers.keys()]) this.#drop(node);

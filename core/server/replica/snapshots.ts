@@ -11,60 +11,43 @@ import type { ByteSource, StreamReader } from '../../base/byte-streams.ts';
 import { LOGS_MAX } from '../../base/limits.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import type { Steps } from '../../base/steps.ts';
-import { type Configuration, decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
-import type { LogSnapshot } from '../../raft/log.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ServerId } from '../../raft/types.ts';
 import { Machine } from '../../state-machine/machine.ts';
 import type { Storage } from '../../storage/interface.ts';
-import type { OnOver } from '../../transport/interface.ts';
 import type { SnapshotHead } from '../../wire/peer-codec.ts';
 import type { PeerMessage } from '../../wire/peer-messages.ts';
 import { readMachine } from '../../wire/snapshot-codec.ts';
-import type { Patience } from '../pause-aware-clock.ts';
+import type { PauseAwareClock } from '../pause-aware-clock.ts';
 import { type Capture, encodeView, inTurns } from './capture.ts';
-import type { Room } from './disk-admission.ts';
-import { fitsBeside, type IncomingState, readSpool, spoolState, withoutTables } from './incoming-state.ts';
+import type { DiskAdmission } from './disk-admission.ts';
+import { fitsBeside, type IncomingState, readSpool, spoolState } from './incoming-state.ts';
+import type { SnapshotHost } from './interface.ts';
+import type { Peers } from './peers.ts';
 import type { Policy } from './policy.ts';
 import { manifestOf, matchFiles, missingBytes, trimAhead } from './snapshot-files.ts';
+import type { SnapshotTarget } from './snapshot-receiver.ts';
 import { type Fetched, SnapshotReceiver } from './snapshot-receiver.ts';
 import { extentOf, SnapshotSchedule } from './snapshot-schedule.ts';
+import type { SnapshotSource } from './snapshot-sender.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { Wait } from './state-download.ts';
-
-/** The leader's snapshot, decoded. */
-export interface LeaderSnapshot extends LogSnapshot {
-  readonly machine: Machine;
-}
 
 export interface SnapshotsOptions {
   readonly self: ServerId;
   readonly raft: Raft;
   readonly policy: Policy;
-  readonly room: Room;
+  readonly room: DiskAdmission;
   readonly storage: Storage;
   readonly clock: Clock;
-  /** The transfer judges by it how long the other side has been silent. */
-  readonly patience: Patience;
+  /** The clock for transfer timeouts. */
+  readonly pauseAwareClock: PauseAwareClock;
   readonly logger: Logger;
   /** After this many log entries a snapshot of a small state is due. */
   readonly afterEntries: number;
-  readonly send: (node: string, message: Uint8Array, onOver?: OnOver) => void;
-  /** The applied state, and the last entry in it. */
-  readonly machine: () => Machine;
-  readonly appliedIndex: () => number;
-  /** The size of all values that applied entries have written since the start. */
-  readonly valueBytesWritten: () => number;
-  /** Does what Raft asks for. */
-  readonly pump: () => void;
-  /** Whether this program can read what a cluster of this configuration writes. */
-  readonly supports: (configuration: Configuration) => boolean;
-  /** The leader's snapshot is durable here: its state replaces the applied one. */
-  readonly replace: (snapshot: LeaderSnapshot) => void;
-  /** Replaces the applied state by a part of it, to make room for the leader's. */
-  readonly shrink: (partOf: (machine: Machine) => Machine) => void;
-  /** Whether the server has ended. What becomes durable after that changes nothing any more. */
-  readonly hasEnded: () => boolean;
+  readonly peers: Pick<Peers, 'send'>;
+  readonly replica: SnapshotHost;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -75,7 +58,7 @@ const STUCK_MS = 3_000;
 /** Within this time the storage reports the files that a trim has replaced. */
 const TRIM_MS = 1_500;
 
-export class Snapshots {
+export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> {
   readonly #options: SnapshotsOptions;
   readonly #schedule: SnapshotSchedule;
   readonly #sender: SnapshotSender;
@@ -86,42 +69,50 @@ export class Snapshots {
   #measuring = false;
   #trimmedAt = Number.NEGATIVE_INFINITY;
   #isStateless = false;
-  /** How much smaller the offered state is than this server's own. Its records may use that part of the ballast. */
+  /** How much smaller the offered state is than the local one. Its records may use that much of the reserve file. */
   #savedBytes = 0;
   /** How many captures and installations need the state machine to stay as it is. */
   #freezes = 0;
-  /** The full followers that lack committed entries: how far each has come, and since when it stands there. */
+  /** Followers with a full disk that lack committed entries: each one's match index, and since when it is unchanged. */
   #stuck = new Map<string, { readonly matchIndex: number; readonly since: number }>();
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
-    const { self, raft, policy, storage, patience, logger, send, appliedIndex } = options;
-    const { clock, afterEntries, machine } = options;
+    const { self, raft, storage, pauseAwareClock, logger, peers, clock, afterEntries, replica } = options;
     this.#recoveredIndex = raft.commitIndex;
     this.#schedule = new SnapshotSchedule({
       storage,
       clock,
       afterEntries,
-      extent: () => extentOf(machine()),
+      extent: () => extentOf(replica.machine),
     });
-    const transfer = { self, storage, clock: patience, logger, send };
-    this.#sender = new SnapshotSender({
-      ...transfer,
-      term: () => raft.term,
-      take: () => this.take(),
-      finished: (member, index) => raft.snapshotFinished(member, index),
-      unreadable: (error) => policy.handOverDamaged(error.message),
-    });
-    this.#receiver = new SnapshotReceiver({
-      ...transfer,
-      appliedIndex,
-      termAt: (index) => raft.log.term(index),
-      saving: () => this.#saving,
-      accepts: (head, stateBytes) => this.#accepts(head, stateBytes),
-      hasRoom: (bytes) => this.#hasRoom(bytes),
-      readState: (input, wait) => this.#readState(input, wait),
-      install: (payload) => this.#install(payload),
-    });
+    const transfer = { self, storage, clock: pauseAwareClock, logger, peers };
+    this.#sender = new SnapshotSender({ ...transfer, source: this });
+    this.#receiver = new SnapshotReceiver<IncomingState>({ ...transfer, target: this });
+  }
+
+  get term(): number {
+    return this.#options.raft.term;
+  }
+
+  get appliedIndex(): number {
+    return this.#options.replica.appliedIndex;
+  }
+
+  get saving(): boolean {
+    return this.#saving;
+  }
+
+  termAt(index: number): number | null {
+    return this.#options.raft.log.term(index);
+  }
+
+  finished(node: string, index: number | null): void {
+    this.#options.raft.snapshotFinished(node, index);
+  }
+
+  unreadable(error: Error): void {
+    this.#options.policy.transferAfterCorruption(error.message);
   }
 
   /** True while the leader's snapshot replaces this server's state. Nothing may be appended meanwhile. */
@@ -136,13 +127,13 @@ export class Snapshots {
 
   /** Takes a snapshot of the applied state, for a follower or for a backup. */
   async take(): Promise<Capture> {
-    const { valueBytesWritten } = this.#options;
-    const writtenBefore = valueBytesWritten();
+    const { replica } = this.#options;
+    const writtenBefore = replica.valueBytesWritten;
     const head = this.#head();
     return {
       ...head,
       machine: await this.#encode(),
-      overwrittenBytes: () => valueBytesWritten() - writtenBefore,
+      overwrittenBytes: () => replica.valueBytesWritten - writtenBefore,
     };
   }
 
@@ -175,23 +166,23 @@ export class Snapshots {
 
   /** Called regularly. Retries offers and requests, measures the state, and shortens the log in memory. */
   tick(): void {
-    const { raft, storage, clock, appliedIndex, afterEntries, onFatal } = this.#options;
+    const { raft, storage, clock, replica, afterEntries, onFatal } = this.#options;
     this.#sender.tick();
     this.#receiver.tick();
     this.#offerToStuck();
     if (storage.spool.length > 0 && !this.#receiver.isFetching) storage.spool.clear().catch(onFatal);
     this.saveIfDue();
-    if (this.installing || appliedIndex() < this.#recoveredIndex) return;
+    if (this.installing || replica.appliedIndex < this.#recoveredIndex) return;
     if (!this.#saving && !this.#measuring && this.#schedule.needsMeasuring) {
       this.#measuring = true;
       void this.#encode().then(() => {
         this.#measuring = false;
       });
     }
-    if (this.#schedule.outgrowsMemory(appliedIndex() - raft.snapshotIndex)) {
+    if (this.#schedule.outgrowsMemory(replica.appliedIndex - raft.snapshotIndex)) {
       // A small `afterEntries` shortens the log in memory too.
       const keptBytes = Math.min(LOG_KEPT_BYTES, afterEntries * 1_024);
-      raft.forget(appliedIndex(), keptBytes, clock.now());
+      raft.forget(replica.appliedIndex, keptBytes, clock.now());
     }
   }
 
@@ -209,8 +200,8 @@ export class Snapshots {
       if (progress === null || progress.state === 'snapshot' || now - progress.heardAt > STUCK_MS) continue;
       const { matchIndex } = progress;
       if (!this.#options.room.isShort(node) || matchIndex >= raft.commitIndex) continue;
-      const known = before.get(node);
-      const stuck = known?.matchIndex === matchIndex ? known : { matchIndex, since: now };
+      const previous = before.get(node);
+      const stuck = previous?.matchIndex === matchIndex ? previous : { matchIndex, since: now };
       this.#stuck.set(node, stuck);
       if (now - stuck.since >= STUCK_MS && !this.#sender.isServing(node)) this.#sender.begin(node);
     }
@@ -223,10 +214,10 @@ export class Snapshots {
 
   /** Called after every turn. Also tells the storage how much room the next snapshot needs. */
   saveIfDue(): void {
-    const { raft, storage, appliedIndex, hasEnded, onFatal } = this.#options;
-    if (this.installing || hasEnded() || appliedIndex() < this.#recoveredIndex) return;
+    const { raft, storage, replica, onFatal } = this.#options;
+    if (this.installing || replica.hasEnded || replica.appliedIndex < this.#recoveredIndex) return;
     storage.expectSnapshot(this.#schedule.stateBytes);
-    if (this.#saving || !this.#schedule.isDue(appliedIndex() - raft.snapshotIndex)) return;
+    if (this.#saving || !this.#schedule.isDue(replica.appliedIndex - raft.snapshotIndex)) return;
     const head = this.#head();
     const logs = manifestOf(storage, head.logs);
     if (logs === null) return;
@@ -244,10 +235,10 @@ export class Snapshots {
    * snapshot.
    */
   async #save(head: SnapshotHead): Promise<void> {
-    const { raft, storage, clock, logger, hasEnded } = this.#options;
+    const { raft, storage, clock, logger, replica } = this.#options;
     const saved = await storage.saveSnapshot({ ...head, machine: this.#encode() });
     this.#schedule.attempted(saved);
-    if (hasEnded()) return;
+    if (replica.hasEnded) return;
     if (saved) return raft.compact(head.index, clock.now());
     logger.log('warn', 'the disk has no room for a snapshot, so deleted data stays on it', {
       neededBytes: this.#schedule.stateBytes,
@@ -256,40 +247,40 @@ export class Snapshots {
   }
 
   #head(): SnapshotHead {
-    const { raft, machine, appliedIndex } = this.#options;
-    const index = appliedIndex();
+    const { raft, replica } = this.#options;
+    const index = replica.appliedIndex;
     const term = raft.log.term(index);
     assert(term !== null, () => `the log has no entry ${index}`);
     const configuration = encodeConfiguration(raft.log.configurationAt(index));
-    return { index, term, configuration, logs: machine().logsAfter('', LOGS_MAX).logs };
+    return { index, term, configuration, logs: replica.machine.logsAfter('', LOGS_MAX).logs };
   }
 
   /** Encodes the state as it is now. */
   async #encode(): Promise<ByteSource> {
-    const machine = this.#options.machine();
+    const machine = this.#options.replica.machine;
     const extent = extentOf(machine);
     const source = await encodeView(machine.view(), this.#options.clock, () => this.#freeze());
-    if (machine === this.#options.machine()) this.#schedule.measured(extent, source.length);
+    if (machine === this.#options.replica.machine) this.#schedule.measured(extent, source.length);
     return source;
   }
 
-  /** Holds committed entries back until the returned function is called. Heartbeats and renewals continue. */
+  /** Suspends applying entries until the returned function is called. Heartbeats and renewals continue. */
   #freeze(): () => void {
-    const { raft, pump } = this.#options;
+    const { raft, replica } = this.#options;
     this.#freezes += 1;
     raft.installing = true;
     return () => {
       this.#freezes -= 1;
       raft.installing = this.#freezes > 0;
-      pump();
+      replica.processReady();
     };
   }
 
-  /** Whether this server can read the leader's snapshot and has room for it. If it lacks room, it makes some. */
-  #accepts({ configuration, logs }: SnapshotHead, stateBytes: number): boolean {
-    const { storage, room, clock, machine, supports } = this.#options;
+  /** Whether this server can read the leader's snapshot and has space for it. Tries to free space if not. */
+  accepts({ configuration, logs }: SnapshotHead, stateBytes: number): boolean {
+    const { storage, room, clock, replica } = this.#options;
     const decoded = decodeConfiguration(configuration);
-    if (decoded.ok && !supports(decoded.value)) return false;
+    if (decoded.ok && !replica.supports(decoded.value)) return false;
     // The reserve covers a state as large as this server's own.
     const addedBytes = Math.max(0, stateBytes - this.#schedule.stateBytes);
     this.#savedBytes = Math.max(0, this.#schedule.stateBytes - stateBytes);
@@ -297,14 +288,15 @@ export class Snapshots {
     const fits = most + addedBytes <= room.followerBytes;
     storage.needRoom(fits ? 0 : most + addedBytes);
     if (fits) return true;
-    // Only a snapshot of this server's own frees the records, and it is impossible once the fetch has changed the files.
+    // Only a local snapshot frees the trimmed records, and none can be taken once the fetch has changed the files.
     if (trimAhead(storage, logs)) this.#trimmedAt = clock.now();
     if (clock.now() - this.#trimmedAt < TRIM_MS) return false;
-    const canFree = storage.replacedBytes > 0 && manifestOf(storage, machine().logsAfter('', LOGS_MAX).logs);
-    return !canFree && this.#hasRoom(least + addedBytes);
+    const canFree =
+      storage.replacedBytes > 0 && manifestOf(storage, replica.machine.logsAfter('', LOGS_MAX).logs);
+    return !canFree && this.hasRoom(least + addedBytes);
   }
 
-  #hasRoom(bytes: number): boolean {
+  hasRoom(bytes: number): boolean {
     const { room, logger } = this.#options;
     const roomBytes = Math.floor(room.snapshotBytes + this.#savedBytes);
     if (bytes <= roomBytes) return true;
@@ -316,15 +308,16 @@ export class Snapshots {
   }
 
   /**
-   * Replaces the whole state by the leader's snapshot, whose records are in the files already. Resolves to false if
-   * that could not be done.
+   * Replaces the state with the leader's snapshot, whose records are already in the files. Resolves to false on
+   * failure.
    */
-  async #install({ state, ...head }: Fetched<IncomingState>): Promise<boolean> {
-    const { raft, policy, storage, clock, appliedIndex, replace, hasEnded, onFatal } = this.#options;
+  async install({ state, ...head }: Fetched<IncomingState>): Promise<boolean> {
+    const { raft, policy, storage, clock, replica, onFatal } = this.#options;
     const { index, term } = head;
-    // A candidate may be leader before the snapshot is written. Then its own log counts, and must not be replaced.
+    // A candidate may win before the snapshot is written, and a leader's log must not be replaced.
     const follows = raft.role === 'follower' || raft.role === 'learner';
-    if (!follows || index <= appliedIndex() || hasEnded() || !matchFiles(storage, head.logs)) return false;
+    if (!follows || index <= replica.appliedIndex || replica.hasEnded || !matchFiles(storage, head.logs))
+      return false;
     const configuration = decodeConfiguration(head.configuration);
     assert(configuration.ok, () => `the leader's snapshot at ${index} cannot be read`);
     this.#saving = true;
@@ -334,15 +327,15 @@ export class Snapshots {
     try {
       const source = state === 'spooled' ? storage.spool : encodeView(state, clock, () => () => {});
       const saved = await storage.saveSnapshot({ ...head, machine: source });
-      if (!saved || hasEnded()) return false;
+      if (!saved || replica.hasEnded) return false;
       const machine = await this.#load(state);
       this.#schedule.measured(extentOf(machine), (await source).length);
-      if (hasEnded()) return false;
+      if (replica.hasEnded) return false;
       storage.needRoom(0);
-      replace({ index, term, configuration: configuration.value, machine });
+      replica.replace({ index, term, configuration: configuration.value, machine });
       return true;
     } catch (error) {
-      if (!hasEnded()) onFatal(error as Error);
+      if (!replica.hasEnded) onFatal(error as Error);
       return false;
     } finally {
       this.#saving = false;
@@ -351,19 +344,21 @@ export class Snapshots {
     }
   }
 
-  /** The spool needs room beside the snapshot that is copied from it. Without that room, the memory has to do. */
-  #readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
-    const { machine, storage, room, onFatal } = this.#options;
-    if (fitsBeside(machine(), input.remaining) || room.followerBytes < 2 * input.remaining)
-      return readMachine(input, (key) => machine().kv.get(key)?.value);
+  /**
+   * Spooling needs disk space in addition to the snapshot itself. Without that space, the state is decoded in memory.
+   */
+  readState(input: StreamReader, wait: Wait): Steps<IncomingState | null> {
+    const { replica, storage, room, onFatal } = this.#options;
+    if (fitsBeside(replica.machine, input.remaining) || room.followerBytes < 2 * input.remaining)
+      return readMachine(input, (key) => replica.machine.kv.get(key)?.value);
     return spoolState(input, storage.spool, (promise) => wait(promise.catch(onFatal)));
   }
 
   async #load(state: IncomingState): Promise<Machine> {
-    const { shrink, storage, clock } = this.#options;
+    const { replica, storage, clock } = this.#options;
     if (state !== 'spooled') return inTurns(Machine.load(state), clock);
     this.#isStateless = true;
-    shrink(withoutTables);
+    replica.dropTables();
     return inTurns(Machine.load(await readSpool(storage.spool, clock)), clock);
   }
 }

@@ -12,7 +12,7 @@ import { runTurn, type Steps } from '../../base/steps.ts';
 const PARTS_AT_ONCE = 4;
 export const RETRY_MS = 1_000;
 
-/** A step calls this to hold the next one back until the promise is fulfilled. */
+/** A step calls this to delay the next step until the promise resolves. */
 export type Wait = (promise: Promise<void>) => void;
 
 export interface StateDownloadOptions<T> {
@@ -31,9 +31,9 @@ export class StateDownload<T> {
   #next = 0;
   readonly #parts = new Map<number, Uint8Array>();
   readonly #requestedAt = new Map<number, number>();
-  /** The decoder continues by itself: in the next turn, or when what it waits for is done. */
+  /** True if the decoder will resume by itself, in the next turn or when its promise resolves. */
   #isScheduled = false;
-  #isOver = false;
+  #isDone = false;
 
   constructor(options: StateDownloadOptions<T>) {
     this.#options = options;
@@ -43,7 +43,7 @@ export class StateDownload<T> {
     );
   }
 
-  /** Requests the next parts, and again those that are overdue. */
+  /** Requests the next parts, and retries overdue ones. */
   request(): void {
     const { sizeBytes, clock, request } = this.#options;
     const now = clock.now();
@@ -57,21 +57,21 @@ export class StateDownload<T> {
   }
 
   receive(offset: number, bytes: Uint8Array): void {
-    const whole = Math.min(SNAPSHOT_PART_BYTES, this.#options.sizeBytes - offset);
-    if (this.#isOver || bytes.length !== whole || !this.#requestedAt.delete(offset)) return;
+    const expectedBytes = Math.min(SNAPSHOT_PART_BYTES, this.#options.sizeBytes - offset);
+    if (this.#isDone || bytes.length !== expectedBytes || !this.#requestedAt.delete(offset)) return;
     this.#parts.set(offset, bytes);
     if (!this.#isScheduled) this.#decode();
   }
 
   cancel(): void {
-    this.#isOver = true;
+    this.#isDone = true;
   }
 
   #schedule(when: (resume: () => void) => void): void {
     this.#isScheduled = true;
     when(() => {
       this.#isScheduled = false;
-      if (!this.#isOver) this.#decode();
+      if (!this.#isDone) this.#decode();
     });
   }
 
@@ -91,7 +91,7 @@ export class StateDownload<T> {
     const { clock, done } = this.#options;
     const step = runTurn(this.#steps, clock, () => this.#isScheduled || this.#feed());
     if (step.done === true) {
-      this.#isOver = true;
+      this.#isDone = true;
       return done(step.value);
     }
     if (!this.#isScheduled && !this.#feed()) this.#schedule((resume) => clock.soon(resume));

@@ -1,7 +1,7 @@
-/** Raft's timer. It measures how late it rings, since a server whose loop lags needs a longer election timeout. */
+/** Raft's tick timer. It measures its own delay, since a lagging event loop needs a longer election timeout. */
 
 import type { Clock, Timer } from '../../base/ports.ts';
-import { Recent } from './timing.ts';
+import { RecentSamples } from './timing.ts';
 
 export interface TickerOptions {
   /** When the next tick is due, on the clock's scale. */
@@ -12,7 +12,7 @@ export interface TickerOptions {
 export class Ticker {
   readonly #clock: Clock;
   readonly #options: TickerOptions;
-  readonly #lag = new Recent();
+  readonly #lag = new RecentSamples();
   #timer: Timer | null = null;
   #timerAt = Number.POSITIVE_INFINITY;
 
@@ -21,7 +21,7 @@ export class Ticker {
     this.#options = options;
   }
 
-  /** How late the timer rings: the p99 of its newest delays, in milliseconds. */
+  /** The p99 of the timer's recent delays. */
   get lagMs(): number {
     return this.#lag.p99;
   }
@@ -36,8 +36,8 @@ export class Ticker {
     this.#timer = clock.after(Math.max(1, at - clock.now()), () => {
       this.#timer = null;
       this.#lag.add(Math.max(0, clock.now() - at));
-      // The loop takes one more turn before the tick. If it was held up, heartbeats may have arrived meanwhile, and
-      // Raft must see them before it starts an election.
+      // Run one more turn before the tick. If the event loop was blocked, heartbeats may be waiting, and Raft must see
+      // them before it starts an election.
       clock.soon(this.#options.tick);
     });
   }

@@ -37,7 +37,7 @@ export function timingFor(measured: Measured): Timing {
 const SAMPLES = 64;
 
 /** The p99 of the newest samples; 0 without any. */
-export class Recent {
+export class RecentSamples {
   readonly #samples: number[] = [];
   #next = 0;
 

@@ -1,12 +1,12 @@
 /**
- * Notes this server's part in Raft, in memory, for the agent that fetches it every second: each change of role, term,
- * leader or vote, each message of an election, and samples of the other messages.
+ * An in-memory trace of this server's Raft activity, which the agent polls every second: every change of role, term,
+ * leader or vote, every election message, and samples of the other messages.
  *
- * Heartbeats and entries may come thousands of times a second. So after the server has noted one, it leaves out those of
- * the same type, peer and direction for NOTE_GAP_MS. A change of its state ends all gaps.
+ * Heartbeats and appends can number thousands per second. After recording one, the buffer skips messages of the same
+ * type, peer and direction for SAMPLE_GAP_MS. A state change ends all gaps.
  *
- * Invariants: the notebook holds at most NOTES_MAX notes, and always one of the server's state. Nothing that Raft does
- * depends on it.
+ * Invariants: the buffer holds at most TRACE_EVENTS_MAX events, always including a state event. Raft never depends on
+ * it.
  */
 
 import type { RaftBody, RaftMessage } from '../../raft/messages.ts';
@@ -19,15 +19,15 @@ import {
   type StateNote,
 } from '../../wire/raft-trace.ts';
 
-/** Shorter than the time between two heartbeats of a quiet cluster, so that each of those is noted. */
-export const NOTE_GAP_MS = 40;
-/** A busy leader of nine servers takes 800 notes a second, so its agent may be some seconds late. */
+/** Shorter than the heartbeat interval of an idle cluster, so that all of its heartbeats are recorded. */
+export const SAMPLE_GAP_MS = 40;
+/** A busy leader of nine servers records 800 events per second, so this lets the agent lag by a few seconds. */
 export const NOTES_MAX = 4_096;
-const PAGE_NOTES_MAX = 512;
-/** Members come and go. If the gaps of more peers are known, all gaps end. */
+const PAGE_EVENTS_MAX = 512;
+/** Bounds the sampling state across membership changes. Beyond this many peers, it is cleared. */
 const PEERS_MAX = 64;
 
-/** The messages of which samples are noted, each with its place among a peer's gaps. */
+/** The sampled message types, each with its position in a peer's array of gaps. */
 const SAMPLED: Readonly<Partial<Record<RaftBody['type'], number>>> = {
   append: 0,
   'append-reply': 1,
@@ -38,23 +38,23 @@ const SAMPLED: Readonly<Partial<Record<RaftBody['type'], number>>> = {
 };
 const SAMPLED_COUNT = Object.keys(SAMPLED).length;
 
-type Watched = Pick<Raft, 'role' | 'term' | 'leader' | 'votedFor'>;
+type RaftState = Pick<Raft, 'role' | 'term' | 'leader' | 'votedFor'>;
 
 export class Notebook {
-  readonly #raft: Watched;
+  readonly #raft: RaftState;
   readonly #startedAtMs: number;
-  /** A ring: note number n stands at n % NOTES_MAX. */
+  /** A ring buffer: event n is at n % TRACE_EVENTS_MAX. */
   readonly #notes: RaftNote[] = [];
   #next = 0;
   /** When each gap ends, by peer: those of sent messages, then those of received ones. */
   readonly #gaps = new Map<string, Float64Array>();
-  #state: Watched;
+  #state: RaftState;
   #stateNumber = 0;
 
-  constructor(raft: Watched, now: number) {
+  constructor(raft: RaftState, now: number) {
     this.#raft = raft;
     this.#startedAtMs = now;
-    this.#state = this.#noteState(now);
+    this.#state = this.#recordState(now);
   }
 
   /** Call this when Raft may have changed its state. */
@@ -63,13 +63,13 @@ export class Notebook {
     const { role, term, leader, votedFor } = this.#state;
     if (raft.term === term && raft.leader === leader && raft.votedFor === votedFor && raft.role === role)
       return;
-    this.#state = this.#noteState(now);
+    this.#state = this.#recordState(now);
     this.#gaps.clear();
   }
 
-  #noteState(atMs: number): Watched {
+  #recordState(atMs: number): RaftState {
     const { role, term, leader, votedFor } = this.#raft;
-    // A vote names the server's disk, too.
+    // `votedFor` also contains the storage id, which the trace omits.
     const note: StateNote = {
       type: 'state',
       atMs,
@@ -88,11 +88,11 @@ export class Notebook {
     const sampled = SAMPLED[message.body.type];
     if (sampled !== undefined) {
       const gaps = this.#gaps.get(peer) ?? this.#newGaps(peer);
-      const place = type === 'sent' ? sampled : SAMPLED_COUNT + sampled;
-      if (now < (gaps[place] as number)) return;
-      gaps[place] = now + NOTE_GAP_MS;
+      const position = type === 'sent' ? sampled : SAMPLED_COUNT + sampled;
+      if (now < (gaps[position] as number)) return;
+      gaps[position] = now + SAMPLE_GAP_MS;
     }
-    if (this.#next - this.#stateNumber >= NOTES_MAX / 4) this.#state = this.#noteState(now);
+    if (this.#next - this.#stateNumber >= NOTES_MAX / 4) this.#state = this.#recordState(now);
     this.#add({ type, atMs: now, peer, ...briefOf(message) });
   }
 
@@ -108,10 +108,10 @@ export class Notebook {
     this.#next += 1;
   }
 
-  /** The notes from number `since` on, which counts from 0. */
+  /** Returns a page of events starting at the zero-based number `since`. */
   page(since: number, now: number): RaftNotes {
     const from = Math.min(this.#next, Math.max(since, this.#next - NOTES_MAX));
-    const next = Math.min(this.#next, from + PAGE_NOTES_MAX);
+    const next = Math.min(this.#next, from + PAGE_EVENTS_MAX);
     const notes = Array.from(
       { length: next - from },
       (_, at) => this.#notes[(from + at) % NOTES_MAX] as RaftNote,

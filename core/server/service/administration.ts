@@ -1,31 +1,33 @@
 /**
- * Changes of the cluster: of its members, its leader, its version.
+ * Executes cluster changes: membership, leadership transfer and cluster version.
  *
- * A change that is numbered in a session goes through the log first, so that it is carried out only once: by the leader
- * that applies its entry while the client waits there. A late or replayed copy of the request finds its number used.
- * The leader remembers the outcome of the change and repeats it. The next leader does not know the outcome and answers
- * "in progress"; the client then checks by another request.
+ * A sequenced change goes through the Raft log first, so it executes at most once: on the leader that applies its entry
+ * while the client waits there. A delayed or replayed duplicate finds its sequence number used. That leader caches the
+ * outcome for retries. A later leader does not know the outcome and returns "in progress"; the client then verifies the
+ * change with another request.
  */
 
+import { critical } from '../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import type { Answer, ClusterChange } from '../../state-machine/commands.ts';
-import type { ResponseBody } from '../../wire/client-messages.ts';
-import type { Caller } from './client-service.ts';
+import type { Membership } from '../replica/membership.ts';
+import type { Caller } from './caller.ts';
+import type { DeferredReleases } from './deferred-releases.ts';
+import type { Responder } from './responder.ts';
 
 export interface AdministrationOptions {
-  /** Calls back with null once the change is committed, or with the reason why it cannot be. */
-  readonly membership: (change: ClusterChange, done: (refused: Reason | null) => void) => void;
-  readonly respond: (to: Caller, body: ResponseBody) => void;
-  readonly refuse: (to: Caller, code: Code, reason: Reason) => void;
+  readonly membership: Pick<Membership, 'request'>;
+  readonly deferredReleases: Pick<DeferredReleases, 'flush'>;
+  readonly responder: Responder;
 }
 
 interface Change {
   caller: Caller;
-  /** Null while the change is under way. */
+  /** Null while the change is in progress. */
   answer: Answer | null;
 }
 
-/** The leader remembers the outcomes of this many changes, in case an answer is lost. */
+/** How many outcomes the leader caches, in case a response is lost. */
 const CHANGES_KEPT = 64;
 
 export class Administration {
@@ -37,43 +39,48 @@ export class Administration {
     this.#options = options;
   }
 
-  /** Carries out a change without a number, as clients send it below cluster version 3. */
+  /** Executes a change without a sequence number, as clients send it below cluster version 3. */
   change(caller: Caller, change: ClusterChange): void {
-    this.#options.membership(change, (refused) => {
-      if (refused === null) this.#options.respond(caller, { type: 'changed' });
-      else this.#options.refuse(caller, codeOf(refused), refused);
+    this.#execute(change, (refused) => {
+      if (refused === null) this.#options.responder.respond(caller, { type: 'changed' });
+      else this.#options.responder.refuse(caller, codeOf(refused), refused);
     });
   }
 
-  /** Carries out a numbered change when its entry is applied for the first time. */
+  /** Executes a sequenced change when its entry is first applied. */
   applied(key: string, caller: Caller, change: ClusterChange): void {
-    const known: Change = { caller, answer: null };
-    this.#changes.set(key, known);
+    const tracked: Change = { caller, answer: null };
+    this.#changes.set(key, tracked);
     const [oldest] = this.#changes.keys();
     if (this.#changes.size > CHANGES_KEPT) this.#changes.delete(oldest as string);
-    this.#options.membership(change, (refused) => {
+    this.#execute(change, (refused) => {
       const code = refused === null ? CODES.done : codeOf(refused);
-      known.answer = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
-      this.#tell(known);
+      tracked.answer = { code, reason: refused ?? 'none', value: 0, ttlMs: 0 };
+      this.#sendOutcome(tracked);
     });
   }
 
-  /**
-   * Answers a client that repeats its request for a change. Returns false if this leader does not know the change, as
-   * when another leader began it.
-   */
-  repeated(key: string, caller: Caller): boolean {
-    const known = this.#changes.get(key);
-    if (known === undefined) return false;
-    known.caller = caller;
-    this.#tell(known);
+  #execute(change: ClusterChange, done: (refused: Reason | null) => void): void {
+    critical(() => {
+      // The change may end this leadership, and Raft accepts no proposals during a transfer.
+      this.#options.deferredReleases.flush();
+      this.#options.membership.request(change, done);
+    });
+  }
+
+  /** Responds to a retried change. Returns false if the change is unknown here, as when another leader started it. */
+  respondToRetry(key: string, caller: Caller): boolean {
+    const tracked = this.#changes.get(key);
+    if (tracked === undefined) return false;
+    tracked.caller = caller;
+    this.#sendOutcome(tracked);
     return true;
   }
 
-  #tell({ caller, answer }: Change): void {
+  #sendOutcome({ caller, answer }: Change): void {
     const body =
       answer === null ? { type: 'ack' as const } : { type: 'answer' as const, answer, grantAttempt: 0 };
-    this.#options.respond(caller, body);
+    this.#options.responder.respond(caller, body);
   }
 
   stopServing(): void {

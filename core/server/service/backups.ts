@@ -1,7 +1,7 @@
 /**
- * The state as of one moment, for `bramble backup`. The server takes it when a client asks for the first part, and
- * keeps it until no client has asked for any part for KEPT_MS. The records of the logs are not in it. They can be read
- * for as long as the state is kept, even if they are trimmed or deleted meanwhile.
+ * Serves point-in-time snapshots for `bramble backup`. The server captures one when a client requests the first part,
+ * and retains it until it has been idle for RETENTION_MS. A snapshot does not contain log records, but they stay
+ * readable while it is retained, even if they are trimmed or deleted.
  */
 
 import type { Reason } from '../../base/codes.ts';
@@ -11,34 +11,35 @@ import type { LogInfo } from '../../state-machine/commands.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import { SnapshotBytes } from '../../wire/peer-codec.ts';
-import type { Capture } from '../replica/capture.ts';
-import type { Replicated } from '../replica/offer.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
+import type { Snapshots } from '../replica/snapshots.ts';
 
-const KEPT_MS = 30_000;
-/** States kept at a time. Each takes memory, and keeps deleted records on the disk. */
-const KEPT_MAX = 4;
+const RETENTION_MS = 30_000;
+/** The maximum number of retained snapshots. Each uses memory and pins deleted records on disk. */
+const SNAPSHOTS_MAX = 4;
 /**
- * A state shares its values with the machine, and so keeps those that are overwritten. Once this much was written, the
- * server keeps only the oldest state that a client has read from within READING_MS. It checks every CHECK_MS.
+ * A snapshot shares values with the state machine, so it pins overwritten ones. After this many bytes of writes, the
+ * server retains only the oldest snapshot that was read within READING_MS. It checks every CHECK_MS.
  */
 const OVERWRITTEN_BYTES_MAX = 16 * 1_048_576;
 const READING_MS = 2_000;
 const CHECK_MS = 500;
-/** A state up to this size is kept whatever is written. */
+/** A snapshot up to this size is retained regardless of writes. */
 const SMALL_STATE_BYTES = 8 * 1_048_576;
-/** Requests that may share one state. */
-const ASKERS_MAX = 1_024;
-/** Reads of files at a time. Each holds a page in memory. */
+/** The maximum number of requests that share one snapshot. */
+const REQUESTERS_MAX = 1_024;
+/** The maximum number of concurrent file reads. Each holds a page in memory. */
 const FILE_READS_MAX = 16;
 
-export interface BackupsOptions extends Pick<Replicated, 'confirm'> {
+export interface BackupsOptions {
+  readonly replica: Pick<ReplicatedState, 'confirm'>;
   readonly clock: Clock;
   readonly storage: Pick<Storage, 'holdRecords' | 'readRecords'>;
-  readonly take: () => Promise<Capture>;
+  readonly snapshots: Pick<Snapshots, 'take'>;
 }
 
-interface Kept {
-  /** The requests that the state was taken for. A client that repeats its request gets the same state. */
+interface RetainedSnapshot {
+  /** The requests that share this snapshot. A retry gets the same snapshot. */
   readonly requests: ReadonlySet<string>;
   readonly index: number;
   /** Null if the state was dropped to save memory. Its records can still be read. */
@@ -48,12 +49,12 @@ interface Kept {
   readonly logs: ReadonlyMap<number, LogInfo>;
   /** Allows the storage to delete the records. */
   readonly release: () => void;
-  askedAt: number;
+  requestedAt: number;
 }
 
 type Done = (result: ResponseBody | Reason) => void;
 
-interface Asker {
+interface Requester {
   readonly done: Done;
   readonly fail: (error: unknown) => void;
 }
@@ -65,16 +66,16 @@ function rethrow(error: unknown): never {
 export class Backups {
   readonly #options: BackupsOptions;
   /**
-   * The clients that wait for the state being taken, by request; null if none is. The server takes one state at a time,
-   * since a large one takes long to encode.
+   * The clients that wait for the capture in progress, by request; null if there is none. Captures run one at a time
+   * because a large state is slow to encode.
    */
-  #taking: Map<string, Asker> | null = null;
+  #taking: Map<string, Requester> | null = null;
   /**
-   * The clients that have asked since that state was begun, by request. They all share the next state, so that no
-   * client waits for more than two.
+   * The clients that arrived after that capture started, by request. They share the next capture, so no client waits
+   * for more than two.
    */
-  #waiting = new Map<string, Asker>();
-  #kept: readonly Kept[] = [];
+  #waiting = new Map<string, Requester>();
+  #retained: readonly RetainedSnapshot[] = [];
   /** Requests for records that are being read. */
   readonly #reading = new Set<string>();
 
@@ -83,54 +84,55 @@ export class Backups {
   }
 
   /**
-   * Answers one request of a backup. `index` 0 asks for the present state, which is taken once for each `request`. A
-   * server that no longer leads does not answer that. `fail` gets an exception of a later step.
+   * Serves one backup request. `index` 0 requests a new snapshot, which is captured once per `request`; a deposed
+   * leader drops such a request. `fail` receives exceptions from asynchronous steps.
    */
   serve(
     request: string,
     body: Extract<RequestBody, { type: 'backup' | 'backup-records' }>,
     done: Done,
-    fail: Asker['fail'] = rethrow,
+    fail: Requester['fail'] = rethrow,
   ): void {
     if (body.type === 'backup-records') return void this.#read(request, body, done);
     const { index, offset } = body;
     if (index !== 0) return done(this.#part(index, offset));
-    const isPresent = (): boolean => {
-      const present = this.#kept.find((kept) => kept.requests.has(request));
-      if (present !== undefined) done(this.#part(present.index, 0));
-      return present !== undefined;
+    const serveExisting = (): boolean => {
+      const existing = this.#retained.find((retained) => retained.requests.has(request));
+      if (existing !== undefined) done(this.#part(existing.index, 0));
+      return existing !== undefined;
     };
-    if (isPresent()) return;
-    this.#options.confirm((confirmed) => {
-      // The client may have sent this request before, and its state may have been taken meanwhile.
-      if (confirmed === null || isPresent()) return;
-      const askers = this.#taking?.has(request) ? this.#taking : this.#waiting;
-      // A request beyond the limit gets no answer, so its client sends it again.
-      if (askers.size < ASKERS_MAX || askers.has(request)) askers.set(request, { done, fail });
+    if (serveExisting()) return;
+    this.#options.replica.confirm((confirmed) => {
+      // This may be a retry whose snapshot was captured in the meantime.
+      if (confirmed === null || serveExisting()) return;
+      const requesters = this.#taking?.has(request) ? this.#taking : this.#waiting;
+      // A request beyond the limit is dropped, and the client retries.
+      if (requesters.size < REQUESTERS_MAX || requesters.has(request))
+        requesters.set(request, { done, fail });
       if (this.#taking === null) void this.#takeAll();
     });
   }
 
   async #takeAll(): Promise<void> {
     while (this.#waiting.size > 0) {
-      const askers = this.#waiting;
-      this.#taking = askers;
+      const requesters = this.#waiting;
+      this.#taking = requesters;
       this.#waiting = new Map();
       try {
-        const { index } = await this.#take(new Set(askers.keys()));
+        const { index } = await this.#take(new Set(requesters.keys()));
         const first = this.#part(index, 0);
-        for (const { done } of askers.values()) done(first);
+        for (const { done } of requesters.values()) done(first);
       } catch (error) {
-        for (const { fail } of askers.values()) fail(error);
+        for (const { fail } of requesters.values()) fail(error);
       }
     }
     this.#taking = null;
   }
 
-  async #take(requests: ReadonlySet<string>): Promise<Kept> {
-    const { take, storage, clock } = this.#options;
+  async #take(requests: ReadonlySet<string>): Promise<RetainedSnapshot> {
+    const { snapshots, storage, clock } = this.#options;
     const release = storage.holdRecords();
-    const payload = await take().catch((error: unknown) => {
+    const payload = await snapshots.take().catch((error: unknown) => {
       release();
       throw error;
     });
@@ -138,26 +140,35 @@ export class Backups {
     const logs = new Map(payload.logs.map((log) => [log.id, log]));
     const bytes = new SnapshotBytes(payload);
     const now = clock.now();
-    const kept = { requests, index, bytes, overwrittenBytes, logs, release, askedAt: now, readAt: now };
-    if (this.#kept.length === KEPT_MAX) this.#forget(this.#kept[0] as Kept);
-    this.#kept = [...this.#kept, kept];
-    this.#forgetLater(kept);
-    return kept;
+    const retained = {
+      requests,
+      index,
+      bytes,
+      overwrittenBytes,
+      logs,
+      release,
+      requestedAt: now,
+      readAt: now,
+    };
+    if (this.#retained.length === SNAPSHOTS_MAX) this.#forget(this.#retained[0] as RetainedSnapshot);
+    this.#retained = [...this.#retained, retained];
+    this.#scheduleExpiry(retained);
+    return retained;
   }
 
-  /** The state kept as of entry `index`, if any. It is kept for longer each time that a client asks for it. */
-  #find(index: number): Kept | undefined {
-    const kept = this.#kept.findLast((one) => one.index === index);
-    if (kept !== undefined) kept.askedAt = this.#options.clock.now();
-    return kept;
+  /** Returns the retained snapshot at `index`, if any, and extends its retention. */
+  #find(index: number): RetainedSnapshot | undefined {
+    const retained = this.#retained.findLast((snapshot) => snapshot.index === index);
+    if (retained !== undefined) retained.requestedAt = this.#options.clock.now();
+    return retained;
   }
 
   #part(index: number, offset: number): ResponseBody | Reason {
-    const kept = this.#find(index);
-    if (!kept?.bytes || offset > kept.bytes.length) return 'history-trimmed';
-    kept.readAt = kept.askedAt;
-    const bytes = kept.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
-    return { type: 'backup-part', index, sizeBytes: kept.bytes.length, bytes };
+    const retained = this.#find(index);
+    if (!retained?.bytes || offset > retained.bytes.length) return 'history-trimmed';
+    retained.readAt = retained.requestedAt;
+    const bytes = retained.bytes.part(offset, offset + SNAPSHOT_PART_BYTES);
+    return { type: 'backup-part', index, sizeBytes: retained.bytes.length, bytes };
   }
 
   async #read(
@@ -167,7 +178,7 @@ export class Backups {
   ): Promise<void> {
     const log = this.#find(index)?.logs.get(id);
     if (log === undefined) return done('history-trimmed');
-    // A request beyond the limit gets no answer, so its client sends it again.
+    // A request beyond the limit is dropped, and the client retries.
     if (this.#reading.has(request) || this.#reading.size >= FILE_READS_MAX) return;
     this.#reading.add(request);
     try {
@@ -175,32 +186,36 @@ export class Backups {
       const records = await this.#options.storage.readRecords(id, { from, to, bytesMax: PAGE_BYTES_MAX });
       done({ type: 'records', from, count: log.count, records });
     } catch {
-      // The storage gave the records up on a full disk, or they are damaged. An ordinary read reports damage.
+      // The storage released the records because the disk is full, or they are corrupt. A normal read reports
+      // corruption.
       done('history-trimmed');
     } finally {
       this.#reading.delete(request);
     }
   }
 
-  #forgetLater(kept: Kept): void {
+  #scheduleExpiry(retained: RetainedSnapshot): void {
     const { clock } = this.#options;
     clock.after(CHECK_MS, () => {
-      if (!this.#kept.includes(kept)) return;
-      if (this.#takesTooMuch(kept)) kept.bytes = null;
-      if (clock.now() - kept.askedAt < KEPT_MS) this.#forgetLater(kept);
-      else this.#forget(kept);
+      if (!this.#retained.includes(retained)) return;
+      if (this.#pinsTooMuchMemory(retained)) retained.bytes = null;
+      if (clock.now() - retained.requestedAt < RETENTION_MS) this.#scheduleExpiry(retained);
+      else this.#forget(retained);
     });
   }
 
-  #takesTooMuch(kept: Kept): boolean {
-    if ((kept.bytes?.length ?? 0) <= SMALL_STATE_BYTES || kept.overwrittenBytes() < OVERWRITTEN_BYTES_MAX)
+  #pinsTooMuchMemory(retained: RetainedSnapshot): boolean {
+    if (
+      (retained.bytes?.length ?? 0) <= SMALL_STATE_BYTES ||
+      retained.overwrittenBytes() < OVERWRITTEN_BYTES_MAX
+    )
       return false;
     const since = this.#options.clock.now() - READING_MS;
-    return kept !== this.#kept.find(({ bytes, readAt }) => bytes !== null && readAt > since);
+    return retained !== this.#retained.find(({ bytes, readAt }) => bytes !== null && readAt > since);
   }
 
-  #forget(kept: Kept): void {
-    kept.release();
-    this.#kept = this.#kept.filter((one) => one !== kept);
+  #forget(retained: RetainedSnapshot): void {
+    retained.release();
+    this.#retained = this.#retained.filter((snapshot) => snapshot !== retained);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What clients call themselves, as they have told this server while it led. People see these names beside locks, and
- * nothing else depends on them. So they are in no log: a client tells each new leader again.
+ * The display names that clients have sent to this leader. They appear in lock listings and affect nothing else, so
+ * they are not replicated: a client resends its name to each new leader.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
@@ -11,24 +11,24 @@ import type { ClientName } from '../../wire/client-messages.ts';
 const keyOf = ({ session, owner }: Holder): string => `${session} ${owner}`;
 
 export class ClientNames {
-  /** The names by session and owner. Owner 0 stands for all that have no name of their own. */
+  /** Names by session and owner. Owner 0 holds the session's default name. */
   readonly #sessions = new ChurnMap<number, Map<number, string>>();
   #size = 0;
 
-  /** Returns how many of the names found no room. */
+  /** Returns how many names were dropped because the table is full. */
   introduce(session: number, names: readonly ClientName[]): number {
     let dropped = 0;
     for (const { owner, name } of names) {
-      const known = this.#sessions.get(session);
-      if (known?.has(owner) !== true) {
+      const sessionNames = this.#sessions.get(session);
+      if (sessionNames?.has(owner) !== true) {
         if (this.#size >= CLIENT_NAMES_MAX) {
           dropped++;
           continue;
         }
         this.#size++;
       }
-      if (known === undefined) this.#sessions.set(session, new Map([[owner, name]]));
-      else known.set(owner, name);
+      if (sessionNames === undefined) this.#sessions.set(session, new Map([[owner, name]]));
+      else sessionNames.set(owner, name);
     }
     return dropped;
   }
@@ -38,20 +38,22 @@ export class ClientNames {
     return names?.get(owner) ?? names?.get(0) ?? null;
   }
 
-  /** Forgets those who no longer hold a lock or wait for one. */
+  /** Removes the names of clients that no longer hold or wait for a lock. */
   applied({ ended, unqueued, granted, endedSessions }: Effects): void {
     if (this.#size === 0) return;
     for (const holder of ended) this.#forget(holder);
-    const left = unqueued.filter(({ session, owner }) => this.#sessions.get(session)?.has(owner) === true);
-    if (left.length > 0) {
+    const dequeued = unqueued.filter(
+      ({ session, owner }) => this.#sessions.get(session)?.has(owner) === true,
+    );
+    if (dequeued.length > 0) {
       const holders = new Set(granted.map(keyOf));
-      for (const waiter of left) if (!holders.has(keyOf(waiter))) this.#forget(waiter);
+      for (const waiter of dequeued) if (!holders.has(keyOf(waiter))) this.#forget(waiter);
     }
     for (const session of endedSessions) this.#end(session);
   }
 
-  /** Forgets the sessions that ended while another server led. */
-  keep(isOpen: (session: number) => boolean): void {
+  /** Removes the sessions that ended under another leader. */
+  retain(isOpen: (session: number) => boolean): void {
     for (const session of [...this.#sessions.keys()]) if (!isOpen(session)) this.#end(session);
   }
 

@@ -6,15 +6,18 @@
  */
 
 import type { Clock, Timer } from '../../base/ports.ts';
-import type { Replicated } from '../replica/offer.ts';
+import type { DiskAdmission } from '../replica/disk-admission.ts';
+import type { Proposer, ReplicatedState } from '../replica/interface.ts';
 
 const QUIET_MS = 1_000;
 /** A smaller history is not worth an entry. */
 const HISTORY_BYTES_MIN = 32_768;
 
-export interface CompactorOptions extends Pick<Replicated, 'machine' | 'version' | 'propose'> {
+export interface CompactorOptions {
+  readonly replica: ReplicatedState;
+  readonly proposer: Proposer;
   readonly clock: Clock;
-  readonly isAnyDiskShort: () => boolean;
+  readonly room: Pick<DiskAdmission, 'isAnyShort'>;
 }
 
 export class Compactor {
@@ -26,12 +29,12 @@ export class Compactor {
   }
 
   startServing(): void {
-    const { machine, version, propose, clock, isAnyDiskShort } = this.#options;
-    const { revision } = machine().kv;
+    const { replica, proposer, clock, room } = this.#options;
+    const { revision } = replica.machine.kv;
     this.#timer = clock.after(QUIET_MS, () => {
-      const { kv } = machine();
+      const { kv } = replica.machine;
       const isDue = kv.revision === revision && kv.changesBytes >= HISTORY_BYTES_MIN;
-      if (isDue && version() >= 5 && isAnyDiskShort()) propose({ type: 'compact' }, false);
+      if (isDue && replica.version >= 5 && room.isAnyShort) proposer.propose({ type: 'compact' }, false);
       this.startServing();
     });
   }

@@ -1,4 +1,4 @@
-/** What the leader adds to a client's operation before it proposes it, so that all replicas decide the same. */
+/** Fills in the fields that the leader decides before it proposes an operation, so that all replicas apply it alike. */
 
 import { hex, Writer } from '../../base/bytes.ts';
 import { COURSEWORK_TTL_MS, DIGEST_BYTES, TTL_MIN_MS } from '../../base/limits.ts';
@@ -6,28 +6,33 @@ import type { Operation, WriteOperation } from '../../state-machine/commands.ts'
 import type { Machine } from '../../state-machine/machine.ts';
 import { encodeOperation } from '../../wire/operation-codec.ts';
 import type { Crypto } from '../../wire/seal.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
 
 type Once = Extract<Operation, { type: 'once' }>;
 
-export interface Proposer {
-  readonly machine: () => Machine;
-  readonly version: () => number;
+export interface CompletionContext {
+  readonly replica: Pick<ReplicatedState, 'machine' | 'version'>;
   readonly crypto: Pick<Crypto, 'digest'>;
 }
 
 /** Raises a short TTL to one that survives a failover, and computes the digest that goes with an idempotency key. */
-export function completed(operation: Operation, session: number, leader: Proposer): Operation {
+export function completeOperation(
+  operation: Operation,
+  session: number,
+  context: CompletionContext,
+): Operation {
   switch (operation.type) {
     case 'once':
       return {
         ...operation,
-        digest: digestOf(operation, leader),
-        operation: completedWrite(operation.operation, leader),
+        digest: digestOf(operation, context),
+        operation: completeWrite(operation.operation, context),
       };
     case 'keep-log':
-      return completedWrite(operation, leader);
+      return completeWrite(operation, context);
     case 'acquire': {
-      const floor = leader.machine().profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
+      const floor =
+        context.replica.machine.profileOf(session) === 'coursework' ? COURSEWORK_TTL_MS : TTL_MIN_MS;
       return operation.ttlMs >= floor ? operation : { ...operation, ttlMs: floor };
     }
     default:
@@ -35,16 +40,16 @@ export function completed(operation: Operation, session: number, leader: Propose
   }
 }
 
-function completedWrite(write: WriteOperation, leader: Proposer): WriteOperation {
-  return write.type === 'keep-log' && leader.version() >= 5 ? { ...write, keepsAges: true } : write;
+function completeWrite(write: WriteOperation, context: CompletionContext): WriteOperation {
+  return write.type === 'keep-log' && context.replica.version >= 5 ? { ...write, keepsAges: true } : write;
 }
 
 /**
- * Two requests are the same if their digests are. The digest leaves out the fencing token, so that the next holder of a
- * lock can retry the write of the last one. A write that binds keys is the exception: its keys end with its grant, so
- * the first response would report keys that are gone.
+ * Two requests are equal if their digests are. The digest excludes the fencing token, so that the next holder of a lock
+ * can retry its predecessor's write. A write of ephemeral keys is the exception: they are deleted with the grant, so
+ * the cached result would report keys that no longer exist.
  */
-function digestOf({ key, operation }: Once, { crypto, machine }: Proposer): string {
+function digestOf({ key, operation }: Once, { crypto, replica }: CompletionContext): string {
   const digest = (write: WriteOperation): string => {
     const writer = new Writer();
     encodeOperation(writer, write);
@@ -54,8 +59,8 @@ function digestOf({ key, operation }: Once, { crypto, machine }: Proposer): stri
   const unfenced = digest('fence' in operation ? { ...operation, fence: null } : operation);
   if (operation.type !== 'batch' || !operation.writes.some(({ type }) => type === 'kv-bind')) return unfenced;
   // During an upgrade, a leader of an earlier release may have executed this very write under the digest without token.
-  const isRetry = typeof key === 'string' && machine().firstAnswers.digestOf(key) === unfenced;
-  return isRetry && machine().kv.hasBound(operation.fence?.token ?? 0) ? unfenced : digest(operation);
+  const isRetry = typeof key === 'string' && replica.machine.firstAnswers.digestOf(key) === unfenced;
+  return isRetry && replica.machine.kv.hasBound(operation.fence?.token ?? 0) ? unfenced : digest(operation);
 }
 
 /** Whether the effect of an operation depends on the cluster's time. */

@@ -1,13 +1,13 @@
 /**
- * Releases that the leader acknowledges before it writes them. It keeps such a release in memory, and writes it together
- * with the next entry. So a lock cycle waits for one synced write instead of two. If the leader dies first, the client
- * repeats the release (client/deferred-releases.ts).
+ * Deferred releases: the leader acknowledges a release at once, buffers it in memory, and writes it with the next
+ * entry. A lock cycle then waits for one fsync instead of two. If the leader fails first, the client resends the
+ * release to the next leader.
  *
- * Every command of the service goes into the log through `propose`.
+ * Every command of the service is proposed through this class.
  *
  * Invariants:
- * - A kept release is in the log before any command that is proposed after it.
- * - No client waits for the lock of a kept release, and no key is bound to its grant.
+ * - A buffered release enters the log before any command that is proposed after it.
+ * - The lock of a buffered release has no waiters, and its grant has no ephemeral keys.
  */
 
 import { ChurnMap, ChurnSet } from '../../base/churn.ts';
@@ -16,118 +16,120 @@ import { EARLY_RELEASE_KEPT_MS, EARLY_RELEASES_MAX, HOLDERS_MAX } from '../../ba
 import type { Clock, Timer } from '../../base/ports.ts';
 import type { Command, Operation } from '../../state-machine/commands.ts';
 import { lockOf } from '../../wire/lock-of.ts';
-import type { Replicated } from '../replica/offer.ts';
-import type { Proposed } from '../replica/proposals.ts';
+import type { Proposed, Proposer, ReplicatedState } from '../replica/interface.ts';
+import type { Policy } from '../replica/policy.ts';
+import type { Proposals } from '../replica/proposals.ts';
 
 export type Release = Extract<Operation, { type: 'release' }>;
 type Request = Extract<Command, { type: 'request' }>;
 
-export interface EarlyReleasesOptions extends Pick<Replicated, 'machine' | 'appliedIndex' | 'propose'> {
+export interface DeferredReleasesOptions {
+  readonly replica: ReplicatedState;
+  readonly proposals: Proposals;
   readonly clock: Clock;
-  /** Whether a majority has just answered this leader. */
-  readonly isFollowed: () => boolean;
+  readonly policy: Pick<Policy, 'hasRecentQuorum'>;
 }
 
-/** If the log takes no entry when a release is due, the leader tries again after this time. */
+/** The retry interval for a flush that was refused. */
 const RETRY_MS = 100;
 
-export class EarlyReleases {
-  readonly #options: EarlyReleasesOptions;
+export class DeferredReleases implements Proposer {
+  readonly #options: DeferredReleasesOptions;
   /** The releases that are not in the log yet, by token, the oldest first. */
-  readonly #kept = new ChurnMap<number, Request>();
-  #keptSince = 0;
+  readonly #buffered = new ChurnMap<number, Request>();
+  #bufferedSince = 0;
   /** The tokens of all acknowledged releases that are not applied yet. */
   readonly #acknowledged = new ChurnSet<number>();
   /** The index of the last acknowledged release in the log. */
   #lastIndex = 0;
   /** The index of the last entry for each lock, until that entry is applied. */
-  readonly #onWay = new ChurnMap<string, number>();
+  readonly #pendingLockIndexes = new ChurnMap<string, number>();
   /** Reads that wait until an entry is applied, in the order of the indexes. */
   #waiting: { readonly index: number; readonly run: () => void }[] = [];
   #timer: Timer | null = null;
 
-  constructor(options: EarlyReleasesOptions) {
+  constructor(options: DeferredReleasesOptions) {
     this.#options = options;
   }
 
-  /** Appends the kept releases to the log, and then the command. */
+  /** Flushes the buffered releases, then proposes the command. */
   propose(command: Command, growing: boolean): Proposed {
-    const refused = this.write();
+    const refused = this.flush();
     if (refused !== null) return { refused };
     return this.#append(command, growing);
   }
 
   #append(command: Command, growing: boolean): Proposed {
-    const proposed = this.#options.propose(command, growing);
+    const proposed = this.#options.proposals.propose(command, growing);
     const lock = command.type === 'request' ? lockOf(command.operation) : null;
-    if (lock !== null && 'index' in proposed) this.#onWay.set(lock, proposed.index);
+    if (lock !== null && 'index' in proposed) this.#pendingLockIndexes.set(lock, proposed.index);
     return proposed;
   }
 
-  /** Whether this release will end its grant and change nothing else, so that its answer is certain. */
-  mayKeep(session: number, { lock, owner, token }: Release): boolean {
-    const machine = this.#options.machine();
+  /** Whether this release only ends its grant, so that its result is known before it is applied. */
+  mayDefer(session: number, { lock, owner, token }: Release): boolean {
+    const machine = this.#options.replica.machine;
     const grant = machine.grant(token);
     if (grant?.session !== session || grant.owner !== owner || grant.lock !== lock) return false;
     if (grant.depth > 1 || machine.kv.hasBound(token)) return false;
-    if (this.#onWay.has(lock)) return false;
+    if (this.#pendingLockIndexes.has(lock)) return false;
     const [waiter] = machine.waiters(lock);
     if (waiter !== undefined) return false;
-    // A leader that wakes from a pause may not know that its successor has taken the lock from this holder.
-    if (!this.#options.isFollowed()) return false;
-    // At the limit of holders, the leader would refuse the next acquire for a grant that is released.
+    // After a pause, this leader may not know that a successor has already revoked the grant.
+    if (!this.#options.policy.hasRecentQuorum()) return false;
+    // At HOLDERS_MAX, the released grant would still count and cause the next acquire to be refused.
     const { grants, waiters } = machine.counts;
-    return grants + waiters < HOLDERS_MAX && this.#kept.size < EARLY_RELEASES_MAX;
+    return grants + waiters < HOLDERS_MAX && this.#buffered.size < EARLY_RELEASES_MAX;
   }
 
-  keep(token: number, command: Request): void {
-    if (this.#kept.size === 0) this.#keptSince = this.#options.clock.now();
-    this.#kept.set(token, command);
+  defer(token: number, command: Request): void {
+    if (this.#buffered.size === 0) this.#bufferedSince = this.#options.clock.now();
+    this.#buffered.set(token, command);
     this.#acknowledged.add(token);
-    if (this.#timer === null) this.#lookAfter(EARLY_RELEASE_KEPT_MS);
+    if (this.#timer === null) this.#scheduleFlush(EARLY_RELEASE_KEPT_MS);
   }
 
-  /** Whether this very request is kept, and so not in the log yet. */
-  isKept({ token }: Release, request: { readonly session: number; readonly sequence: number }): boolean {
-    const kept = this.#kept.get(token);
-    return kept?.session === request.session && kept.sequence === request.sequence;
+  /** Whether this exact request is buffered and not yet in the log. */
+  isBuffered({ token }: Release, request: { readonly session: number; readonly sequence: number }): boolean {
+    const buffered = this.#buffered.get(token);
+    return buffered?.session === request.session && buffered.sequence === request.sequence;
   }
 
-  /** Whether the holder of this grant has been told that it is released. */
+  /** Whether the release of this grant has been acknowledged to its holder. */
   isAcknowledged(token: number): boolean {
     return this.#acknowledged.has(token);
   }
 
-  /** Appends the kept releases to the log. Returns null, or the reason why the log takes no entry now. */
-  write(): Reason | null {
-    if (this.#kept.size === 0) return null;
-    for (const [token, command] of [...this.#kept]) {
+  /** Proposes the buffered releases. Returns the reason for a refusal, or null. */
+  flush(): Reason | null {
+    if (this.#buffered.size === 0) return null;
+    for (const [token, command] of [...this.#buffered]) {
       const proposed = this.#append(command, false);
       if ('refused' in proposed) return proposed.refused;
-      this.#kept.delete(token);
+      this.#buffered.delete(token);
       this.#lastIndex = proposed.index;
     }
     return null;
   }
 
-  /** Calls `run` once the state has every release that is acknowledged by now. Returns as `write` does. */
+  /** Calls `run` once all releases acknowledged so far are applied. Returns the reason for a refusal, or null. */
   whenApplied(run: () => void): Reason | null {
-    const refused = this.write();
+    const refused = this.flush();
     if (refused !== null) return refused;
-    if (this.#lastIndex <= this.#options.appliedIndex()) run();
+    if (this.#lastIndex <= this.#options.replica.appliedIndex) run();
     else this.#waiting.push({ index: this.#lastIndex, run });
     return null;
   }
 
-  /** One timer serves all releases. A busy leader writes them long before it rings. */
-  #lookAfter(delayMs: number): void {
+  /** One timer serves all releases. A busy leader flushes them long before it fires. */
+  #scheduleFlush(delayMs: number): void {
     const { clock } = this.#options;
     this.#timer = clock.after(delayMs, () => {
       this.#timer = null;
-      if (this.#kept.size === 0) return;
-      const leftMs = this.#keptSince + EARLY_RELEASE_KEPT_MS - clock.now();
-      if (leftMs >= 1) this.#lookAfter(leftMs);
-      else if (this.write() !== null) this.#lookAfter(RETRY_MS);
+      if (this.#buffered.size === 0) return;
+      const leftMs = this.#bufferedSince + EARLY_RELEASE_KEPT_MS - clock.now();
+      if (leftMs >= 1) this.#scheduleFlush(leftMs);
+      else if (this.flush() !== null) this.#scheduleFlush(RETRY_MS);
     });
   }
 
@@ -135,19 +137,19 @@ export class EarlyReleases {
     if (command.type !== 'request') return;
     const { operation } = command;
     const lock = lockOf(operation);
-    if (lock !== null && this.#onWay.get(lock) === index) this.#onWay.delete(lock);
+    if (lock !== null && this.#pendingLockIndexes.get(lock) === index) this.#pendingLockIndexes.delete(lock);
     if (operation.type !== 'release') return;
     this.#acknowledged.delete(operation.token);
     while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= index) this.#waiting.shift()?.run();
   }
 
-  /** This server no longer leads. The clients repeat their releases to the next leader. */
+  /** Called on loss of leadership. Clients resend their releases to the next leader. */
   stopServing(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#kept.clear();
+    this.#buffered.clear();
     this.#acknowledged.clear();
-    this.#onWay.clear();
+    this.#pendingLockIndexes.clear();
     this.#waiting = [];
     this.#lastIndex = 0;
   }

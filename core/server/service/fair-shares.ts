@@ -9,7 +9,7 @@
  */
 
 const RESERVE_FRACTION = 1 / 16;
-/** What a sender holds is counted in this many periods of an entry's lifetime, and expires a period at a time. */
+/** Usage is counted in this many buckets per entry lifetime, and expires one bucket at a time. */
 const PERIODS = 10;
 
 export class FairShares {

@@ -1,10 +1,8 @@
 /**
- * Faults that a server inflicts on itself when it is asked to, for experiments. It must have been started with
- * --allow-fault-injection. The server itself keeps the deadline of each fault, so that the fault ends even if the
- * client that asked for it is dead.
+ * Fault injection into this server, which requires --allow-fault-injection. The server enforces each fault's deadline
+ * itself, so a fault ends even if the client that injected it has died.
  *
- * Invariants: at most FAULTS_MAX faults are in force at a time; a fault whose time is over is removed before the next
- * request about faults is answered.
+ * Invariants: at most FAULTS_MAX faults are active; expired faults are removed before a fault request is served.
  */
 
 import type { Reason } from '../../base/codes.ts';
@@ -22,20 +20,20 @@ import type { Configuration } from '../../raft/configuration.ts';
 import type { FaultyDisk } from '../../storage/fs/faulty-disk.ts';
 import type { Shaper, ShaperRule } from '../../transport/shaper.ts';
 
-/** What a fault can make fail. */
+/** The components that faults act on. */
 export interface FaultHands {
   readonly shaper: Shaper;
   readonly disk: FaultyDisk;
 }
 
 export type FaultRequest =
-  /** If the client repeats it, only the deadline changes. */
+  /** A retry only extends the deadline. */
   | { readonly type: 'fault-add'; readonly id: string; readonly ttlMs: number; readonly fault: ServerFault }
   /** An empty `id` clears all faults. */
   | { readonly type: 'fault-clear'; readonly id: string }
   | { readonly type: 'fault-list' };
 
-interface Standing extends ShaperRule {
+interface ActiveFault extends ShaperRule {
   readonly id: string;
   readonly endsAt: number;
 }
@@ -46,7 +44,7 @@ export class Faults {
   readonly #logger: Logger;
   readonly #self: string;
   readonly #configuration: () => Configuration;
-  readonly #standing = new Map<string, Standing>();
+  readonly #active = new Map<string, ActiveFault>();
   #timer: Timer | null = null;
 
   constructor(options: {
@@ -63,7 +61,7 @@ export class Faults {
     this.#configuration = options.configuration;
   }
 
-  /** Returns all faults that are now in force, or the reason why the request was refused. */
+  /** Returns the active faults, or the reason for a refusal. */
   serve(request: FaultRequest): readonly StandingFault[] | Reason {
     if (this.#hands === null) return request.type === 'fault-list' ? [] : 'faults-not-allowed';
     this.#expire();
@@ -72,8 +70,7 @@ export class Faults {
       if (refused !== null) return refused;
     }
     if (request.type === 'fault-clear') {
-      for (const id of request.id === '' ? [...this.#standing.keys()] : [request.id])
-        this.#end(id, 'cleared');
+      for (const id of request.id === '' ? [...this.#active.keys()] : [request.id]) this.#end(id, 'cleared');
       this.#apply();
     }
     return this.list();
@@ -87,20 +84,20 @@ export class Faults {
     if (fault.peer !== null && !members.some(({ node }) => node === fault.peer && node !== this.#self)) {
       return 'no-such-member';
     }
-    if (this.#standing.size >= FAULTS_MAX && !this.#standing.has(id)) return 'too-many-faults';
-    const present = this.#standing.get(id);
-    this.#standing.set(id, { id, fault, endsAt: this.#clock.now() + ttlMs, hits: present?.hits ?? 0 });
+    if (this.#active.size >= FAULTS_MAX && !this.#active.has(id)) return 'too-many-faults';
+    const existing = this.#active.get(id);
+    this.#active.set(id, { id, fault, endsAt: this.#clock.now() + ttlMs, hits: existing?.hits ?? 0 });
     const { kind, peer, direction } = fault;
-    // A client that gets no answer in time sends the same request again. Only the first one is logged.
-    if (present === undefined)
-      this.#logger.log('warn', 'a fault is injected', { id, kind, peer, direction, ttlMs });
+    // Retries are not logged.
+    if (existing === undefined)
+      this.#logger.log('warn', 'fault injected', { id, kind, peer, direction, ttlMs });
     this.#apply();
     return null;
   }
 
   list(): StandingFault[] {
     const now = this.#clock.now();
-    return [...this.#standing.values()].map(({ id, fault, endsAt, hits }) => ({
+    return [...this.#active.values()].map(({ id, fault, endsAt, hits }) => ({
       id,
       fault,
       remainingMs: endsAt - now,
@@ -109,29 +106,29 @@ export class Faults {
   }
 
   #end(id: string, how: string): void {
-    if (this.#standing.delete(id)) this.#logger.log('info', 'a fault has ended', { id, how });
+    if (this.#active.delete(id)) this.#logger.log('info', 'fault ended', { id, how });
   }
 
   #expire(): void {
     const now = this.#clock.now();
-    for (const { id, endsAt } of [...this.#standing.values()]) {
-      if (endsAt <= now) this.#end(id, 'its time is over');
+    for (const { id, endsAt } of [...this.#active.values()]) {
+      if (endsAt <= now) this.#end(id, 'expired');
     }
   }
 
   #apply(): void {
-    const standing = [...this.#standing.values()];
-    const network = standing.filter(({ fault }) => !isDiskFault(fault.kind));
+    const active = [...this.#active.values()];
+    const network = active.filter(({ fault }) => !isDiskFault(fault.kind));
     this.#hands?.shaper.shape(network, (address) => this.#peerAt(address));
-    const slow = standing.filter(({ fault }) => fault.kind === 'slow-disk');
+    const slow = active.filter(({ fault }) => fault.kind === 'slow-disk');
     this.#hands?.disk.set({
       delayMs: Math.max(0, ...slow.map(({ fault }) => fault.delayMs)),
-      full: standing.some(({ fault }) => fault.kind === 'full-disk'),
+      full: active.some(({ fault }) => fault.kind === 'full-disk'),
     });
     this.#timer?.cancel();
     this.#timer = null;
-    if (standing.length === 0) return;
-    const next = Math.min(...standing.map(({ endsAt }) => endsAt));
+    if (active.length === 0) return;
+    const next = Math.min(...active.map(({ endsAt }) => endsAt));
     this.#timer = this.#clock.after(Math.max(1, next - this.#clock.now()), () => {
       this.#expire();
       this.#apply();
@@ -144,7 +141,7 @@ export class Faults {
   }
 
   stop(): void {
-    this.#standing.clear();
+    this.#active.clear();
     this.#apply();
   }
 }

@@ -1,39 +1,38 @@
 /**
- * What a leader saw go wrong with locks: leases that ran out while another client waited, and writes that came with a
- * token that was out of date. People look at them, so each tells both clients by name. Only the newest are kept, in
- * memory.
+ * Lock incidents seen by this leader: leases that expired while another client waited, and writes with a stale fencing
+ * token. Each names both clients, for operators. Only the most recent incidents are kept, in memory.
  */
 
 import type { Clock } from '../../base/ports.ts';
 import type { Command, Effects, Fence, Grant, Holder, Operation } from '../../state-machine/commands.ts';
-import type { Machine } from '../../state-machine/machine.ts';
 import type { LockIncident } from '../../wire/client-messages.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
 import type { ClientNames } from './client-names.ts';
 
-const KEPT_MAX = 100;
-/** How many tokens that were taken away are remembered with their holders. */
+const INCIDENTS_MAX = 100;
+/** How many revoked fencing tokens are remembered with their holders. */
 const FORMER_MAX = 1_000;
 
-/** The client that was late, or that holds the lock. Its name may come only after the incident. */
+/** The former or current holder of the lock. Its name may arrive after the incident. */
 interface Party {
   readonly token: number;
   readonly holder: Holder;
   readonly client: string | null;
 }
 
-interface Kept extends Pick<LockIncident, 'number' | 'type' | 'lock'> {
+interface Incident extends Pick<LockIncident, 'number' | 'type' | 'lock'> {
   readonly late: Party;
   readonly current: Party | null;
   readonly at: number;
 }
 
 export interface IncidentsOptions {
-  readonly machine: () => Machine;
+  readonly replica: Pick<ReplicatedState, 'machine'>;
   readonly names: ClientNames;
   readonly clock: Clock;
 }
 
-/** The fence under which a client wants to write; null if it gave none. */
+/** The fence of a write, or null if it has none. */
 function fenceOf(operation: Operation): Fence | null {
   if (operation.type === 'once') return fenceOf(operation.operation);
   return 'fence' in operation ? operation.fence : null;
@@ -41,7 +40,7 @@ function fenceOf(operation: Operation): Fence | null {
 
 export class Incidents {
   readonly #options: IncidentsOptions;
-  #kept: Kept[] = [];
+  #incidents: Incident[] = [];
   #next = 1;
   readonly #former = new Map<number, Party>();
 
@@ -49,29 +48,31 @@ export class Incidents {
     this.#options = options;
   }
 
-  /** Those after incident `since`, the oldest first. A number that this server has not given yet is from before its start. */
+  /**
+   * Returns the incidents after number `since`, oldest first. A number not yet issued predates a restart: returns all.
+   */
   since(since: number): LockIncident[] {
     const { clock } = this.#options;
     const now = clock.now();
     const from = since >= this.#next ? 0 : since;
-    return this.#kept
+    return this.#incidents
       .filter(({ number }) => number > from)
       .map(({ number, type, lock, late, current, at }) => ({
         number,
         type,
         lock,
-        ...this.#told(late),
+        ...this.#describe(late),
         msAgo: now - at,
-        current: current === null ? null : this.#told(current),
+        current: current === null ? null : this.#describe(current),
       }));
   }
 
-  #told({ token, holder, client }: Party): { readonly token: number; readonly client?: string } {
+  #describe({ token, holder, client }: Party): { readonly token: number; readonly client?: string } {
     const name = client ?? this.#options.names.of(holder);
     return name === null ? { token } : { token, client: name };
   }
 
-  /** Call this before the names forget the clients that have left. */
+  /** Call this before `ClientNames.applied`, which removes the names of former holders. */
   applied(command: Command, { ended, refusedLate }: Effects): void {
     for (const { session, owner, token, lock, cause } of ended) {
       if (cause === 'released') continue;
@@ -83,7 +84,7 @@ export class Incidents {
     const fence = fenceOf(command.operation);
     if (fence === null) return;
     const { lock, token } = fence;
-    // If the holder is no longer known, it is most likely the one that writes.
+    // If the former holder is unknown, it is most likely the writer.
     const writer = { session: command.session, owner: 0, token };
     this.#add('write-refused', lock, this.#former.get(token) ?? this.#party(writer));
   }
@@ -99,10 +100,10 @@ export class Incidents {
   }
 
   #add(type: LockIncident['type'], lock: string, late: Party): void {
-    const { machine, clock } = this.#options;
-    const [grant] = machine().grants(lock);
+    const { replica, clock } = this.#options;
+    const [grant] = replica.machine.grants(lock);
     const current = grant === undefined ? null : this.#party(grant);
     const incident = { number: this.#next++, type, lock, late, current, at: clock.now() };
-    this.#kept = [...this.#kept, incident].slice(-KEPT_MAX);
+    this.#incidents = [...this.#incidents, incident].slice(-INCIDENTS_MAX);
   }
 }

@@ -1,11 +1,10 @@
 /**
- * Long answers, which travel to a client in fragments.
+ * Sends responses, and tracks the large ones that need several fragments.
  *
- * Over a slow line such an answer takes longer than some clients wait before they repeat the request. A second answer
- * would take the first one's place on the line, and neither would ever arrive. So while the answer is on its way, the
- * server only acknowledges a repeated request, and the client keeps waiting.
+ * On a slow link, a large response can take longer than the client's retry interval. A second response would displace
+ * the first, and neither would arrive. So while a response is in flight, the server only acknowledges retries.
  *
- * Invariant: an answer is remembered until its endpoint has delivered it or given it up.
+ * Invariant: a response is tracked until the endpoint has delivered or abandoned it.
  */
 
 import { DATAGRAM_BYTES_MAX } from '../../base/limits.ts';
@@ -14,11 +13,11 @@ import { encodeResponse } from '../../wire/client-codec.ts';
 import { requestHead, responseHead } from '../../wire/message-head.ts';
 import type { Counters } from '../counters.ts';
 
-export class LongAnswers {
+export class ResponseSender {
   readonly #endpoint: Endpoint;
   readonly #counters: Counters;
-  /** The answers on their way, each by its client's boot and request number. */
-  readonly #underWay = new Set<string>();
+  /** Responses in flight, keyed by the client's boot id and request number. */
+  readonly #inFlight = new Set<string>();
 
   constructor(endpoint: Endpoint, counters: Counters) {
     this.#endpoint = endpoint;
@@ -28,17 +27,17 @@ export class LongAnswers {
   reply(to: Remote, message: Uint8Array): void {
     const head = message.length > DATAGRAM_BYTES_MAX ? responseHead(message) : null;
     const key = head === null ? null : `${to.boot} ${head.request}`;
-    if (key !== null) this.#underWay.add(key);
-    const over = (): void => void (key === null || this.#underWay.delete(key));
-    if (this.#endpoint.reply(to, message, over)) return;
-    over();
+    if (key !== null) this.#inFlight.add(key);
+    const untrack = (): void => void (key === null || this.#inFlight.delete(key));
+    if (this.#endpoint.reply(to, message, untrack)) return;
+    untrack();
     this.#counters.add('dropped.reply');
   }
 
-  /** If the message repeats a request whose answer is on its way, acknowledges it and returns true. */
-  holdsOff(from: Remote, message: Uint8Array): boolean {
-    const head = this.#underWay.size === 0 ? null : requestHead(message);
-    if (head === null || !this.#underWay.has(`${from.boot} ${head.request}`)) return false;
+  /** If the message is a retry whose response is in flight, acknowledges it and returns true. */
+  acknowledgeIfInFlight(from: Remote, message: Uint8Array): boolean {
+    const head = this.#inFlight.size === 0 ? null : requestHead(message);
+    if (head === null || !this.#inFlight.has(`${from.boot} ${head.request}`)) return false;
     this.#endpoint.reply(from, encodeResponse({ ...head, body: { type: 'ack' } }));
     return true;
   }

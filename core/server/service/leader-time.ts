@@ -1,35 +1,35 @@
 /**
- * How long the cluster has had leaders. The leader goes on from what the log's entries have told, and counts on its own
- * clock, which stands still while this server does. So the time is never faster than any clock, needs no time of day,
- * and passes unwritten while nothing is written.
+ * Cluster time: the total time for which the cluster has had a leader. A leader starts from the last time in the log
+ * and advances it with its pause-aware clock. So cluster time never runs faster than real time, needs no wall clock,
+ * and advances without writes.
  */
 
 import type { Clock } from '../../base/ports.ts';
 import type { Command } from '../../state-machine/commands.ts';
 
-export class TimeWithLeaders {
+export class ClusterTime {
   readonly #clock: Clock;
-  #toldMs = 0;
+  #baseMs = 0;
   #since = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** This server begins to lead. `toldMs`: the time as the entries before have told it. */
-  begin(toldMs: number): void {
-    this.#toldMs = toldMs;
+  /** Called on becoming leader. `baseMs` is the last cluster time in the log. */
+  begin(baseMs: number): void {
+    this.#baseMs = baseMs;
     this.#since = this.#clock.now();
   }
 
-  /** An entry that does nothing but tell the time: no session has the number 0, so its request is not executed. */
-  told(): Command {
+  /** A command that only records the time. Session 0 does not exist, so its operation is never executed. */
+  toCommand(): Command {
     const request = { type: 'request', session: 0, sequence: 1, answeredBelow: 1, silent: [] } as const;
     return { ...request, operation: { type: 'close-session' }, timeMs: this.now() };
   }
 
   /** In whole milliseconds. */
   now(): number {
-    return this.#toldMs + Math.floor(this.#clock.now() - this.#since);
+    return this.#baseMs + Math.floor(this.#clock.now() - this.#since);
   }
 }

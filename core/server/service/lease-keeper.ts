@@ -1,9 +1,9 @@
 /**
- * Decides when an expired lease is taken away, when a session has ended, and which waiters are silent. It only proposes
- * entries: nothing changes until an entry is applied.
+ * Decides when to revoke an expired lease, when to expire a session, and which waiters are unresponsive ("silent"). It
+ * only proposes entries: nothing changes until they are applied.
  *
- * The leader judges leases and sessions only after it has processed the requests that have arrived, even if its loop
- * was held up. A holder whose renewal lies in the socket's buffer has renewed in time.
+ * The leader checks for expiry only after it has processed the requests already received, even if its event loop was
+ * blocked. A renewal that waits in the socket buffer counts as on time.
  */
 
 import { critical } from '../../base/assert.ts';
@@ -21,28 +21,27 @@ import type {
 } from '../../state-machine/commands.ts';
 import { fitsWith } from '../../state-machine/lock-records.ts';
 import { isLease } from '../../state-machine/sessions.ts';
-import { BACK_WITHIN_MS, type Patience } from '../pause-aware-clock.ts';
-import type { Replicated } from '../replica/offer.ts';
+import { CLIENT_RETRY_MS_MAX, type PauseAwareClock } from '../pause-aware-clock.ts';
+import type { Proposer, ReplicatedState } from '../replica/interface.ts';
 import { isSpentLease } from './lease-sessions.ts';
 import { LeaseTable } from './leases.ts';
 import type { SessionMemory } from './session-memory.ts';
 
-/** How often the leader checks the sessions, and the contended locks that it could not pass on yet. */
+/** How often the leader checks sessions, and contended locks that it could not yet grant to a waiter. */
 const SESSION_SWEEP_MS = 1_000;
 const RECHECK_MS = 100;
 /**
- * If a timer fires this late, the loop was held up, and datagrams are still in the socket's buffer. The leader then
- * waits for LATE_GRACE_MS before it judges.
+ * A timer that fires this late indicates a blocked event loop, with datagrams still in the socket buffer. The leader
+ * then delays the check by LATE_GRACE_MS.
  */
 const LATE_MS = 25;
 const LATE_GRACE_MS = 50;
 
-export interface LeaseKeeperOptions extends Pick<Replicated, 'machine' | 'version'> {
+export interface LeaseKeeperOptions {
+  readonly replica: Pick<ReplicatedState, 'machine' | 'version' | 'term'>;
   readonly memory: SessionMemory;
-  readonly patience: Patience;
-  /** Appends a command of the leader's own. Returns its index, or null if it was refused. */
-  readonly propose: (command: Command) => number | null;
-  readonly term: () => number;
+  readonly pauseAwareClock: PauseAwareClock;
+  readonly proposer: Proposer;
 }
 
 export class LeaseKeeper {
@@ -50,59 +49,60 @@ export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   /** The number of waiters by lock, for locks that have any. */
   readonly #waiting = new ChurnMap<string, number>();
-  /**
-   * Locks whose leases seem to be over and that a client wants without waiting. They are judged as if they had a
-   * waiter.
-   */
-  readonly #tried = new Set<string>();
+  /** Locks with expired leases that a non-blocking acquire has requested. They are treated as if they had a waiter. */
+  readonly #tryAcquired = new Set<string>();
   /**
    * Entries in the log that will end a grant when they are applied, by the grant's token. The value is the number of
    * releases. It is Infinity for an expiry, a forced release or the end of the session.
    */
   readonly #ending = new ChurnMap<number, number>();
-  /**
-   * The index of the last entry that passed over silent waiters. The next such entry waits until this one is applied.
-   */
-  #passedOverIndex = 0;
+  /** The index of the last entry that skipped silent waiters. The next such entry waits until it is applied. */
+  #skipEntryIndex = 0;
   #serving = false;
-  #judgeTimer: Timer | null = null;
-  #judgeAt = Number.POSITIVE_INFINITY;
+  #expiryTimer: Timer | null = null;
+  #expiryCheckAt = Number.POSITIVE_INFINITY;
   #sweepTimer: Timer | null = null;
 
   constructor(options: LeaseKeeperOptions) {
     this.#options = options;
-    this.leases = new LeaseTable(options.machine);
+    this.leases = new LeaseTable(() => options.replica.machine);
   }
 
   get serving(): boolean {
     return this.#serving;
   }
 
-  /** The first entry of the leader's own term is applied. From now on every lease runs its full ttl anew. */
+  /** Called once the first entry of this leader's term is applied. Every lease restarts with its full TTL. */
   startServing(): void {
-    const machine = this.#options.machine();
-    const { patience, memory } = this.#options;
-    const now = patience.now();
+    const machine = this.#options.replica.machine;
+    const { pauseAwareClock, memory } = this.#options;
+    const now = pauseAwareClock.now();
     this.leases.startAll(now);
     this.#ending.clear();
     this.#waiting.clear();
-    this.#tried.clear();
-    this.#passedOverIndex = 0;
+    this.#tryAcquired.clear();
+    this.#skipEntryIndex = 0;
     memory.restart(now);
     for (const [lock, length] of machine.queueLengths()) this.#waiting.set(lock, length);
     this.#serving = true;
-    this.#judgeSoon(now + RECHECK_MS);
-    this.#sweepSoon();
+    this.#scheduleExpiryCheck(now + RECHECK_MS);
+    this.#scheduleSweep();
   }
 
   stopServing(): void {
     this.#serving = false;
     this.leases.clear();
-    this.#judgeTimer?.cancel();
+    this.#expiryTimer?.cancel();
     this.#sweepTimer?.cancel();
-    this.#judgeTimer = null;
+    this.#expiryTimer = null;
     this.#sweepTimer = null;
-    this.#judgeAt = Number.POSITIVE_INFINITY;
+    this.#expiryCheckAt = Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the command's index, or null if it was refused. */
+  #propose(command: Command): number | null {
+    const proposed = this.#options.proposer.propose(command, false);
+    return 'refused' in proposed ? null : proposed.index;
   }
 
   #countWaiter(lock: string, change: 1 | -1): void {
@@ -111,7 +111,7 @@ export class LeaseKeeper {
     else this.#waiting.set(lock, count);
   }
 
-  /** Notes what an applied command did to grants, queues and sessions. */
+  /** Updates leases, waiter counts and sessions from the effects of an applied command. */
   applied(effects: Effects): void {
     if (!this.#serving) return;
     for (const waiter of effects.queued) this.#countWaiter(waiter.lock, 1);
@@ -122,60 +122,52 @@ export class LeaseKeeper {
     }
     for (const session of effects.endedSessions) this.#options.memory.end(session);
     for (const token of effects.bound)
-      this.#judgeSoon(this.leases.get(token)?.expiresAt ?? this.#options.patience.now());
+      this.#scheduleExpiryCheck(this.leases.get(token)?.expiresAt ?? this.#options.pauseAwareClock.now());
     if (effects.queued.length === 0 && effects.granted.length === 0) return;
-    const { patience, memory } = this.#options;
-    const now = patience.now();
+    const { pauseAwareClock, memory } = this.#options;
+    const now = pauseAwareClock.now();
     for (const grant of effects.granted) {
       this.leases.start(grant, now);
       // The entry that ends the session is in the log already, and will end this grant too.
-      if (memory.isEnding(grant.session)) this.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+      if (memory.isEnding(grant.session)) this.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
-    // Only these locks have changed. To check all contended locks after each grant would leave time for little else.
+    // Check only the locks that changed: scanning all contended locks after each grant is too expensive.
     const changed = new Set([...effects.queued, ...effects.granted].map(({ lock }) => lock));
-    for (const lock of changed) if (this.#waiting.has(lock)) this.#judgeSoon(this.#firstOver(lock, now));
+    for (const lock of changed)
+      if (this.#waiting.has(lock)) this.#scheduleExpiryCheck(this.#nextCheckAt(lock, now));
   }
 
   /**
-   * When a lock is to be judged: when its first lease ends, or earlier if a reader can join. The holders that share a
-   * lock may have leases of very different lengths.
+   * When a lock must next be checked: when its first lease expires, or earlier if a reader can join. Shared holders may
+   * have very different TTLs.
    */
-  #firstOver(lock: string, now: number): number {
+  #nextCheckAt(lock: string, now: number): number {
     let first = this.#joinableAt(lock, now);
-    for (const { token } of this.#options.machine().grants(lock))
+    for (const { token } of this.#options.replica.machine.grants(lock))
       first = Math.min(first, this.leases.get(token)?.expiresAt ?? now);
     return Math.max(now, first);
   }
 
-  /**
-   * A release, a forced release or the end of the session went into the log. The leader must not confirm a renewal that
-   * comes after it.
-   */
-  noteEnding(token: number, ends: number): void {
+  /** Records a proposed release, forced release or session end. The leader must not confirm a later renewal. */
+  markEnding(token: number, ends: number): void {
     this.#ending.set(token, (this.#ending.get(token) ?? 0) + ends);
   }
 
-  /**
-   * A release was applied, but its holder had entered the lock more than once and keeps it. So this release no longer
-   * threatens the grant.
-   */
-  noteReleased(token: number): void {
+  /** Records an applied release. A reentrant holder keeps its grant, with one pending release fewer. */
+  markReleased(token: number): void {
     const left = (this.#ending.get(token) ?? 0) - 1;
     if (left > 0) this.#ending.set(token, left);
     else this.#ending.delete(token);
   }
 
-  /**
-   * How many entries in the log will end this grant when they are applied; Infinity if one of them ends it at any
-   * depth.
-   */
-  endsInLog(token: number): number {
+  /** The number of unapplied releases of this grant; Infinity if an unapplied entry ends it at any reentrancy depth. */
+  pendingEnds(token: number): number {
     return this.#ending.get(token) ?? 0;
   }
 
-  /** Whether a grant's lease still runs, and no entry in the log will end the grant. */
-  isUnthreatened(token: number): boolean {
-    const now = this.#options.patience.now();
+  /** Whether a grant's lease is unexpired and no unapplied entry ends the grant. */
+  isSecure(token: number): boolean {
+    const now = this.#options.pauseAwareClock.now();
     return (this.leases.get(token)?.expiresAt ?? now) > now && !this.#ending.has(token);
   }
 
@@ -184,128 +176,132 @@ export class LeaseKeeper {
   }
 
   #silentAfter(waiter: Waiter): number {
-    const { memory, patience } = this.#options;
+    const { memory, pauseAwareClock } = this.#options;
     const heardAt = memory.waiterHeardAt(waiter.session, waiter.sequence);
-    const listensSince = Math.max(memory.servingSince, patience.wentOnAt);
-    return Math.max(heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs, listensSince + BACK_WITHIN_MS);
+    const availableSince = Math.max(memory.servingSince, pauseAwareClock.resumedAt);
+    return Math.max(
+      heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs,
+      availableSince + CLIENT_RETRY_MS_MAX,
+    );
   }
 
   /**
-   * When another reader can join the holders that share a lock, if only silent waiters stand between them. No grant has
-   * to end for that, so no other entry would pass over those waiters. Returns `now` or later, or Infinity if no reader
-   * is to join.
+   * When a reader that is queued only behind silent waiters can join a shared lock. No grant ends in that case, so no
+   * other entry would skip those waiters. Returns `now` or later, or Infinity if there is no such reader.
    */
   #joinableAt(lock: string, now: number): number {
-    const { machine, version } = this.#options;
-    const [grant] = machine().grants(lock);
-    if (grant?.mode !== 'shared' || version() < 2) return Number.POSITIVE_INFINITY;
-    for (const waiter of machine().waiters(lock)) {
+    const { replica } = this.#options;
+    const [grant] = replica.machine.grants(lock);
+    if (grant?.mode !== 'shared' || replica.version < 2) return Number.POSITIVE_INFINITY;
+    for (const waiter of replica.machine.waiters(lock)) {
       if (this.isSilent(waiter, now)) continue;
-      return machine().couldJoin(lock, waiter) ? now : this.#silentAfter(waiter) + 1;
+      return replica.machine.couldJoin(lock, waiter) ? now : this.#silentAfter(waiter) + 1;
     }
-    return this.#tried.has(lock) && this.#waiting.has(lock) ? now : Number.POSITIVE_INFINITY;
+    return this.#tryAcquired.has(lock) && this.#waiting.has(lock) ? now : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * The silent waiters that an entry must name when it passes on these locks. They are at the head of each queue,
-   * before the first live waiter that wants the lock exclusively: no waiter behind that one can get the lock.
+   * The silent waiters that an entry must list when it frees these locks. Only waiters ahead of the first live
+   * exclusive waiter matter, since nobody behind it can get the lock.
    *
-   * @param named - waiters that the entries right before this one name, and locks whose waiters are all named; this
-   * call adds its own
+   * @param listed - waiters that the preceding entries already list, and locks whose waiters are all listed; this call
+   * adds to it
    */
-  silentWaiters(locks: Iterable<string>, named = new Set<string | Waiter>()): SilentWaiter[] {
-    const { patience } = this.#options;
+  silentWaiters(locks: Iterable<string>, listed = new Set<string | Waiter>()): SilentWaiter[] {
+    const { pauseAwareClock } = this.#options;
     const silent: SilentWaiter[] = [];
     for (const lock of locks) {
-      if (named.has(lock)) continue;
-      for (const waiter of this.#options.machine().waiters(lock)) {
-        if (named.has(waiter)) continue;
-        // One command names at most COMMAND_LIST_MAX waiters. The entry that passes the lock on next names the others.
+      if (listed.has(lock)) continue;
+      for (const waiter of this.#options.replica.machine.waiters(lock)) {
+        if (listed.has(waiter)) continue;
+        // A command lists at most COMMAND_LIST_MAX waiters. The next entry that frees the lock lists the rest.
         if (silent.length >= COMMAND_LIST_MAX) return silent;
-        if (this.isSilent(waiter, patience.now())) {
+        if (this.isSilent(waiter, pauseAwareClock.now())) {
           silent.push({ lock, session: waiter.session, owner: waiter.owner });
-          named.add(waiter);
+          listed.add(waiter);
         } else if (waiter.mode === 'exclusive') break;
       }
-      named.add(lock);
+      listed.add(lock);
     }
     return silent;
   }
 
   /**
-   * Whether a client that does not wait may get this lock in a moment: no live waiter wants it, and each lease in the
-   * way is over. If so, the leader judges the lock soon. It does not do so at once, since renewals may have arrived
-   * that it has not read yet.
+   * Whether a non-blocking acquire may succeed shortly: the lock has no live waiter, and every conflicting lease has
+   * expired. If so, schedules an expiry check. The check is not immediate, because renewals may still be unread.
    */
-  mayPassOn({ lock, ...asker }: Holder & Sharing & { readonly lock: string }): boolean {
-    const { machine, patience, version } = this.#options;
-    const now = patience.now();
-    const grants = [...machine().grants(lock)];
-    const isAsker = ({ session, owner }: Grant): boolean =>
-      session === asker.session && owner === asker.owner;
-    if (grants.some(isAsker) || this.#someoneWaits(lock, now)) return false;
-    const isOver = ({ token }: Grant): boolean =>
+  mayBecomeFree({ lock, ...requester }: Holder & Sharing & { readonly lock: string }): boolean {
+    const { replica, pauseAwareClock } = this.#options;
+    const now = pauseAwareClock.now();
+    const grants = [...replica.machine.grants(lock)];
+    const isRequester = ({ session, owner }: Grant): boolean =>
+      session === requester.session && owner === requester.owner;
+    if (grants.some(isRequester) || this.#hasLiveWaiter(lock, now)) return false;
+    const isExpired = ({ token }: Grant): boolean =>
       (this.leases.get(token)?.expiresAt ?? Number.POSITIVE_INFINITY) <= now && !this.#ending.has(token);
-    // If the present holders leave room, only silent waiters can be in the way.
+    // If the request is compatible with the current holders, only silent waiters can block it.
     if (
-      fitsWith(grants, asker)
-        ? version() < 2 || !this.#waiting.has(lock)
+      fitsWith(grants, requester)
+        ? replica.version < 2 || !this.#waiting.has(lock)
         : !fitsWith(
-            grants.filter((grant) => !isOver(grant)),
-            asker,
+            grants.filter((grant) => !isExpired(grant)),
+            requester,
           )
     )
       return false;
-    this.#tried.add(lock);
-    this.#judgeSoon(now);
+    this.#tryAcquired.add(lock);
+    this.#scheduleExpiryCheck(now);
     return true;
   }
 
-  #someoneWaits(lock: string, now: number): boolean {
-    for (const waiter of this.#options.machine().waiters(lock)) if (!this.isSilent(waiter, now)) return true;
+  #hasLiveWaiter(lock: string, now: number): boolean {
+    for (const waiter of this.#options.replica.machine.waiters(lock))
+      if (!this.isSilent(waiter, now)) return true;
     return false;
   }
 
   /**
-   * Calls `judge` at the given time, after the requests that have arrived by then. If the loop was held up, the call
-   * comes LATE_GRACE_MS later.
+   * Calls `check` at the given time, after the requests received by then. If the event loop was blocked, the call is
+   * delayed by LATE_GRACE_MS.
    */
-  #at(at: number, judge: () => void): Timer {
-    const { patience } = this.#options;
-    let timer = patience.after(Math.max(1, at - patience.now()), () => {
-      const isLate = patience.now() - at > LATE_MS;
-      if (isLate) timer = patience.after(LATE_GRACE_MS, () => patience.soon(judge));
-      else patience.soon(judge);
+  #at(at: number, check: () => void): Timer {
+    const { pauseAwareClock } = this.#options;
+    let timer = pauseAwareClock.after(Math.max(1, at - pauseAwareClock.now()), () => {
+      const isLate = pauseAwareClock.now() - at > LATE_MS;
+      if (isLate) timer = pauseAwareClock.after(LATE_GRACE_MS, () => pauseAwareClock.soon(check));
+      else pauseAwareClock.soon(check);
     });
     return { cancel: () => timer.cancel() };
   }
 
-  #judgeSoon(at: number): void {
-    if (!this.#serving || at >= this.#judgeAt) return;
-    this.#judgeTimer?.cancel();
-    this.#judgeAt = at;
-    this.#judgeTimer = this.#at(at, () => this.#judge());
+  #scheduleExpiryCheck(at: number): void {
+    if (!this.#serving || at >= this.#expiryCheckAt) return;
+    this.#expiryTimer?.cancel();
+    this.#expiryCheckAt = at;
+    this.#expiryTimer = this.#at(at, () => this.#checkExpiry());
   }
 
-  #sweepSoon(): void {
-    this.#sweepTimer = this.#at(this.#options.patience.now() + SESSION_SWEEP_MS, () => this.#sweepSessions());
+  #scheduleSweep(): void {
+    this.#sweepTimer = this.#at(this.#options.pauseAwareClock.now() + SESSION_SWEEP_MS, () =>
+      this.#sweepSessions(),
+    );
   }
 
-  #judge(): void {
-    this.#judgeAt = Number.POSITIVE_INFINITY;
+  #checkExpiry(): void {
+    this.#expiryCheckAt = Number.POSITIVE_INFINITY;
     if (!this.#serving) return;
-    const machine = this.#options.machine();
-    const { patience, propose, term } = this.#options;
-    const now = patience.now();
+    const machine = this.#options.replica.machine;
+    const { pauseAwareClock, replica } = this.#options;
+    const now = pauseAwareClock.now();
     let next = Number.POSITIVE_INFINITY;
     const expired: { lock: string; token: number }[] = [];
     const joinable: string[] = [];
-    const tried = [...this.#tried].filter((lock) => !this.#waiting.has(lock));
-    for (const lock of [...this.#waiting.keys(), ...tried]) {
+    const tryAcquired = [...this.#tryAcquired].filter((lock) => !this.#waiting.has(lock));
+    for (const lock of [...this.#waiting.keys(), ...tryAcquired]) {
       // Computed once for each lock, since thousands may share it and thousands may wait.
       let wanted: boolean | null = null;
       const isWanted = (): boolean => {
-        wanted ??= this.#tried.has(lock) || this.#someoneWaits(lock, now);
+        wanted ??= this.#tryAcquired.has(lock) || this.#hasLiveWaiter(lock, now);
         return wanted;
       };
       const joinableAt = this.#joinableAt(lock, now);
@@ -320,34 +316,35 @@ export class LeaseKeeper {
         } else next = Math.min(next, now + RECHECK_MS);
       }
     }
-    this.#tried.clear();
-    next = Math.min(next, this.#judgeBound(now, expired));
+    this.#tryAcquired.clear();
+    next = Math.min(next, this.#collectEphemeralExpiries(now, expired));
     if (expired.length > 0) {
-      const silent = this.silentWaiters(new Set(expired.map((one) => one.lock)));
-      const index = propose({ type: 'expire', term: term(), grants: expired, silent });
+      const silent = this.silentWaiters(new Set(expired.map((grant) => grant.lock)));
+      const index = this.#propose({ type: 'expire', term: replica.term, grants: expired, silent });
       if (index === null) next = Math.min(next, now + RECHECK_MS);
-      else for (const { token } of expired) this.noteEnding(token, Number.POSITIVE_INFINITY);
+      else for (const { token } of expired) this.markEnding(token, Number.POSITIVE_INFINITY);
     }
     if (joinable.length > 0) {
       next = Math.min(next, now + RECHECK_MS);
-      if (machine.index >= this.#passedOverIndex)
-        this.#passedOverIndex = propose({ type: 'pass-over', silent: this.silentWaiters(joinable) }) ?? 0;
+      if (machine.index >= this.#skipEntryIndex)
+        this.#skipEntryIndex =
+          this.#propose({ type: 'pass-over', silent: this.silentWaiters(joinable) }) ?? 0;
     }
-    if (next !== Number.POSITIVE_INFINITY) this.#judgeSoon(next);
+    if (next !== Number.POSITIVE_INFINITY) this.#scheduleExpiryCheck(next);
   }
 
   /**
-   * Keys that are bound to a grant end with its lease, even if no client waits for the lock. Adds such grants to
-   * `expired`. Returns when the next lease is to be judged.
+   * Adds expired grants with ephemeral keys to `expired`: they are revoked even if the lock has no waiter. Returns the
+   * time of the next check.
    */
-  #judgeBound(now: number, expired: { lock: string; token: number }[]): number {
-    const machine = this.#options.machine();
-    const known = new Set(expired.map(({ token }) => token));
+  #collectEphemeralExpiries(now: number, expired: { lock: string; token: number }[]): number {
+    const machine = this.#options.replica.machine;
+    const expiredTokens = new Set(expired.map(({ token }) => token));
     let next = Number.POSITIVE_INFINITY;
     for (const token of machine.kv.boundTokens()) {
       const { expiresAt = now } = this.leases.get(token) ?? {};
       const grant = machine.grant(token);
-      if (grant === null || known.has(token)) continue;
+      if (grant === null || expiredTokens.has(token)) continue;
       if (expiresAt > now) next = Math.min(next, expiresAt);
       else if (this.#ending.has(token) || expired.length >= COMMAND_LIST_MAX)
         next = Math.min(next, now + RECHECK_MS);
@@ -358,46 +355,46 @@ export class LeaseKeeper {
 
   #sweepSessions(): void {
     if (!this.#serving) return;
-    const machine = this.#options.machine();
-    const { memory, patience } = this.#options;
-    const now = patience.now();
-    // Thousands of sessions that shared a lock may end at once. If each entry named all waiters of that lock, the
-    // entries would be gigabytes. So each waiter is named only once.
-    const named = new Set<string | Waiter>();
+    const machine = this.#options.replica.machine;
+    const { memory, pauseAwareClock } = this.#options;
+    const now = pauseAwareClock.now();
+    // Thousands of sessions that share a lock may expire at once. Listing all its waiters in each entry would take
+    // gigabytes, so each waiter is listed only once.
+    const listed = new Set<string | Waiter>();
     for (const session of machine.sessions()) {
-      if (memory.isEnding(session) || !this.#isOver(session, now)) continue;
-      this.endSession(session, named);
+      if (memory.isEnding(session) || !this.#isExpired(session, now)) continue;
+      this.endSession(session, listed);
     }
-    this.#sweepSoon();
+    this.#scheduleSweep();
   }
 
   /**
-   * Whether a session may end. One that stands for a lease by name ends with that lease, or with its wait. Any other
-   * lives on for a while, since its client may come back.
+   * Whether a session has expired. The session of a named lease expires with its lease or its wait. Other sessions last
+   * until SESSION_TIMEOUT_MS, since the client may reconnect.
    */
-  #isOver(session: number, now: number): boolean {
-    const { machine, memory } = this.#options;
+  #isExpired(session: number, now: number): boolean {
+    const { replica, memory } = this.#options;
     const isSilent = now - memory.heardAt(session) > SESSION_TIMEOUT_MS;
-    if (!isSilent && !isLease(machine().profileOf(session))) return false;
+    if (!isSilent && !isLease(replica.machine.profileOf(session))) return false;
     if (this.leases.runsFor(session, now)) return false;
     if (isSilent) return true;
-    if (isSpentLease(machine(), session)) return true;
-    const { grants = [], waiters = [] } = machine().session(session) ?? {};
+    if (isSpentLease(replica.machine, session)) return true;
+    const { grants = [], waiters = [] } = replica.machine.session(session) ?? {};
     if (grants.length > 0) return !grants.some(({ token }) => this.#ending.has(token));
     return waiters.length > 0 && waiters.every((waiter) => this.isSilent(waiter, now));
   }
 
-  /** Proposes the end of a session, unless that is in the log. From then on its grants cannot be renewed. */
-  endSession(session: number, named = new Set<string | Waiter>()): void {
-    const machine = this.#options.machine();
-    const { memory, propose } = this.#options;
+  /** Proposes ending a session, unless already proposed. Its grants can then no longer be renewed. */
+  endSession(session: number, listed = new Set<string | Waiter>()): void {
+    const machine = this.#options.replica.machine;
+    const { memory } = this.#options;
     if (memory.isEnding(session)) return;
     const grants = [...machine.grantsOf(session)];
-    const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), named);
-    if (propose({ type: 'end-session', session, silent }) === null) return;
+    const silent = this.silentWaiters(new Set(grants.map((grant) => grant.lock)), listed);
+    if (this.#propose({ type: 'end-session', session, silent }) === null) return;
     critical(() => {
       memory.markEnding(session);
-      for (const grant of grants) this.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+      for (const grant of grants) this.markEnding(grant.token, Number.POSITIVE_INFINITY);
     });
   }
 }

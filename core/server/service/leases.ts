@@ -1,9 +1,9 @@
 /**
- * The leader's memory of leases: how long each grant runs, on this process's monotonic clock. It is never written to
- * disk; a new leader starts every lease anew.
+ * The expiry time of each grant's lease, on the leader's monotonic clock. It is never persisted: a new leader restarts
+ * every lease.
  *
- * An expired lease changes nothing by itself. Its holder keeps the lock until an entry in the log takes it away, and
- * the leader proposes such an entry only if another client wants the lock.
+ * Expiry alone changes nothing. The holder keeps the lock until a log entry revokes it, and the leader proposes that
+ * entry only if another client wants the lock.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
@@ -11,7 +11,7 @@ import type { Grant } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
 
 export interface Lease {
-  /** On the clock's scale. */
+  /** On the leader's pause-aware clock. */
   readonly expiresAt: number;
 }
 
@@ -21,7 +21,7 @@ export class LeaseTable {
   readonly #machine: () => Grants;
   /** By token, for the leases that this leader has started or renewed. */
   readonly #expiresAt = new ChurnMap<number, number>();
-  /** The grants up to `token` were there at `since`. They are not listed, which would take a new leader seconds. */
+  /** Grants up to `token` existed at `since`. Enumerating them could take a new leader seconds. */
   #inherited = { token: 0, since: 0 };
   #isServing = false;
 
@@ -41,16 +41,13 @@ export class LeaseTable {
   }
 
   get(token: number): Lease | null {
-    const known = this.#expiresAt.get(token);
-    if (known !== undefined) return { expiresAt: known };
+    const expiresAt = this.#expiresAt.get(token);
+    if (expiresAt !== undefined) return { expiresAt };
     const grant = token <= this.#inherited.token ? this.#machine().grant(token) : null;
     return grant && { expiresAt: this.#inherited.since + grant.ttlMs };
   }
 
-  /**
-   * Starts a grant's lease: it runs its full ttl from `now`. If the holder enters the lock again, under the same token,
-   * the lease starts anew.
-   */
+  /** Starts a grant's lease with its full TTL. A reentrant acquire restarts the lease. */
   start({ token, ttlMs }: Grant, now: number): void {
     this.#expiresAt.set(token, now + ttlMs);
   }

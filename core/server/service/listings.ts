@@ -1,9 +1,9 @@
 /**
- * Listings of several pages that show one moment. A client numbers its listing, and the server keeps what it needs for
- * the later pages: a view of the keys, or the pages of a list of logs or locks.
+ * Consistent paginated listings. The client numbers its listing, and the server retains what later pages need: a view
+ * of the keys, or pre-rendered pages of logs or locks.
  *
- * A listing lives in this server's memory only, and may be dropped at any time. The client notices that by a page of keys
- * with another revision, or by the refusal of a page of logs or locks (client/listing.ts).
+ * A listing exists only in this server's memory and may be dropped at any time. The client detects that from a page of
+ * keys with a different revision, or from a refused page of logs or locks.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -32,7 +32,7 @@ interface Listing {
   readonly client: string;
   readonly type: ListBody['type'];
   readonly view?: KvView;
-  /** By the name after which each begins. */
+  /** Keyed by each page's `after` cursor. */
   readonly pages?: ReadonlyMap<string, Page>;
   isFinished: boolean;
   timer?: Timer;
@@ -61,13 +61,13 @@ export class Listings {
     const { type, prefix, after, limit } = body;
     const id = idOf(client, body);
     const view = this.#open.get(id)?.view;
-    const kept = view?.prefix === prefix ? view.list(after, limit) : null;
-    if (view !== undefined && kept !== null) {
-      this.#touch(id, kept.more);
-      return { type: 'kv-entries', ...kept, revision: view.revision };
+    const viewPage = view?.prefix === prefix ? view.list(after, limit) : null;
+    if (view !== undefined && viewPage !== null) {
+      this.#touch(id, viewPage.more);
+      return { type: 'kv-entries', ...viewPage, revision: view.revision };
     }
     const page = kv.list(prefix, after, limit);
-    if (page.more && body.listing !== undefined && view === undefined && this.#makeRoom(client, type)) {
+    if (page.more && body.listing !== undefined && view === undefined && this.#ensureCapacity(client, type)) {
       this.#open.set(id, { client, type, view: kv.view(prefix), isFinished: false });
       this.#touch(id, true);
     }
@@ -86,7 +86,7 @@ export class Listings {
       if (body.after !== '') return refused(CODES.trimmed, 'history-trimmed');
       const first = render(body);
       if (!first.more || namesOf(first).length >= body.limit) return first;
-      if (!this.#makeRoom(client, body.type)) return refused(CODES.unavailable, 'queue-full');
+      if (!this.#ensureCapacity(client, body.type)) return refused(CODES.unavailable, 'queue-full');
       const pages = renderAhead(body, first, render);
       this.#open.set(id, { client, type: body.type, pages, isFinished: false });
     }
@@ -115,7 +115,7 @@ export class Listings {
     for (const id of this.#open.keys()) this.#close(id);
   }
 
-  #makeRoom(client: string, type: Listing['type']): boolean {
+  #ensureCapacity(client: string, type: Listing['type']): boolean {
     const others = [...this.#open].filter(([, listing]) => listing.type === type);
     const own = others.filter(([, listing]) => listing.client === client);
     const full = own.length >= LISTINGS_MAX / 2 ? own : others.length >= LISTINGS_MAX ? others : null;

@@ -1,44 +1,62 @@
 /**
- * Numbered requests. The session table says whether a request is new, repeated, in progress or old. A new request goes
- * into the log, and its answer back to the client.
+ * Handles sequenced requests (writes and lock operations). The session table classifies a request as new, pending,
+ * completed or outside the window. A new request is proposed, and its result is sent once the entry is applied.
  *
- * Invariants: while a request is under way, this leader proposes it at most once; code 5 is sent only for what was never
- * appended; before a leader denies a request because of the state, a majority confirms that it still leads.
+ * Invariants:
+ * - This leader proposes a pending request at most once.
+ * - Code 5 (unavailable) is sent only for a request that was never appended.
+ * - A refusal that depends on the state is sent only after a majority has confirmed leadership.
  */
 
-import { critical } from '../../base/assert.ts';
+import { assert, critical } from '../../base/assert.ts';
 import { CODES, type Code, type Reason } from '../../base/codes.ts';
 import { HOLDERS_MAX } from '../../base/limits.ts';
+import type { Clock } from '../../base/ports.ts';
 import type { Command, Effects, Operation } from '../../state-machine/commands.ts';
 import type { Machine } from '../../state-machine/machine.ts';
-import type { ClientRequest, RequestBody, ResponseBody } from '../../wire/client-messages.ts';
+import type { ClientRequest, RequestBody } from '../../wire/client-messages.ts';
 import { mayBeginIn, NOTHING_SAID, WILL_REPEAT } from '../../wire/deferred-release.ts';
+import type { Crypto } from '../../wire/seal.ts';
+import type { Counters } from '../counters.ts';
 import { isGrowing } from '../replica/admission.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
+import type { Telemetry } from '../telemetry.ts';
 import type { Administration } from './administration.ts';
-import type { Caller, ClientServiceOptions } from './client-service.ts';
-import { completed, needsTime } from './completion.ts';
+import type { Caller } from './caller.ts';
+import { completeOperation, needsTime } from './completion.ts';
+import type { DeferredReleases } from './deferred-releases.ts';
+import type { ClusterTime } from './leader-time.ts';
+import type { LeaseKeeper } from './lease-keeper.ts';
 import { leaseConflict } from './lease-sessions.ts';
 import type { Quotas } from './quotas.ts';
-import { asTold } from './told.ts';
+import type { Responder } from './responder.ts';
+import type { SessionActivity } from './session-activity.ts';
+import type { SessionMemory } from './session-memory.ts';
+import { toClientResult } from './told.ts';
+import type { Trimmer } from './trimmer.ts';
 
 type Acquire = Extract<Operation, { type: 'acquire' }>;
 type OperationBody = Extract<RequestBody, { type: 'operation' }>;
 
-export interface OperationsOptions extends ClientServiceOptions {
+export interface OperationsOptions {
+  readonly replica: ReplicatedState;
+  readonly deferredReleases: DeferredReleases;
+  readonly responder: Responder;
+  readonly sessions: SessionActivity;
+  readonly memory: SessionMemory;
+  readonly leaseKeeper: LeaseKeeper;
   readonly administration: Administration;
   readonly quotas: Quotas;
-  readonly respond: (to: Caller, body: ResponseBody) => void;
-  readonly refuse: (to: Caller, code: Code, reason: Reason) => void;
-  /** Tells the client that its session has ended. */
-  readonly refuseSession: (to: Caller, session: number) => void;
-  /** Calls `run` once a majority has confirmed that this server leads. */
-  readonly confirmed: (caller: Caller, run: () => void) => void;
-  /** Notes that the server has heard from a session. */
-  readonly touch: (session: number, caller: Caller) => void;
+  readonly trimmer: Pick<Trimmer, 'proposed'>;
+  readonly time: ClusterTime;
+  readonly clock: Clock;
+  readonly crypto: Pick<Crypto, 'digest'>;
+  readonly counters: Counters;
+  readonly telemetry: Telemetry;
 }
 
-/** Whether there is no room for another holder. A holder that enters its lock once more is not another one. */
-function isOneTooMany(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
+/** Whether the acquire would exceed HOLDERS_MAX. A reentrant acquire adds no holder. */
+function exceedsHolderLimit(machine: Machine, session: number, { owner, lock }: Acquire): boolean {
   const { grants, waiters } = machine.counts;
   if (grants + waiters < HOLDERS_MAX) return false;
   return ![...machine.grants(lock)].some((grant) => grant.session === session && grant.owner === owner);
@@ -52,8 +70,8 @@ export class Operations {
   }
 
   /**
-   * @param onCopied - called once the log has its own copy of the request. Until then the request's bytes must stay valid.
-   * @param isConfirmed - a majority has just confirmed that this server leads, so it may deny what the state forbids
+   * @param onCopied - called once the log has its own copy of the request. Until then its bytes must stay valid.
+   * @param isConfirmed - a majority has just confirmed leadership, so a refusal may rely on the local state
    */
   receive(
     caller: Caller,
@@ -63,16 +81,19 @@ export class Operations {
     isConfirmed = false,
   ): void {
     const { operation, slot } = body;
-    const machine = this.#options.machine();
+    const machine = this.#options.replica.machine;
     const { memory, counters } = this.#options;
     const { session, sequence, answeredBelow } = request;
     const state = machine.requestState(session, sequence, answeredBelow, slot);
-    if (state.type === 'no-session') return this.#options.refuseSession(caller, session);
+    if (state.type === 'no-session') return this.#options.responder.refuseSession(caller, session);
     const deny = (reason: Reason, code: Code = CODES.badRequest): void => {
-      if (isConfirmed) this.#options.refuse(caller, code, reason);
-      else this.#options.confirmed(caller, () => this.receive(caller, request, body, onCopied, true));
+      if (isConfirmed) this.#options.responder.refuse(caller, code, reason);
+      else
+        this.#options.responder.whenConfirmed(caller, () =>
+          this.receive(caller, request, body, onCopied, true),
+        );
     };
-    this.#options.touch(session, caller);
+    this.#options.sessions.touch(session, caller);
     if (slot === undefined) memory.forgetBelow(session, answeredBelow);
     const conflict = operation.type === 'acquire' ? leaseConflict(machine, session, operation) : null;
     if (conflict !== null) return deny(conflict);
@@ -86,27 +107,27 @@ export class Operations {
         counters.add('repeated.answered');
         if (
           operation.type === 'administer' &&
-          this.#options.administration.repeated(`${session}/${sequence}`, caller)
+          this.#options.administration.respondToRetry(`${session}/${sequence}`, caller)
         )
           return;
         const grantAttempt = memory.grantAttempt(session, sequence, slot);
-        return this.#options.respond(caller, {
+        return this.#options.responder.respond(caller, {
           type: 'answer',
-          answer: asTold(state.answer, slot),
+          answer: toClientResult(state.answer, slot),
           grantAttempt,
         });
       }
       case 'pending':
         counters.add('repeated.pending');
-        this.#note(caller, request, slot);
-        return this.#options.respond(caller, { type: 'ack' });
+        this.#recordAttempt(caller, request, slot);
+        return this.#options.responder.respond(caller, { type: 'ack' });
       case 'unseen':
         break;
     }
     this.#begin(caller, request, body, onCopied, deny);
   }
 
-  /** Proposes a request that the state machine has not seen, unless something speaks against it. */
+  /** Checks and proposes a request that the state machine has not seen. */
   #begin(
     caller: Caller,
     request: ClientRequest,
@@ -116,22 +137,27 @@ export class Operations {
   ): void {
     const { operation, slot } = body;
     const { session, sequence, answeredBelow } = request;
-    const { memory, counters, keeper, quotas } = this.#options;
+    const { memory, counters, leaseKeeper, quotas } = this.#options;
     // The state machine has not seen the request, but it may be in the log and not applied yet.
     if (memory.pending(session, sequence) !== null) {
       counters.add('repeated.pending');
-      this.#note(caller, request, slot);
+      this.#recordAttempt(caller, request, slot);
       return this.#acknowledge(caller, request, operation);
     }
-    // An earlier leader has acknowledged this client's release of the lock. The client repeats that release first.
-    if (slot !== undefined && !mayBeginIn(this.#options.term(), answeredBelow))
-      return this.#options.refuse(caller, CODES.unavailable, 'release-pending');
-    // The session's end is in the log, and nothing behind it is executed. The client's next attempt learns why.
-    if (memory.isEnding(session)) return this.#options.refuse(caller, CODES.unavailable, 'session-ending');
-    // The holder seems to be gone, and this client does not wait. Its next attempt may find the lock free.
-    if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn({ session, ...operation }))
-      return this.#options.refuse(caller, CODES.unavailable, 'lease-expiring');
-    if (operation.type === 'acquire' && isOneTooMany(this.#options.machine(), session, operation))
+    // A previous leader acknowledged a deferred release of this client. The client must resend that release first.
+    if (slot !== undefined && !mayBeginIn(this.#options.replica.term, answeredBelow))
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'release-pending');
+    // An entry that ends the session is in the log, so later requests would not execute. The retry gets the reason.
+    if (memory.isEnding(session))
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'session-ending');
+    // The holder's lease has expired and this client does not queue. Its retry may find the lock free.
+    if (
+      operation.type === 'acquire' &&
+      !operation.wait &&
+      leaseKeeper.mayBecomeFree({ session, ...operation })
+    )
+      return this.#options.responder.refuse(caller, CODES.unavailable, 'lease-expiring');
+    if (operation.type === 'acquire' && exceedsHolderLimit(this.#options.replica.machine, session, operation))
       return deny('too-many-grants');
     const noRoom = quotas.refusal(session, operation);
     if (noRoom !== null) return deny(noRoom, CODES.unavailable);
@@ -139,78 +165,80 @@ export class Operations {
     try {
       refused = this.#propose(caller, request, body);
     } finally {
-      // Otherwise the client's retry would be acknowledged, and never answered.
+      // Otherwise the client's retry would be acknowledged but never completed.
       if (refused !== null) memory.withdraw(session, sequence);
     }
     if (refused === null) onCopied();
     else if (refused === 'version-too-low') deny(refused);
-    else this.#options.refuse(caller, CODES.unavailable, refused);
+    else this.#options.responder.refuse(caller, CODES.unavailable, refused);
   }
 
-  /** Tells a client that its request is under way. */
+  /** Acknowledges a pending request. */
   #acknowledge(caller: Caller, request: ClientRequest, operation: Operation): void {
-    const { early, term } = this.#options;
-    if (operation.type === 'release' && early.isKept(operation, request)) {
+    const { deferredReleases, replica } = this.#options;
+    if (operation.type === 'release' && deferredReleases.isBuffered(operation, request)) {
       if (request.answeredBelow === WILL_REPEAT)
-        return this.#options.respond(caller, { type: 'released-early', term: term() });
-      if (early.write() !== null) return;
+        return this.#options.responder.respond(caller, { type: 'released-early', term: replica.term });
+      if (deferredReleases.flush() !== null) return;
     }
-    this.#options.respond(caller, { type: 'ack' });
+    this.#options.responder.respond(caller, { type: 'ack' });
   }
 
-  /** Appends a request to the log, or keeps it if it is an early release. Returns null, or the reason why it was refused. */
+  /** Proposes a request, or buffers it as a deferred release. Returns the reason for a refusal, or null. */
   #propose(caller: Caller, request: ClientRequest, { operation, slot }: OperationBody): Reason | null {
-    const machine = this.#options.machine();
-    const { keeper, early, propose } = this.#options;
+    const machine = this.#options.replica.machine;
+    const { leaseKeeper, deferredReleases, trimmer } = this.#options;
     const { session, sequence, answeredBelow } = request;
-    const silent = keeper.silentWaiters(this.#passesOn(session, operation));
+    const silent = leaseKeeper.silentWaiters(this.#locksFreedBy(session, operation));
     const command: Command = {
       type: 'request',
       session,
       sequence,
       answeredBelow: slot === undefined ? answeredBelow : NOTHING_SAID,
-      operation: completed(operation, session, this.#options),
+      operation: completeOperation(operation, session, this.#options),
       silent,
       ...(slot === undefined ? {} : { slot }),
       ...(needsTime(operation, machine) ? { timeMs: this.#options.time.now() } : {}),
     };
-    // This attempt is noted first, since it came before the entry that may grant it.
-    this.#note(caller, request, slot);
-    const willRepeat = slot !== undefined && answeredBelow === WILL_REPEAT;
-    const mayBeEarly = willRepeat && operation.type === 'release' && keeper.isUnthreatened(operation.token);
-    if (mayBeEarly && early.mayKeep(session, operation)) {
+    // Record this attempt first: it must precede the entry that may grant the lock.
+    this.#recordAttempt(caller, request, slot);
+    const willResend = slot !== undefined && answeredBelow === WILL_REPEAT;
+    const mayBeDeferred = willResend && operation.type === 'release' && leaseKeeper.isSecure(operation.token);
+    if (mayBeDeferred && deferredReleases.mayDefer(session, operation)) {
       return critical(() => {
-        early.keep(operation.token, command);
-        keeper.noteEnding(operation.token, 1);
+        deferredReleases.defer(operation.token, command);
+        leaseKeeper.markEnding(operation.token, 1);
         this.#options.counters.add('releases.early');
         this.#acknowledge(caller, request, operation);
         return null;
       });
     }
-    const proposed = propose(command, isGrowing(operation));
+    const proposed = deferredReleases.propose(command, isGrowing(operation));
     if ('refused' in proposed) return proposed.refused;
+    trimmer.proposed(command, proposed.index);
     critical(() => this.#proposed(session, operation));
     return null;
   }
 
-  /** Notes what an operation in the log will end, and what it will take up. */
+  /** Charges a proposed operation to its quota, and marks the grants and the session that it will end. */
   #proposed(session: number, operation: Operation): void {
-    const machine = this.#options.machine();
-    const { keeper, quotas } = this.#options;
+    const machine = this.#options.replica.machine;
+    const { leaseKeeper, quotas } = this.#options;
     quotas.charge(session, operation);
-    if (operation.type === 'release') keeper.noteEnding(operation.token, 1);
+    if (operation.type === 'release') leaseKeeper.markEnding(operation.token, 1);
     if (operation.type === 'force-release') {
       for (const grant of machine.grants(operation.lock))
-        keeper.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+        leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
     if (operation.type === 'close-session') {
       this.#options.memory.markEnding(session);
-      for (const grant of machine.grantsOf(session)) keeper.noteEnding(grant.token, Number.POSITIVE_INFINITY);
+      for (const grant of machine.grantsOf(session))
+        leaseKeeper.markEnding(grant.token, Number.POSITIVE_INFINITY);
     }
   }
 
-  /** The locks that an operation may pass on to a waiter. */
-  #passesOn(session: number, operation: Operation): Iterable<string> {
+  /** The locks that an operation may free for a waiter. */
+  #locksFreedBy(session: number, operation: Operation): Iterable<string> {
     switch (operation.type) {
       case 'release':
       case 'force-release':
@@ -218,15 +246,15 @@ export class Operations {
       case 'take-back':
         return [operation.lock];
       case 'close-session':
-        return new Set([...this.#options.machine().grantsOf(session)].map((grant) => grant.lock));
+        return new Set([...this.#options.replica.machine.grantsOf(session)].map((grant) => grant.lock));
       default:
         return [];
     }
   }
 
-  #note(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
-    const { memory, clock, positions } = this.#options;
-    const { lastIndex, appliedIndex } = positions();
+  #recordAttempt(caller: Caller, { session, sequence }: ClientRequest, slot: number | undefined): void {
+    const { memory, clock } = this.#options;
+    const { lastIndex, appliedIndex } = this.#options.replica;
     memory.received({ session, sequence, slot }, caller, {
       now: clock.now(),
       lastIndex,
@@ -234,54 +262,59 @@ export class Operations {
     });
   }
 
-  /** A command was applied at `index`: sends its answers to the clients that wait for them here. */
+  /** Sends the results of the command applied at `index` to the clients that wait on this server. */
   applied(index: number, command: Command, effects: Effects): void {
-    const { memory, keeper, early, counters, telemetry, clock } = this.#options;
-    // The client of an early release has not waited for this moment.
-    const isEarly =
+    const { memory, leaseKeeper, deferredReleases, counters, telemetry, clock } = this.#options;
+    // A deferred release was acknowledged earlier, so its latency is not measured here.
+    const isDeferred =
       command.type === 'request' &&
       command.operation.type === 'release' &&
-      early.isAcknowledged(command.operation.token);
+      deferredReleases.isAcknowledged(command.operation.token);
     for (const { session, sequence, answer } of effects.answers) {
       const waiting = memory.answered({ session, sequence }, index);
       if (waiting === null) continue;
       const { pending, grantAttempt } = waiting;
-      // A request that another one's command answers has waited for a lock, so its time is not measured.
+      // A request completed by another command was queued for a lock, so its latency is not measured.
       const isOwn =
         command.type === 'request' && command.session === session && command.sequence === sequence;
       if (isOwn && command.operation.type === 'administer')
         this.#options.administration.applied(`${session}/${sequence}`, pending, command.operation.change);
       else
-        this.#options.respond(pending, {
+        this.#options.responder.respond(pending, {
           type: 'answer',
-          answer: asTold(answer, pending.slot),
+          answer: toClientResult(answer, pending.slot),
           grantAttempt,
         });
-      if (isOwn && !isEarly) telemetry.answered(clock.now() - pending.arrivedAt);
+      if (isOwn && !isDeferred) telemetry.recordLatency(clock.now() - pending.arrivedAt);
     }
     if (command.type === 'request' && command.operation.type === 'release')
-      keeper.noteReleased(command.operation.token);
+      leaseKeeper.markReleased(command.operation.token);
     if (effects.refusedLate) counters.add('append.refused');
     for (const { cause } of effects.ended) counters.addKind('grant', cause);
     counters.add('grant.given', effects.granted.length);
-    // Its session may have ended meanwhile, or its client may have closed it. One that waits for a lock is still noted.
+    // The session may have expired or been closed since the proposal. A queued acquire stays pending.
     if (command.type === 'request' && !effects.executed) this.#notExecuted(command);
     for (const session of effects.endedSessions) this.#sessionEnded(session);
   }
 
+  stopServing(): void {
+    this.#options.quotas.stopServing();
+    assert(!this.#options.leaseKeeper.serving, 'the lease keeper must stop first');
+  }
+
   #notExecuted({ session, sequence, answeredBelow, slot }: Extract<Command, { type: 'request' }>): void {
-    const { memory, machine } = this.#options;
+    const { memory, replica } = this.#options;
     const pending = memory.pending(session, sequence);
-    const { type } = machine().requestState(session, sequence, answeredBelow, slot);
+    const { type } = replica.machine.requestState(session, sequence, answeredBelow, slot);
     if (pending === null || type === 'pending') return;
     memory.withdraw(session, sequence);
-    if (type === 'no-session') this.#options.refuse(pending, CODES.sessionEnded, 'session-unknown');
+    if (type === 'no-session') this.#options.responder.refuse(pending, CODES.sessionEnded, 'session-unknown');
   }
 
   #sessionEnded(session: number): void {
     this.#options.counters.add('sessions.ended');
     for (const pending of this.#options.memory.allPending(session))
-      this.#options.refuse(pending, CODES.sessionEnded, 'session-unknown');
+      this.#options.responder.refuse(pending, CODES.sessionEnded, 'session-unknown');
     this.#options.memory.end(session);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Which requests each class of key may send. An observer sees how the cluster is doing, but not the data that clients
- * store in it. A gateway does what its clients ask for, but cannot change the cluster itself.
+ * Which requests each key class may send. An observer can read the cluster's status but not the stored data. A gateway
+ * can read and write data but not administer the cluster.
  */
 
 import { unreachable } from '../../base/assert.ts';
@@ -9,10 +9,10 @@ import type { KeyClass } from '../../transport/interface.ts';
 import type { RequestBody } from '../../wire/client-messages.ts';
 
 /**
- * What an observer may ask for. Faults are among it, because the agent injects them with an observer's key. A server
- * accepts faults only if it was started for experiments.
+ * Requests allowed for observers. They include faults, because the agent injects them with an observer key. A server
+ * accepts faults only with --allow-fault-injection.
  */
-const OBSERVED: readonly RequestBody['type'][] = [
+const OBSERVER_REQUESTS: readonly RequestBody['type'][] = [
   'ping',
   'status',
   'raft-notes',
@@ -24,8 +24,8 @@ const OBSERVED: readonly RequestBody['type'][] = [
   'fault-list',
 ];
 
-/** What only an operator needs: changes of the cluster, with a number (`administer`) and without, copies and faults. */
-const OPERATED: readonly (RequestBody['type'] | Operation['type'])[] = [
+/** Requests reserved for operators: cluster changes, sequenced (`administer`) or not, backups and faults. */
+const OPERATOR_REQUESTS: readonly (RequestBody['type'] | Operation['type'])[] = [
   'administer',
   'member-add',
   'member-remove',
@@ -44,9 +44,9 @@ export function mayRequest(keyClass: KeyClass, body: RequestBody): boolean {
     case 'client':
       return true;
     case 'gateway':
-      return !OPERATED.includes(body.type === 'operation' ? body.operation.type : body.type);
+      return !OPERATOR_REQUESTS.includes(body.type === 'operation' ? body.operation.type : body.type);
     case 'observer':
-      return OBSERVED.includes(body.type);
+      return OBSERVER_REQUESTS.includes(body.type);
     case 'peer':
       // Servers send each other Raft and peer messages, never a client's requests.
       return false;

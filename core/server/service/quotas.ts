@@ -1,4 +1,4 @@
-/** Admits new idempotency keys and client ids, so that no sender takes the room of the others. */
+/** Per-sender quotas for idempotency keys and client ids, so that one sender cannot fill either table. */
 
 import type { Reason } from '../../base/codes.ts';
 import {
@@ -11,21 +11,21 @@ import {
 import type { Clock } from '../../base/ports.ts';
 import type { Operation } from '../../state-machine/commands.ts';
 import { sizeFor } from '../../state-machine/idempotency-table.ts';
-import type { Machine } from '../../state-machine/machine.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
 import { FairShares } from './fair-shares.ts';
 
 export class Quotas {
   readonly #keys = new FairShares(FIRST_ANSWERS_BYTES_MAX, FIRST_ANSWER_KEPT_MS);
   readonly #ids = new FairShares(CLIENT_IDS_MAX, CLIENT_ID_KEPT_MS);
-  readonly #machine: () => Machine;
+  readonly #replica: Pick<ReplicatedState, 'machine'>;
   readonly #clock: Clock;
 
-  constructor(machine: () => Machine, clock: Clock) {
-    this.#machine = machine;
+  constructor(replica: Pick<ReplicatedState, 'machine'>, clock: Clock) {
+    this.#replica = replica;
     this.#clock = clock;
   }
 
-  /** Returns why the sender has no room for this request, or null. A retry of a known key needs no room. */
+  /** Returns the reason if the request exceeds its sender's quota, else null. A retry with a known key is free. */
   refusal(session: number, operation: Operation): Reason | null {
     const claim = this.#claimOf(session, operation);
     return claim === null || claim.shares.admits(claim.sender, claim.used, this.#clock.now())
@@ -33,7 +33,7 @@ export class Quotas {
       : claim.reason;
   }
 
-  /** The request is in the log. */
+  /** Charges a proposed request to its sender. */
   charge(session: number, operation: Operation): void {
     const claim = this.#claimOf(session, operation);
     claim?.shares.charge(claim.sender, claim.amount, this.#clock.now());
@@ -46,18 +46,18 @@ export class Quotas {
 
   #claimOf(session: number, operation: Operation): Claim | null {
     if (operation.type === 'new-client-id') {
-      const named = Math.floor(operation.sender / 10 ** CLIENT_ID_SALT_DIGITS);
-      const sender = named === 0 ? `session ${session}` : String(named);
+      const senderId = Math.floor(operation.sender / 10 ** CLIENT_ID_SALT_DIGITS);
+      const sender = senderId === 0 ? `session ${session}` : String(senderId);
       return {
         shares: this.#ids,
         sender,
-        used: this.#machine().clientIds.size,
+        used: this.#replica.machine.clientIds.size,
         amount: 1,
         reason: 'too-many-client-ids',
       };
     }
     if (operation.type !== 'once' || typeof operation.key !== 'string') return null;
-    const { firstAnswers } = this.#machine();
+    const { firstAnswers } = this.#replica.machine;
     if (firstAnswers.digestOf(operation.key) !== null) return null;
     return {
       shares: this.#keys,

@@ -1,9 +1,9 @@
 /**
- * Reads of records, keys, locks and logs. A linearizable read waits until everything is applied that was committed when
- * the read came (ReadIndex, Raft dissertation §6.4). A read that asks for news is parked until there is some, or until
- * its time is over.
+ * Serves reads of records, keys, locks and logs. A linearizable read waits until all entries that were committed on its
+ * arrival are applied (ReadIndex, Raft dissertation §6.4). A long poll is parked until the data changes or it times
+ * out.
  *
- * Reads have no sequence numbers: if a client repeats a read, the server reads again.
+ * Reads have no sequence numbers: a retry reads again.
  */
 
 import { critical, unreachable } from '../../base/assert.ts';
@@ -22,9 +22,11 @@ import type { Machine } from '../../state-machine/machine.ts';
 import type { Storage } from '../../storage/interface.ts';
 import type { RequestBody, ResponseBody } from '../../wire/client-messages.ts';
 import type { Counters } from '../counters.ts';
-import type { Replicated } from '../replica/offer.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
+import type { Policy } from '../replica/policy.ts';
+import type { Caller } from './caller.ts';
 import type { ClientNames } from './client-names.ts';
-import type { Caller } from './client-service.ts';
+import type { DeferredReleases } from './deferred-releases.ts';
 import type { LeaseTable } from './leases.ts';
 import { Listings } from './listings.ts';
 import { listLocks } from './lock-list.ts';
@@ -32,9 +34,9 @@ import type { RequestGuard } from './request-guard.ts';
 import type { SessionMemory } from './session-memory.ts';
 
 /**
- * Bytes that may be read from files at once: half of what may wait to be sent to one client. Each read counts as the
- * bytes that its page should have, by the average record of its log. It counts as at least READING_BYTES_EACH_MIN, so
- * that there are never more than 256 reads at once. FILE_READS_WAITING_MAX more may wait for their turn.
+ * The budget for concurrent file reads: half of one client's send queue. A read is charged the expected size of its
+ * page, estimated from the log's average record, and at least READING_BYTES_EACH_MIN, which limits concurrency to 256.
+ * Up to FILE_READS_WAITING_MAX further reads are queued.
  */
 const READING_BYTES_MAX = SEND_QUEUE_BYTES_PER_REMOTE / 2;
 const READING_BYTES_EACH_MIN = READING_BYTES_MAX / 256;
@@ -45,7 +47,7 @@ const QUEUE_FULL: ResponseBody = {
   reason: 'queue-full',
   leader: '',
 };
-/** The most logs on one page. */
+/** The maximum number of logs on one page. */
 const LIST_LOGS_MAX = 1_000;
 
 export type ReadBody = Extract<
@@ -54,28 +56,28 @@ export type ReadBody = Extract<
 >;
 type Respond = (response: ResponseBody) => void;
 
-/** A read that may wait for news. */
-type Patient = Extract<ReadBody, { readonly waitMs: number }>;
+/** A read that may wait for a change. */
+type LongPoll = Extract<ReadBody, { readonly waitMs: number }>;
 
 interface Parked {
   readonly caller: Caller;
-  readonly body: Patient;
+  readonly body: LongPoll;
   respond: Respond;
   readonly timer: Timer;
-  /** When the read is answered even without news. */
+  /** When the long poll times out. */
   readonly dueAt: number;
-  /** What the read waits for: news of one log, or of any key. */
+  /** What the read waits for: a change of one log, or of any key. */
   readonly topic: string;
 }
 
-export interface ReadsOptions extends Pick<Replicated, 'machine' | 'appliedIndex' | 'confirm'> {
+export interface ReadsOptions {
+  readonly replica: ReplicatedState;
   readonly storage: Storage;
   readonly guard: RequestGuard;
   readonly clusterId: string;
-  /** Called with a text that says which log cannot be read, and why. */
-  readonly onDamage: (problem: string) => void;
+  readonly policy: Pick<Policy, 'transferAfterCorruption'>;
   readonly leases: LeaseTable;
-  readonly isReleased: (token: number) => boolean;
+  readonly deferredReleases: Pick<DeferredReleases, 'isAcknowledged'>;
   readonly memory: SessionMemory;
   readonly names: ClientNames;
   readonly clock: Clock;
@@ -94,8 +96,8 @@ export class Reads {
   readonly #parked = new Map<string, Parked>();
   readonly #topics = new Map<string, Set<string>>();
   #readingBytes = 0;
-  /** Reads of files that wait for their turn, in the order in which they came. */
-  readonly #turns: (() => void)[] = [];
+  /** File reads that wait for budget, in arrival order. */
+  readonly #queuedFileReads: (() => void)[] = [];
   readonly #listings: Listings;
 
   constructor(options: ReadsOptions) {
@@ -115,19 +117,17 @@ export class Reads {
     }
     const run = (): void => this.#run(caller, body, respond);
     if ('stale' in body && body.stale) return run();
-    this.#options.confirm((index) => {
+    this.#options.replica.confirm((index) => {
       if (index === null)
         return respond({ type: 'refused', code: CODES.unavailable, reason: 'no-leader', leader: '' });
-      if (index <= this.#options.appliedIndex()) return run();
+      if (index <= this.#options.replica.appliedIndex) return run();
       this.#waiting.push({ index, run });
     });
   }
 
-  /**
-   * Called after each applied entry. Runs the reads that waited for it, and the parked reads that wait for such news.
-   */
+  /** Called after each applied entry. Runs the reads that waited for its index, and the long polls that it affects. */
   applied(effects: Effects | null): void {
-    const appliedIndex = this.#options.appliedIndex();
+    const appliedIndex = this.#options.replica.appliedIndex;
     while (this.#waiting.length > 0 && (this.#waiting[0]?.index ?? 0) <= appliedIndex)
       this.#waiting.shift()?.run();
     if (effects !== null && effects.kvChanges.length > 0) this.#listings.limitRetained();
@@ -141,7 +141,7 @@ export class Reads {
   }
 
   #read(caller: Caller, body: ReadBody, respond: Respond): void {
-    const machine = this.#options.machine();
+    const machine = this.#options.replica.machine;
     const client = caller.remote.boot;
     switch (body.type) {
       case 'read-log':
@@ -166,14 +166,14 @@ export class Reads {
   }
 
   #readLog(caller: Caller, body: Extract<ReadBody, { type: 'read-log' }>, respond: Respond): void {
-    const machine = this.#options.machine();
+    const machine = this.#options.replica.machine;
     const { storage, counters } = this.#options;
     const log = machine.log(body.log);
     const identity = log === null ? '' : `${this.#options.clusterId}.${log.id}`;
-    // The log that the client began to read may have been deleted, and another one created under its name.
+    // The log may have been deleted and recreated since the client started reading it.
     if (log === null || (body.identity !== undefined && body.identity !== '' && body.identity !== identity))
       return respond({ type: 'refused', code: CODES.notFound, reason: 'no-such-log', leader: '' });
-    const told = body.identity === undefined ? {} : { identity };
+    const identityField = body.identity === undefined ? {} : { identity };
     if (body.from < log.start) {
       return respond({ type: 'refused', code: CODES.trimmed, reason: 'trimmed-away', leader: '' });
     }
@@ -183,16 +183,16 @@ export class Reads {
         from: body.from,
         count: log.count,
         records: [],
-        ...told,
+        ...identityField,
       };
       if (body.waitMs === 0) return respond(empty);
       return this.#park(caller, { body, respond, topic: logTopic(body.log) }, empty);
     }
-    // Too much waits to be sent to this client already. The page would be read in vain, again and again.
+    // This client's send queue is full, so the page would be read and dropped on every retry.
     if (caller.remote.isBusy === true) return respond(QUEUE_FULL);
     if (this.#readingBytes >= READING_BYTES_MAX) {
-      if (this.#turns.length >= FILE_READS_WAITING_MAX) return respond(QUEUE_FULL);
-      this.#turns.push(() => this.#run(caller, body, respond));
+      if (this.#queuedFileReads.length >= FILE_READS_WAITING_MAX) return respond(QUEUE_FULL);
+      this.#queuedFileReads.push(() => this.#run(caller, body, respond));
       return;
     }
     const to = Math.min(log.count, body.from + Math.min(Math.max(1, body.limit), PAGE_RECORDS_MAX));
@@ -202,46 +202,47 @@ export class Reads {
     this.#readingBytes += bytes;
     critical(() => storage.readRecords(log.id, { from: body.from, to, bytesMax: PAGE_BYTES_MAX }))
       .then(
-        (records) => respond({ type: 'records', from: body.from, count: log.count, records, ...told }),
+        (records) =>
+          respond({ type: 'records', from: body.from, count: log.count, records, ...identityField }),
         (error: unknown) => this.#readFailed(body.log, error, respond),
       )
       .catch((error: unknown) => this.#options.guard.failed(caller, error))
       .finally(() => {
         this.#readingBytes -= bytes;
-        while (this.#readingBytes < READING_BYTES_MAX && this.#turns.length > 0) this.#turns.shift()?.();
+        while (this.#readingBytes < READING_BYTES_MAX && this.#queuedFileReads.length > 0)
+          this.#queuedFileReads.shift()?.();
       });
     counters.add('reads.records');
   }
 
   #readFailed(log: string, error: unknown, respond: Respond): void {
-    const machine = this.#options.machine();
+    const machine = this.#options.replica.machine;
     const { counters, logger } = this.#options;
     const refuse = (code: Code, reason: Reason): void =>
       respond({ type: 'refused', code, reason, leader: '' });
     // It is normal that a log is trimmed or deleted while it is being read. Damage is not.
     if (error instanceof DamageError) {
       counters.add('reads.damaged');
-      this.#options.onDamage(`Cannot read log "${log}": ${error.message}`);
+      this.#options.policy.transferAfterCorruption(`Cannot read log "${log}": ${error.message}`);
       return refuse(CODES.unavailable, 'damaged');
     }
     counters.add('reads.failed');
     logger.log('warn', `Cannot read log "${log}": ${error instanceof Error ? error.message : String(error)}`);
     if (machine.log(log) === null) return refuse(CODES.notFound, 'no-such-log');
-    // On a server that catches up, the files are ahead of the state machine, so the records may be trimmed already.
-    // After any other error the disk does not deliver them.
+    // While a server catches up, its files are ahead of the state machine, so the records may already be trimmed. Any
+    // other error is a disk failure.
     if (error instanceof RangeError) refuse(CODES.trimmed, 'trimmed-away');
     else refuse(CODES.unavailable, 'damaged');
   }
 
   #changes(caller: Caller, body: Extract<ReadBody, { type: 'kv-changes' }>, respond: Respond): void {
-    const found = this.#options.machine().kv.changesSince(body.since, body.prefix);
+    const found = this.#options.replica.machine.kv.changesSince(body.since, body.prefix);
     if (found === 'trimmed') {
       return respond({ type: 'refused', code: CODES.trimmed, reason: 'history-trimmed', leader: '' });
     }
     const response: ResponseBody = { type: 'kv-changes', ...found };
     if (found.changes.length > 0 || body.waitMs === 0) return respond(response);
-    // The parked read starts after the changes that were searched just now. So they are not searched again at each
-    // further change, and may be trimmed meanwhile.
+    // Advance the parked read past the revisions just scanned, so that they are not rescanned and may be compacted.
     this.#park(
       caller,
       { body: { ...body, since: Math.max(body.since, found.revision) }, respond, topic: KEYS_TOPIC },
@@ -249,14 +250,18 @@ export class Reads {
     );
   }
 
-  #park(caller: Caller, read: Pick<Parked, 'body' | 'respond' | 'topic'>, whenOver: ResponseBody): void {
+  #park(
+    caller: Caller,
+    read: Pick<Parked, 'body' | 'respond' | 'topic'>,
+    timeoutResponse: ResponseBody,
+  ): void {
     const key = keyOf(caller);
     if (this.#parked.size >= PARKED_READS_MAX) {
       return read.respond(QUEUE_FULL);
     }
     const { clock } = this.#options;
     const waitMs = Math.min(read.body.waitMs, PARK_MS_MAX);
-    const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(whenOver));
+    const timer = clock.after(waitMs, () => this.#unpark(key)?.respond(timeoutResponse));
     this.#parked.set(key, { ...read, caller, timer, dueAt: clock.now() + waitMs });
     const keys = this.#topics.get(read.topic);
     if (keys === undefined) this.#topics.set(read.topic, new Set([key]));
@@ -278,7 +283,7 @@ export class Reads {
     for (const key of [...(this.#topics.get(topic) ?? [])]) {
       const parked = this.#unpark(key);
       if (parked === null) continue;
-      // If the news is of something else, the read is parked again, but only for the rest of its time.
+      // If the change does not match, the read is parked again for its remaining time.
       const waitMs = Math.max(0, parked.dueAt - this.#options.clock.now());
       // The read needs no new confirmation: it was linearizable when it was parked, and this server has applied more
       // since.
@@ -286,7 +291,7 @@ export class Reads {
     }
   }
 
-  /** This server no longer leads, or it stops. The clients of parked reads are told to ask elsewhere. */
+  /** Called on loss of leadership or shutdown. Refuses parked reads, so that their clients retry elsewhere. */
   stopServing(): void {
     for (const key of [...this.#parked.keys()]) {
       this.#unpark(key)?.respond({

@@ -1,9 +1,9 @@
 /**
- * Answers clients that ask a server which serves no clients now. The answer names the leader, or says when to come
- * back. It costs next to nothing: the server may have little processor time, and needs it to elect a leader.
+ * The fast path for refusing requests while this server is not serving. The response names the leader or says when to
+ * retry. It is cheap because the server may be short of CPU, which it needs for the election.
  *
- * While few clients ask, none is told to wait longer than it would by itself. When many ask, each gets its own time to
- * come back. The more the server's loop lags, the further apart these times are.
+ * With few clients, none is told to wait longer than its own backoff. With many, each gets its own retry time, and the
+ * spacing grows with event loop lag.
  */
 
 import { CODES } from '../../base/codes.ts';
@@ -13,37 +13,36 @@ import type { Remote } from '../../transport/interface.ts';
 import { encodeResponse } from '../../wire/client-codec.ts';
 import { headForLeader } from '../../wire/request-head.ts';
 import type { Counters } from '../counters.ts';
-import type { Leadership } from './serving.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
+import type { ResponseSender } from './large-responses.ts';
+import type { Serving } from './serving.ts';
 
-/** The time between two clients that come back: many times what a refusal takes, and this part of the loop's delay. */
-const APART_MS = 1;
-const APART_OF_LAG = 1 / 10;
+/** The spacing of retries: a constant well above the cost of a refusal, plus this fraction of the event loop lag. */
+const SPACING_MS = 1;
+const SPACING_LAG_FRACTION = 1 / 10;
 
-export interface TurnedAwayOptions {
-  readonly leadership: () => Leadership;
-  /** The loop's delay. */
-  readonly lagMs: () => number;
-  readonly send: (to: Remote, message: Uint8Array) => void;
+export interface NotServingResponderOptions {
+  readonly serving: Pick<Serving, 'leadership'>;
+  readonly replica: Pick<ReplicatedState, 'lagMs'>;
+  readonly sender: Pick<ResponseSender, 'reply'>;
   readonly clock: Clock;
   readonly counters: Counters;
 }
 
-export class TurnedAway {
-  readonly #options: TurnedAwayOptions;
-  /** When the client that was turned away last is to come back. */
+export class NotServingResponder {
+  readonly #options: NotServingResponderOptions;
+  /** The retry time given to the most recently refused client. */
   #nextAt = Number.NEGATIVE_INFINITY;
 
-  constructor(options: TurnedAwayOptions) {
+  constructor(options: NotServingResponderOptions) {
     this.#options = options;
   }
 
-  /**
-   * Answers a request that this server cannot serve now. Returns false if the request must be handled in the usual way.
-   */
+  /** Refuses a request that this server cannot serve now. Returns false if the request needs normal handling. */
   refuses(remote: Remote, message: Uint8Array): boolean {
-    const { leadership, send, counters } = this.#options;
-    const { serving, leader, reason } = leadership();
-    // An observer may send none of these requests; ClientService tells it so.
+    const { sender, counters } = this.#options;
+    const { serving, leader, reason } = this.#options.serving.leadership;
+    // Observers may not send these requests at all; ClientService refuses them with that reason.
     if (serving || remote.keyClass === 'observer') return false;
     const head = headForLeader(message);
     if (head === null) return false;
@@ -52,15 +51,15 @@ export class TurnedAway {
     counters.addKind('refused', reason);
     const comeBackMs = reason === 'no-leader' ? this.#comeBackMs() : 0;
     const body = { type: 'refused', code: CODES.unavailable, reason, leader, comeBackMs } as const;
-    send(remote, encodeResponse({ request, attempt, body }));
+    sender.reply(remote, encodeResponse({ request, attempt, body }));
     return true;
   }
 
   #comeBackMs(): number {
-    const { clock, lagMs } = this.#options;
+    const { clock, replica } = this.#options;
     const now = clock.now();
-    const nextAt = Math.max(now, this.#nextAt + APART_MS + APART_OF_LAG * lagMs());
-    // None is told to wait longer, so a crowd that has gone must not delay those who ask after it.
+    const nextAt = Math.max(now, this.#nextAt + SPACING_MS + SPACING_LAG_FRACTION * replica.lagMs);
+    // Cap the schedule, so that a past burst of clients does not delay later ones.
     this.#nextAt = Math.min(nextAt, now + RESEND_CEILING_MS);
     const waitMs = this.#nextAt - now;
     return waitMs > NO_LEADER_PAUSE_MS ? waitMs : 0;

@@ -1,23 +1,23 @@
 /**
- * Contains an exception to the request that caused it. If the process ended, the client would take its request to the
- * next leader, and so end the majority.
+ * Confines an exception to the request that caused it. If the process crashed instead, the client would retry on each
+ * new leader and take down the majority.
  *
- * The client gets `internal-error` and does not retry. An error from a `critical` section still ends the process.
+ * The client gets `internal-error` and does not retry. An error from a `critical` section still crashes the process.
  */
 
 import { CriticalError } from '../../base/assert.ts';
 import { CODES } from '../../base/codes.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
-import type { Remote } from '../../transport/interface.ts';
 import { encodeResponse } from '../../wire/client-codec.ts';
 import type { Counters } from '../counters.ts';
-import type { Caller } from './client-service.ts';
+import type { Caller } from './caller.ts';
+import type { ResponseSender } from './large-responses.ts';
 
-/** A client that sends the request in a loop must not fill the journal. The counter has all errors. */
+/** Rate limit for logging, so that a looping client cannot flood the journal. The counter includes every error. */
 const LOG_EVERY_MS = 1_000;
 
 export interface RequestGuardOptions {
-  readonly send: (to: Remote, message: Uint8Array) => void;
+  readonly sender: Pick<ResponseSender, 'reply'>;
   readonly counters: Counters;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -42,7 +42,7 @@ export class RequestGuard {
 
   failed({ remote, request, attempt }: Caller, error: unknown): void {
     if (error instanceof CriticalError) throw error;
-    const { send, counters, logger, clock } = this.#options;
+    const { sender, counters, logger, clock } = this.#options;
     counters.add('internal-errors');
     if (clock.now() - this.#loggedAt >= LOG_EVERY_MS) {
       this.#loggedAt = clock.now();
@@ -55,6 +55,6 @@ export class RequestGuard {
       reason: 'internal-error',
       leader: '',
     } as const;
-    send(remote, encodeResponse({ request, attempt, body }));
+    sender.reply(remote, encodeResponse({ request, attempt, body }));
   }
 }

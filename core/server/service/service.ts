@@ -1,37 +1,46 @@
 /**
- * All that answers clients, from what the replica has applied: requests, sessions, reads, and locks' leases.
+ * The client-facing half of a server. Creates the request handlers and the leader's background tasks, passes requests
+ * to the router, and distributes the replica's notifications.
  *
- * Invariant: an answer to a request that changes something leaves only after the request's entry was applied. Only the
- * acknowledgement of an early release comes before.
+ * Invariant: the response to a write is sent only after its entry is applied. The only exception is the
+ * acknowledgement of a deferred release.
  */
 
-import { isVoter } from '../../raft/configuration.ts';
 import type { Command, Effects } from '../../state-machine/commands.ts';
 import type { Remote } from '../../transport/interface.ts';
-import type { ServerStatus } from '../../wire/client-messages.ts';
 import { requestHead } from '../../wire/message-head.ts';
 import type { Counters } from '../counters.ts';
-import type { Patience } from '../pause-aware-clock.ts';
-import type { Replicated } from '../replica/offer.ts';
-import type { Proposed } from '../replica/proposals.ts';
+import type { PauseAwareClock } from '../pause-aware-clock.ts';
+import type { ReplicaListener } from '../replica/interface.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ServerOptions } from '../server-options.ts';
 import type { Telemetry } from '../telemetry.ts';
+import { Administration } from './administration.ts';
 import { Backups } from './backups.ts';
 import { ClientNames } from './client-names.ts';
+import type { RequestHandlers } from './client-service.ts';
 import { ClientService } from './client-service.ts';
 import { Compactor } from './compactor.ts';
-import { EarlyReleases } from './deferred-releases.ts';
+import { DeferredReleases } from './deferred-releases.ts';
+import type { StatusSource } from './diagnostics.ts';
+import { Diagnostics } from './diagnostics.ts';
 import { Faults } from './faults.ts';
 import { Incidents } from './incidents.ts';
-import { LongAnswers } from './large-responses.ts';
-import { TimeWithLeaders } from './leader-time.ts';
+import { ResponseSender } from './large-responses.ts';
+import { ClusterTime } from './leader-time.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
+import { NamedLeases } from './named-leases.ts';
+import { Operations } from './operations.ts';
+import { Quotas } from './quotas.ts';
 import { Reads } from './reads.ts';
-import { TurnedAway } from './rejected-clients.ts';
+import { NotServingResponder } from './rejected-clients.ts';
+import { Renewals } from './renewals.ts';
 import { RequestGuard } from './request-guard.ts';
+import { Responder } from './responder.ts';
 import { Serving } from './serving.ts';
+import { SessionActivity } from './session-activity.ts';
 import { SessionMemory } from './session-memory.ts';
+import { SessionOpens } from './session-opens.ts';
 import { Timekeeper } from './timekeeper.ts';
 import { Trimmer } from './trimmer.ts';
 import { UsedLeases } from './used-leases.ts';
@@ -41,26 +50,24 @@ export interface ServiceOptions {
   readonly replica: Replica;
   readonly counters: Counters;
   readonly telemetry: Telemetry;
-  readonly patience: Patience;
-  readonly status: () => ServerStatus;
+  readonly pauseAwareClock: PauseAwareClock;
+  readonly statusSource: StatusSource;
 }
 
-export class Service {
-  readonly keeper: LeaseKeeper;
+export class Service implements ReplicaListener {
+  readonly leaseKeeper: LeaseKeeper;
   readonly reads: Reads;
   readonly serving: Serving;
-  readonly early: EarlyReleases;
+  readonly deferredReleases: DeferredReleases;
   readonly #options: ServiceOptions;
-  /** What the replica offers, but with early releases ahead of every command. */
-  readonly #offer: Replicated;
   readonly #memory = new SessionMemory();
   readonly #names = new ClientNames();
   readonly #incidents: Incidents;
-  readonly #time: TimeWithLeaders;
+  readonly #time: ClusterTime;
   readonly #faults: Faults;
   readonly #requests: ClientService;
-  readonly #longAnswers: LongAnswers;
-  readonly #turnedAway: TurnedAway;
+  readonly #responseSender: ResponseSender;
+  readonly #notServing: NotServingResponder;
   readonly #trimmer: Trimmer;
   readonly #timekeeper: Timekeeper;
   readonly #compactor: Compactor;
@@ -69,151 +76,111 @@ export class Service {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
-    const { server, replica, counters, telemetry, patience } = options;
-    const { storage, clock, logger, endpoint, node } = server;
-    const { raft } = replica;
+    const { server, replica, counters, telemetry, pauseAwareClock } = options;
+    const { storage, clock, logger, endpoint, node: self } = server;
+    const { raft, policy, peers, proposals, room, membership, snapshots } = replica;
     const memory = this.#memory;
-    this.#time = new TimeWithLeaders(patience);
-    const early = new EarlyReleases({
-      ...replica.offer,
-      clock: patience,
-      // A leader that is removing itself steps down when that is committed, and could not write a release afterwards.
-      isFollowed: () => replica.policy.isFollowed() && isVoter(raft.configuration, raft.self),
-    });
-    this.early = early;
-    this.#offer = { ...replica.offer, propose: (command, growing) => this.#propose(command, growing) };
-    this.keeper = this.#makeKeeper();
-    const { machine } = replica.offer;
-    this.#incidents = new Incidents({ machine, names: this.#names, clock: patience });
-    this.#longAnswers = new LongAnswers(endpoint, counters);
-    const send = (to: Remote, message: Uint8Array): void => this.#longAnswers.reply(to, message);
-    this.#guard = new RequestGuard({ send, counters, logger, clock });
-    this.reads = this.#makeReads();
-    const hands = server.faultHands ?? null;
-    this.#faults = new Faults({ hands, clock, logger, self: node, configuration: () => raft.configuration });
-    this.#requests = this.#makeRequests();
-    this.#trimmer = new Trimmer({ ...this.#offer, storage, clock: patience, time: this.#time });
-    this.#timekeeper = new Timekeeper({ ...this.#offer, clock: patience, time: this.#time });
-    this.#compactor = new Compactor({
-      ...this.#offer,
-      clock: patience,
-      isAnyDiskShort: () => replica.isAnyDiskShort,
-    });
-    this.serving = new Serving({
-      self: node,
+    const names = this.#names;
+    const time = new ClusterTime(pauseAwareClock);
+    const deferredReleases = new DeferredReleases({ replica, proposals, policy, clock: pauseAwareClock });
+    const leaseKeeper = new LeaseKeeper({ replica, proposer: deferredReleases, memory, pauseAwareClock });
+    const serving = new Serving({
+      self,
       raft,
-      peers: replica.peers,
-      keeper: this.keeper,
+      peers,
+      replica,
+      leaseKeeper,
       memory,
-      clock: patience,
+      clock: pauseAwareClock,
       logger,
-      parts: [
-        early,
-        this.reads,
-        this.#requests,
-        this.#trimmer,
-        this.#timekeeper,
-        this.#compactor,
-        replica.membership,
-        replica.snapshots,
-      ],
       telemetry,
-      isStopping: () => replica.isStopping,
     });
-    this.#turnedAway = new TurnedAway({
-      leadership: () => this.serving.leadership,
-      lagMs: () => replica.lagMs,
-      clock,
-      send,
-      counters,
-    });
-  }
-
-  #propose(command: Command, growing: boolean): Proposed {
-    const proposed = this.early.propose(command, growing);
-    if ('index' in proposed) this.#trimmer.proposed(command, proposed.index);
-    return proposed;
-  }
-
-  #makeReads(): Reads {
-    const { server, replica, counters, patience } = this.#options;
-    const { storage, logger } = server;
-    return new Reads({
+    const sender = new ResponseSender(endpoint, counters);
+    this.#time = time;
+    this.deferredReleases = deferredReleases;
+    this.leaseKeeper = leaseKeeper;
+    this.serving = serving;
+    this.#responseSender = sender;
+    this.#guard = new RequestGuard({ sender, counters, logger, clock });
+    this.#notServing = new NotServingResponder({ serving, replica, sender, clock, counters });
+    this.#incidents = new Incidents({ replica, names, clock: pauseAwareClock });
+    const hands = server.faultHands ?? null;
+    this.#faults = new Faults({ hands, clock, logger, self, configuration: () => raft.configuration });
+    this.reads = new Reads({
+      replica,
       guard: this.#guard,
-      ...replica.offer,
       storage,
       clusterId: server.clusterId,
-      onDamage: (problem) => replica.policy.handOverDamaged(problem),
-      leases: this.keeper.leases,
-      isReleased: (token) => this.early.isAcknowledged(token),
-      memory: this.#memory,
-      names: this.#names,
-      clock: patience,
+      policy,
+      leases: leaseKeeper.leases,
+      deferredReleases,
+      memory,
+      names,
+      clock: pauseAwareClock,
       counters,
       logger,
     });
+    const background = { replica, proposer: deferredReleases, clock: pauseAwareClock };
+    this.#trimmer = new Trimmer({ ...background, storage, time });
+    this.#timekeeper = new Timekeeper({ ...background, time });
+    this.#compactor = new Compactor({ ...background, room });
+    this.#requests = this.#makeRouter();
+    serving.register([
+      deferredReleases,
+      this.reads,
+      this.#requests,
+      this.#trimmer,
+      this.#timekeeper,
+      this.#compactor,
+      membership,
+      snapshots,
+    ]);
   }
 
-  #makeKeeper(): LeaseKeeper {
-    const { replica, patience } = this.#options;
-    const { machine, version, propose } = this.#offer;
-    return new LeaseKeeper({
-      machine,
-      version,
-      memory: this.#memory,
-      patience,
-      propose: (command) => {
-        const proposed = propose(command, false);
-        return 'refused' in proposed ? null : proposed.index;
-      },
-      term: () => replica.raft.term,
-    });
-  }
-
-  #makeRequests(): ClientService {
-    const { server, replica, counters, telemetry, patience, status } = this.#options;
-    const { raft, membership, snapshots } = replica;
-    const offer = this.#offer;
-    return new ClientService({
-      ...offer,
-      node: server.node,
-      memory: this.#memory,
-      names: this.#names,
-      incidents: this.#incidents,
-      keeper: this.keeper,
-      early: this.early,
-      term: () => raft.term,
-      reads: this.reads,
-      guard: this.#guard,
-      usedLeases: this.#usedLeases,
-      faults: this.#faults,
-      counters,
-      telemetry,
-      clock: patience,
-      time: this.#time,
-      crypto: server.crypto,
-      backups: new Backups({
-        clock: patience,
-        storage: server.storage,
-        take: () => snapshots.take(),
-        confirm: offer.confirm,
+  #makeRouter(): ClientService {
+    const { server, replica, counters, telemetry, pauseAwareClock: clock, statusSource } = this.#options;
+    const { membership, snapshots, trace } = replica;
+    const { leaseKeeper, deferredReleases, serving, reads } = this;
+    const memory = this.#memory;
+    const guard = this.#guard;
+    const responder = new Responder({ replica, serving, sender: this.#responseSender, guard, counters });
+    const sessions = new SessionActivity({ replica, memory, names: this.#names, clock, counters });
+    const administration = new Administration({ membership, deferredReleases, responder });
+    const common = { replica, responder, sessions, memory, leaseKeeper, clock };
+    const handlers: RequestHandlers = {
+      diagnostics: new Diagnostics({
+        node: server.node,
+        statusSource,
+        trace,
+        incidents: this.#incidents,
+        faults: this.#faults,
+        responder,
+        clock: server.clock,
       }),
-      send: (to, message) => this.#longAnswers.reply(to, message),
-      membership: (request, done) => {
-        // The change may end this leadership, and the log takes no entry during a transfer.
-        this.early.write();
-        membership.request(request, done);
-      },
-      status,
-      raftNotes: (since) => ({ type: 'raft-notes', page: replica.notebook.page(since, server.clock.now()) }),
-      positions: () => ({ lastIndex: raft.log.lastIndex, appliedIndex: replica.appliedIndex }),
-      leadership: () => this.serving.leadership,
-    });
+      sessionOpens: new SessionOpens({ ...common, proposer: deferredReleases }),
+      operations: new Operations({
+        ...common,
+        deferredReleases,
+        administration,
+        quotas: new Quotas(replica, clock),
+        trimmer: this.#trimmer,
+        time: this.#time,
+        crypto: server.crypto,
+        counters,
+        telemetry,
+      }),
+      renewals: new Renewals(common),
+      namedLeases: new NamedLeases({ ...common, usedLeases: this.#usedLeases }),
+      administration,
+      backups: new Backups({ replica, snapshots, storage: server.storage, clock }),
+      reads,
+    };
+    return new ClientService({ handlers, serving, responder, sessions, deferredReleases, guard, counters });
   }
 
   receive(remote: Remote, message: Uint8Array): void {
-    if (this.#longAnswers.holdsOff(remote, message)) return;
-    if (this.#turnedAway.refuses(remote, message)) return;
+    if (this.#responseSender.acknowledgeIfInFlight(remote, message)) return;
+    if (this.#notServing.refuses(remote, message)) return;
     try {
       this.#requests.receive(remote, message);
     } catch (error) {
@@ -221,19 +188,17 @@ export class Service {
     }
   }
 
-  /** This server leads, and has applied the first entry of its own term, at `index`. */
-  begin(index: number): void {
+  onLeading(index: number): void {
     const { machine } = this.#options.replica;
     this.#time.begin(machine.timeMs);
-    this.#names.keep((session) => machine.hasSession(session));
+    this.#names.retain((session) => machine.hasSession(session));
     this.serving.begin(index);
     this.#trimmer.startServing();
     this.#compactor.startServing();
     this.#timekeeper.schedule();
   }
 
-  /** The replica has applied a command: answers the clients that wait for it here. */
-  applied(index: number, term: number, command: Command, effects: Effects): void {
+  onApplied(index: number, term: number, command: Command, effects: Effects): void {
     const serving = this.serving.term;
     if (serving !== 0) {
       const { telemetry, server } = this.#options;
@@ -241,8 +206,8 @@ export class Service {
       this.#incidents.applied(command, effects);
       this.#names.applied(effects);
       this.#requests.applied(index, command, effects);
-      this.keeper.applied(effects);
-      this.early.applied(index, command);
+      this.leaseKeeper.applied(effects);
+      this.deferredReleases.applied(index, command);
       this.#timekeeper.schedule();
       for (const { lock, token, cause } of effects.ended)
         if (cause === 'forced') server.logger.log('warn', `lock "${lock}" was taken by force`, { token });
@@ -251,9 +216,21 @@ export class Service {
     this.reads.applied(effects);
   }
 
+  onNonCommandApplied(): void {
+    this.reads.applied(null);
+  }
+
+  onStepped(): void {
+    this.serving.syncWithRaft(this.#options.replica.machine.index > 0);
+  }
+
+  onLeaving(): void {
+    this.deferredReleases.flush();
+  }
+
   stop(): void {
-    this.keeper.stopServing();
-    this.early.stopServing();
+    this.leaseKeeper.stopServing();
+    this.deferredReleases.stopServing();
     this.reads.stopServing();
     this.#trimmer.stopServing();
     this.#timekeeper.stopServing();

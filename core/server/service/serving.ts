@@ -1,35 +1,40 @@
 /**
- * When a server serves clients, and what starts and stops with that. A server begins to serve when it has applied the
- * first entry of its own term, and serves until it no longer leads. At all other times it tells clients who leads.
+ * Tracks whether this server serves clients. It serves from applying the first entry of its own term until it loses
+ * leadership. At all other times it redirects clients to the leader.
  */
 
 import type { Reason } from '../../base/codes.ts';
 import type { Clock, Logger } from '../../base/ports.ts';
 import type { Raft } from '../../raft/raft.ts';
+import type { ReplicatedState } from '../replica/interface.ts';
 import type { Peers } from '../replica/peers.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LeaseKeeper } from './lease-keeper.ts';
 import type { SessionMemory } from './session-memory.ts';
 
-/** Whether this server may serve clients now. If not, `leader` is the address to ask instead ('' if unknown). */
+/** Whether this server may serve clients now. If not, `leader` is the address to redirect to ('' if unknown). */
 export interface Leadership {
   readonly serving: boolean;
   readonly leader: string;
   readonly reason: Reason;
 }
 
+/** A component with state that is valid only while this server is the leader. */
+export interface LeaderComponent {
+  stopServing(): void;
+}
+
 export interface ServingOptions {
   readonly self: string;
   readonly raft: Raft;
   readonly peers: Pick<Peers, 'addressOf'>;
-  readonly keeper: LeaseKeeper;
+  readonly leaseKeeper: LeaseKeeper;
   readonly memory: SessionMemory;
-  /** The parts that are told when this server stops serving, in this order and after the keeper. */
-  readonly parts: readonly { stopServing(): void }[];
+
   readonly telemetry: Telemetry;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly isStopping: () => boolean;
+  readonly replica: Pick<ReplicatedState, 'isStopping'>;
 }
 
 export class Serving {
@@ -38,9 +43,15 @@ export class Serving {
   #lastLeader: string | null = null;
   #leaderChanges = 0;
   #whenReady: (() => void)[] = [];
+  #components: readonly LeaderComponent[] = [];
 
   constructor(options: ServingOptions) {
     this.#options = options;
+  }
+
+  /** Sets the components to stop when leadership is lost. They stop in this order, after the lease keeper. */
+  register(components: readonly LeaderComponent[]): void {
+    this.#components = components;
   }
 
   /** The term in which this server serves clients, 0 while it does not. */
@@ -53,14 +64,14 @@ export class Serving {
   }
 
   get leadership(): Leadership {
-    const { self, raft, peers, keeper, isStopping } = this.#options;
-    // Raft may have lost the leadership within this turn, and `follow` has yet to stop the keeper.
+    const { self, raft, peers, leaseKeeper, replica } = this.#options;
+    // Raft may have lost leadership in this turn, before `syncWithRaft` has stopped the lease keeper.
     const leads = raft.role === 'leader' && !raft.transferring;
-    const serving = keeper.serving && leads && !isStopping();
+    const serving = leaseKeeper.serving && leads && !replica.isStopping;
     if (serving) return { serving, leader: '', reason: 'none' };
-    const elsewhere = raft.leader !== null && raft.leader !== self;
-    const leader = elsewhere ? (peers.addressOf(raft.leader ?? '') ?? '') : '';
-    const reason = elsewhere ? 'not-leader' : isStopping() ? 'shutting-down' : 'no-leader';
+    const hasOtherLeader = raft.leader !== null && raft.leader !== self;
+    const leader = hasOtherLeader ? (peers.addressOf(raft.leader ?? '') ?? '') : '';
+    const reason = hasOtherLeader ? 'not-leader' : replica.isStopping ? 'shutting-down' : 'no-leader';
     return { serving, leader, reason };
   }
 
@@ -69,19 +80,19 @@ export class Serving {
     return new Promise((resolve) => this.#whenReady.push(resolve));
   }
 
-  /** Starts to serve: the first entry of this leader's own term is applied, at `index`. */
+  /** Starts serving. `index` is the first entry of this leader's term, which has just been applied. */
   begin(index: number): void {
-    const { raft, keeper, logger } = this.#options;
+    const { raft, leaseKeeper, logger } = this.#options;
     this.#term = raft.term;
-    keeper.startServing();
+    leaseKeeper.startServing();
     logger.log('info', 'serving', { term: raft.term, index });
   }
 
   /**
-   * Notes changes of the leader in Raft, and stops serving when this server no longer leads. `isFounded`: the cluster's
-   * first command is applied.
+   * Records leader changes, and stops serving if leadership was lost. `isBootstrapped`: the cluster's first command is
+   * applied.
    */
-  follow(isFounded: boolean): void {
+  syncWithRaft(isBootstrapped: boolean): void {
     const { self, raft, telemetry, logger } = this.#options;
     const { leader, term } = raft;
     if (this.#term !== 0 && (raft.role !== 'leader' || term !== this.#term)) this.#end();
@@ -92,17 +103,17 @@ export class Serving {
       this.#lastLeader = leader;
     }
     const follows = leader !== null && leader !== self;
-    if (isFounded && (follows || this.#term !== 0))
+    if (isBootstrapped && (follows || this.#term !== 0))
       for (const resolve of this.#whenReady.splice(0)) resolve();
   }
 
   #end(): void {
-    const { raft, keeper, memory, parts, telemetry, clock, logger } = this.#options;
+    const { raft, leaseKeeper, memory, telemetry, clock, logger } = this.#options;
     logger.log('info', 'no longer the leader', { term: raft.term, leader: raft.leader });
     this.#term = 0;
     telemetry.deposed();
-    keeper.stopServing();
-    for (const part of parts) part.stopServing();
+    leaseKeeper.stopServing();
+    for (const component of this.#components) component.stopServing();
     memory.restart(clock.now());
   }
 }

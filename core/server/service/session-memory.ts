@@ -1,17 +1,17 @@
 /**
- * The leader's memory of its sessions: when it last heard from each, which requests wait for an answer, and where the
- * answers go. Nothing here is replicated. A new leader counts every session as heard at the moment when it began to
- * serve.
+ * The leader's volatile session state: each session's last contact, its pending requests, and where to send their
+ * responses. Nothing here is replicated. A new leader sets every session's last contact to the time when it started
+ * serving.
  */
 
 import { ChurnMap } from '../../base/churn.ts';
 import type { Remote } from '../../transport/interface.ts';
 
-/** A numbered request that is in the log or in a lock's queue, and the client that sent it. */
+/** A sequenced request that is in the log or in a lock's queue, and the client that sent it. */
 export interface PendingRequest {
   /** The request's slot, if its session has a table of open requests. */
   readonly slot: number | undefined;
-  /** Where the answer goes: to the sender of the newest transmission. */
+  /** Where to send the response: the source of the latest attempt. */
   remote: Remote;
   request: number;
   attempt: number;
@@ -19,9 +19,9 @@ export interface PendingRequest {
   readonly arrivedAt: number;
   heardAt: number;
   /**
-   * The attempts received, each with the log's last index at that moment. If entry i grants the lock, the grant may
-   * count the attempts that came before i was appended. The list is kept short: of the attempts that came before an
-   * applied entry, only the newest can matter.
+   * The attempts received, each with the log's last index on arrival. If entry i grants the lock, the client may time
+   * its lease from any attempt that arrived before i was appended. Of the attempts that precede an applied entry, only
+   * the latest is kept.
    */
   received: { readonly attempt: number; readonly lastIndex: number }[];
 }
@@ -30,18 +30,18 @@ export interface SessionRecord {
   heardAt: number;
   /** Where the session's newest message came from; null before the first one. */
   address: string | null;
-  /** When a client last asked for the session's lease by name. */
+  /** When the last request for the session's named lease arrived. */
   leaseHeardAt: number;
   /** When the lease was last renewed by a request that was not part of an acquire. */
   leaseRenewedAt: number;
-  /** The boots of the clients that have joined the lease by an acquire, in the order of their first request. */
+  /** The boot ids of the clients that joined the lease with an acquire, in order of their first request. */
   joiners: readonly string[];
   /** An entry that ends the session is in the log. */
   ending: boolean;
   readonly pending: ChurnMap<number, PendingRequest>;
   /**
-   * The attempt that the answer to a granted acquire names, kept while the client may ask for that answer again. The
-   * key is the slot in a session with a table, and the sequence number in a session with a window.
+   * The attempt reported with a granted acquire, kept while the client may still retry. Keyed by slot in a session with
+   * a request table, and by sequence number in a session with a request window.
    */
   readonly grantAttempts: ChurnMap<number, { readonly sequence: number; readonly attempt: number }>;
   /** The attempts of all sequence numbers below this one are forgotten. */
@@ -54,12 +54,12 @@ export class SessionMemory {
   readonly #records = new Map<number, SessionRecord>();
   #servingSince = 0;
 
-  /** Sessions that this leader has not heard yet count as heard at this time. */
+  /** The default last contact, for sessions that have not contacted this leader yet. */
   get servingSince(): number {
     return this.#servingSince;
   }
 
-  /** A new leader begins: every session counts as heard just now. */
+  /** Resets every session's last contact to `now`, for a new leader. */
   restart(now: number): void {
     this.#records.clear();
     this.#servingSince = now;
@@ -90,7 +90,7 @@ export class SessionMemory {
     record.address = address ?? record.address;
   }
 
-  /** A client has asked for the lease that this session stands for. It speaks for the waiter as well. */
+  /** Records a request for the session's named lease. It also keeps the lease's waiter alive. */
   heardLease(session: number, now: number, from: Remote, isJoin: boolean): void {
     this.heard(session, now, from.address);
     const record = this.#record(session);
@@ -101,15 +101,15 @@ export class SessionMemory {
   }
 
   /**
-   * Whether the lease was renewed since that time, or another client has joined it after this one. The previous leader
-   * may have renewed it until this one began.
+   * Whether the lease was renewed after `since`, or another client joined it after this one. The previous leader may
+   * have renewed it at any time until this leader started.
    */
   isLeaseUsedElsewhere(session: number, { boot }: Remote, since: number): boolean {
     const { leaseRenewedAt, joiners } = this.#record(session);
     return Math.max(this.#servingSince, leaseRenewedAt) >= since || (joiners.at(-1) ?? boot) !== boot;
   }
 
-  /** When the client of a waiting acquire was last heard. */
+  /** The last contact with the client of a queued acquire. */
   waiterHeardAt(session: number, sequence: number): number {
     const record = this.#records.get(session);
     const heardAt = record?.pending.get(sequence)?.heardAt ?? this.#servingSince;
@@ -145,16 +145,16 @@ export class SessionMemory {
     this.#records.get(session)?.pending.delete(sequence);
   }
 
-  /** Notes a transmission of a request that is under way. */
+  /** Records an attempt of a pending request. */
   received(
     key: { readonly session: number; readonly sequence: number; readonly slot?: number | undefined },
     from: { readonly remote: Remote; readonly request: number; readonly attempt: number },
     at: { readonly now: number; readonly lastIndex: number; readonly appliedIndex: number },
   ): void {
     const { pending } = this.#record(key.session);
-    const known = pending.get(key.sequence);
+    const existing = pending.get(key.sequence);
     const arrival = { attempt: from.attempt, lastIndex: at.lastIndex };
-    if (known === undefined) {
+    if (existing === undefined) {
       pending.set(key.sequence, {
         remote: from.remote,
         request: from.request,
@@ -166,25 +166,25 @@ export class SessionMemory {
       });
       return;
     }
-    known.remote = from.remote;
-    known.request = from.request;
-    known.attempt = from.attempt;
-    known.heardAt = at.now;
-    // Every entry that can still grant the lock lies above appliedIndex. So of the attempts that arrived at or below
-    // it, the newest stands for all.
-    const below = known.received.filter((one) => one.lastIndex <= at.appliedIndex);
-    const above = known.received.filter(
-      (one) => one.lastIndex > at.appliedIndex && one.lastIndex < at.lastIndex,
+    existing.remote = from.remote;
+    existing.request = from.request;
+    existing.attempt = from.attempt;
+    existing.heardAt = at.now;
+    // Any entry that can still grant the lock is above appliedIndex, so of the attempts at or below it only the latest
+    // matters.
+    const below = existing.received.filter((item) => item.lastIndex <= at.appliedIndex);
+    const above = existing.received.filter(
+      (item) => item.lastIndex > at.appliedIndex && item.lastIndex < at.lastIndex,
     );
-    const best = below.reduce<number>((most, one) => Math.max(most, one.attempt), 0);
-    known.received = [
+    const best = below.reduce<number>((most, item) => Math.max(most, item.attempt), 0);
+    existing.received = [
       ...(best > 0 ? [{ attempt: best, lastIndex: at.appliedIndex }] : []),
       ...above,
       arrival,
     ];
   }
 
-  /** Forgets a request that is answered now. Returns where the answer goes, or null if no client waits for it here. */
+  /** Removes a completed request. Returns where to send its result, or null if no client waits on this server. */
   answered(
     key: { readonly session: number; readonly sequence: number },
     entryIndex: number,
@@ -194,9 +194,9 @@ export class SessionMemory {
     if (record === undefined || pending === undefined) return null;
     record.pending.delete(key.sequence);
     let grantAttempt = 0;
-    for (const one of pending.received) {
-      // If the session's end is already in the log, this grant is over at once. So the client may count on no attempt.
-      if (one.lastIndex < entryIndex && !record.ending) grantAttempt = Math.max(grantAttempt, one.attempt);
+    for (const item of pending.received) {
+      // If the session is about to end, the grant ends with it, so no attempt is confirmed.
+      if (item.lastIndex < entryIndex && !record.ending) grantAttempt = Math.max(grantAttempt, item.attempt);
     }
     const { sequence } = key;
     record.grantAttempts.set(pending.slot ?? sequence, { sequence, attempt: grantAttempt });
@@ -204,11 +204,11 @@ export class SessionMemory {
   }
 
   grantAttempt(session: number, sequence: number, slot?: number): number {
-    const known = this.#records.get(session)?.grantAttempts.get(slot ?? sequence);
-    return known?.sequence === sequence ? known.attempt : 0;
+    const existing = this.#records.get(session)?.grantAttempts.get(slot ?? sequence);
+    return existing?.sequence === sequence ? existing.attempt : 0;
   }
 
-  /** In a session with a window, the client never asks again for the answers below this number. */
+  /** In a session with a request window, the client never retries sequence numbers below `answeredBelow`. */
   forgetBelow(session: number, answeredBelow: number): void {
     const record = this.#records.get(session);
     if (record === undefined || answeredBelow <= record.forgottenBelow) return;

@@ -1,24 +1,26 @@
 /**
- * Writes the cluster's time into the log when something depends on it and no client's entry carries it: a key's TTL is
- * over, or a table that is more than half full has expired entries. Otherwise an idle cluster writes nothing.
+ * Writes the cluster time to the log when something depends on it and no client entry carries it: a key's TTL has
+ * elapsed, or a table that is more than half full has expired entries. Otherwise an idle cluster writes nothing.
  *
  * A new leader continues from the last time in the log. So while a key has a TTL, the leader also writes the time after
- * each quarter of what is left of it, which bounds how much a failover extends the TTL.
+ * each quarter of the remaining TTL, which bounds how much a failover extends it.
  */
 
 import { CLIENT_IDS_MAX, FIRST_ANSWERS_BYTES_MAX, TIME_TOLD_EVERY_MS } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../base/ports.ts';
-import type { Replicated } from '../replica/offer.ts';
-import type { TimeWithLeaders } from './leader-time.ts';
+import type { Proposer, ReplicatedState } from '../replica/interface.ts';
+import type { ClusterTime } from './leader-time.ts';
 
 /** The shortest time between two entries that only record the time. */
 const INTERVAL_MS_MIN = 5_000;
 const RETRY_MS = 100;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export interface TimekeeperOptions extends Omit<Replicated, 'confirm'> {
+export interface TimekeeperOptions {
+  readonly replica: ReplicatedState;
+  readonly proposer: Proposer;
   readonly clock: Clock;
-  readonly time: TimeWithLeaders;
+  readonly time: ClusterTime;
 }
 
 export class Timekeeper {
@@ -34,7 +36,7 @@ export class Timekeeper {
 
   /** Call this when the server begins to serve, and after each entry that it applies as the leader. */
   schedule(): void {
-    if (this.#options.appliedIndex() >= this.#proposedIndex) this.#wakeAt(this.#dueAtMs());
+    if (this.#options.replica.appliedIndex >= this.#proposedIndex) this.#wakeAt(this.#dueAtMs());
   }
 
   stopServing(): void {
@@ -44,7 +46,7 @@ export class Timekeeper {
   }
 
   #dueAtMs(): number {
-    const { timeMs, keyExpiries, firstAnswers, clientIds } = this.#options.machine();
+    const { timeMs, keyExpiries, firstAnswers, clientIds } = this.#options.replica.machine;
     const keyMs = keyExpiries.dueAtMs;
     const progressMs = keyMs === NEVER ? NEVER : timeMs + Math.min((keyMs - timeMs) / 4, TIME_TOLD_EVERY_MS);
     const answersMs = firstAnswers.bytes > FIRST_ANSWERS_BYTES_MAX / 2 ? firstAnswers.dueAtMs : NEVER;
@@ -61,11 +63,14 @@ export class Timekeeper {
   }
 
   #wake(): void {
-    const { time, version, propose } = this.#options;
+    const { time, replica, proposer } = this.#options;
     this.#timerAtMs = NEVER;
     const timeMs = time.now();
     if (this.#dueAtMs() > timeMs) return this.schedule();
-    const proposed = propose(version() >= 5 ? { type: 'expire-keys', timeMs } : time.told(), false);
+    const proposed = proposer.propose(
+      replica.version >= 5 ? { type: 'expire-keys', timeMs } : time.toCommand(),
+      false,
+    );
     if ('index' in proposed) this.#proposedIndex = proposed.index;
     else this.#wakeAt(timeMs + RETRY_MS);
   }

@@ -1,15 +1,15 @@
 /**
- * What the client is told, where that differs from the answer in the state. During an upgrade all replicas must keep the
- * same answers, and clients of earlier programs must be able to read theirs.
+ * Maps a result of the state machine to the result that the client receives. The two can differ because all replicas
+ * must store identical results during an upgrade, and older clients must be able to decode theirs.
  */
 
 import { CODES } from '../../base/codes.ts';
 import type { Answer } from '../../state-machine/commands.ts';
 
-/** `slot`: the request's slot; undefined in a session with a window, whose client may know no newer reasons. */
-export function asTold(answer: Answer, slot: number | undefined): Answer {
+/** `slot` is undefined in a session with a request window, whose client may not know newer reasons. */
+export function toClientResult(answer: Answer, slot: number | undefined): Answer {
   switch (answer.reason) {
-    // The client gets code 2, as for any append without the guard's token. The state has code 4, as in earlier programs.
+    // Clients get code 2, as for any append without the guard's token. The state keeps code 4, as older releases do.
     case 'not-guarded-by-this-lock':
       return { ...answer, code: CODES.notHolder };
     case 'values-full':

@@ -1,8 +1,8 @@
 /**
- * The names of the leases whose grants have ended most recently. A client that must not take its lock a second time
- * without noticing asks for a lease with `once`, and is refused if the name is here.
+ * The names of the most recently ended leases. A client that must not reacquire its lock unnoticed requests the lease
+ * with `once`, and is refused if the name is listed here.
  *
- * Every server notes the names as it applies entries, so a failover loses none. A snapshot does not contain them.
+ * Every server records the names as it applies entries, so a failover loses none. Snapshots do not contain them.
  */
 
 import { LEASES_MAX } from '../../base/limits.ts';

@@ -31,7 +31,7 @@ export function validateRequest(body: RequestBody): Reason | null {
     case 'backup':
     case 'backup-records':
     case 'fault-clear':
-    // The server checks the fault itself when it puts it in force (faults.ts).
+    // faults.ts validates the fault when it activates it.
     case 'fault-add':
     case 'lock-incidents':
       return null;
@@ -56,7 +56,7 @@ export function validateRequest(body: RequestBody): Reason | null {
       return isPrefix(body.prefix) ? null : 'bad-key';
     case 'member-add':
       if (!NODE_ID_PATTERN.test(body.node)) return 'bad-name';
-      // An empty address stands for the one that the new server itself reports.
+      // An empty address means the one that the new server reports.
       return body.address === '' || ADDRESS_PATTERN.test(body.address) ? null : 'malformed';
     case 'member-remove':
       return NODE_ID_PATTERN.test(body.node) ? null : 'bad-name';

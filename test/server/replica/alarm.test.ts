@@ -8,14 +8,14 @@ test('Alarm: rings when it is due, and uses one timer however often the due time
   let dueAt = Number.POSITIVE_INFINITY;
   const alarm = new Alarm(clock, {
     dueAt: () => dueAt,
-    ring: () => {
+    fire: () => {
       rings.push(clock.now());
       dueAt = Number.POSITIVE_INFINITY;
     },
   });
-  alarm.look();
+  alarm.reschedule();
   t.is(clock.timers, 0, 'nothing is due');
-  for (dueAt = 10; dueAt < 20; dueAt++) alarm.look();
+  for (dueAt = 10; dueAt < 20; dueAt++) alarm.reschedule();
   t.is(clock.timers, 1);
   clock.advance(19);
   t.deepEqual(rings, []);
@@ -24,14 +24,14 @@ test('Alarm: rings when it is due, and uses one timer however often the due time
   t.is(clock.timers, 0);
 
   dueAt = 100;
-  alarm.look();
+  alarm.reschedule();
   dueAt = 30;
-  alarm.look();
+  alarm.reschedule();
   clock.advance(10);
   t.deepEqual(rings, [20, 30], 'it may come nearer');
 
   dueAt = 40;
-  alarm.look();
+  alarm.reschedule();
   alarm.cancel();
   clock.advance(100);
   t.deepEqual(rings, [20, 30]);

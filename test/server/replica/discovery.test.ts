@@ -34,7 +34,7 @@ test('Discovery: a server at once logs another server with its own name, because
     logger.lines.map(({ message, fields }) => [message, fields.at, fields.do]),
     [
       [
-        'another server calls itself n1, too, so the cluster cannot form',
+        'another server is also named n1, so the cluster cannot form',
         '10.0.0.2:7700',
         'give each server a --node of its own',
       ],

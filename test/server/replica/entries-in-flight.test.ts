@@ -3,8 +3,7 @@
 import test from 'ava';
 import { SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Patience } from '#core/server/pause-aware-clock.ts';
-import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { Command, Operation } from '#core/state-machine/commands.ts';
@@ -13,6 +12,7 @@ import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { stubbedClientService } from '../service/stubbed-client-service.ts';
 import { UNGUARDED } from '../service/unguarded.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
@@ -29,41 +29,50 @@ function leader() {
   const machine = new Machine();
   const answers: string[] = [];
   const state = { isBusy: false };
-  const parts = { machine: () => machine, memory: new SessionMemory(), clock: new ManualClock() };
-  const keeper = new LeaseKeeper({
+  const parts = { memory: new SessionMemory(), clock: new ManualClock() };
+  const leaseKeeper = new LeaseKeeper({
     ...parts,
-    patience: new Patience(parts.clock),
-    term: () => 1,
-    version: () => 2,
-    propose: (command) => log.push(command),
+    pauseAwareClock: new PauseAwareClock(parts.clock),
+    replica: { machine: machine, term: 1, version: 2 },
+    proposer: { propose: (command) => ({ index: log.push(command) }) },
   });
-  const service = new ClientService({
+  const service = stubbedClientService({
     guard: UNGUARDED,
     ...parts,
-    keeper,
+    leaseKeeper,
     counters: new Counters(),
-    telemetry: { answered: () => {} },
-    early: { isAcknowledged: () => false },
-    positions: () => ({ lastIndex: log.length, appliedIndex: machine.index }),
+    telemetry: { recordLatency: () => {} },
+    deferredReleases: { isAcknowledged: () => false },
     propose: (command: Command) =>
       state.isBusy ? { refused: 'disk-stalled' } : { index: log.push(command) },
-    confirm: (done: (index: number) => void) => done(0),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (response.ok) answers.push(response.value.body.type);
+    replica: {
+      machine: machine,
+      get lastIndex() {
+        return log.length;
+      },
+      get appliedIndex() {
+        return machine.index;
+      },
+      confirm: (done: (index: number) => void) => done(0),
     },
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (response.ok) answers.push(response.value.body.type);
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   const apply = (): void => {
     for (const [at, command] of log.entries()) {
       if (at < machine.index) continue;
       const effects = machine.apply({ index: at + 1, term: 1, command });
       service.applied(at + 1, command, effects);
-      keeper.applied(effects);
+      leaseKeeper.applied(effects);
     }
   };
   apply();
-  keeper.startServing();
+  leaseKeeper.startServing();
   /** Sends one message, and returns all answers that the leader has sent since the last call. */
   const ask = (sequence: number, body: RequestBody, answeredBelow = 1): string[] => {
     const numbers = { request: 1, attempt: 1, session: 1, sequence, answeredBelow };

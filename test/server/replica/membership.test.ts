@@ -2,7 +2,7 @@ import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import type { Configuration } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { Patience } from '#core/server/pause-aware-clock.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Membership } from '#core/server/replica/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -20,7 +20,7 @@ function leaderHearing(
   standStill: (forMs: number) => void;
 } {
   const clock = new ManualClock();
-  let stillMs = 0;
+  let pausedMs = 0;
   const members = ['n1', 'n2', 'n3'].map((node) => ({
     node,
     storageId: node,
@@ -40,21 +40,28 @@ function leaderHearing(
             versionMax: 2,
             // An acknowledgement of entries does not say which version the member runs now.
             heardAt: clock.now(),
-            reportedAt: clock.now() - stillMs - (heard.includes(node) ? 0 : 1_000),
+            reportedAt: clock.now() - pausedMs - (heard.includes(node) ? 0 : 1_000),
           },
     proposeConfiguration: (next: Configuration) => proposed.push(next),
   } as unknown as Raft;
   const policy = {
     joiner: (node: string) => (node === wiped ? { node, storageId: 'new' } : null),
   } as unknown as Policy;
-  const patience = new Patience(clock);
-  const membership = new Membership({ self: 'n1', raft, policy, clock, patience, logger: SILENT_LOGGER });
+  const pauseAwareClock = new PauseAwareClock(clock);
+  const membership = new Membership({
+    self: 'n1',
+    raft,
+    policy,
+    clock,
+    pauseAwareClock,
+    logger: SILENT_LOGGER,
+  });
   const commit = (index: number): void => {
     Object.assign(raft, { commitIndex: index });
     membership.tick();
   };
   const standStill = (forMs: number): void => {
-    stillMs = forMs;
+    pausedMs = forMs;
     clock.skip(forMs);
   };
   return { membership, proposed, commit, standStill };
@@ -139,8 +146,15 @@ test('Membership: a repeated transfer request shares the result of the running t
   } as unknown as Raft;
   const policy = { bestSuccessor: () => 'n2' } as unknown as Policy;
   const clock = new ManualClock();
-  const patience = new Patience(clock);
-  const membership = new Membership({ self: 'n1', raft, policy, clock, patience, logger: SILENT_LOGGER });
+  const pauseAwareClock = new PauseAwareClock(clock);
+  const membership = new Membership({
+    self: 'n1',
+    raft,
+    policy,
+    clock,
+    pauseAwareClock,
+    logger: SILENT_LOGGER,
+  });
   const told: (string | null)[] = [];
   for (const node of ['', '', 'n2', 'n3']) {
     membership.request({ type: 'transfer-leader', node }, (refused) => told.push(refused));

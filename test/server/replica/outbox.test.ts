@@ -14,7 +14,13 @@ const held = (one: RaftMessage) => ({ message: one, followsWrite: true });
 function outbox(): { box: Outbox; sent: RaftMessage[] } {
   const sent: RaftMessage[] = [];
   let writes = 0;
-  return { box: new Outbox({ write: () => ++writes }, (one) => sent.push(one)), sent };
+  const box = new Outbox({
+    storage: { write: () => ++writes },
+    peers: { sendRaft: (message) => sent.push(message) },
+    trace: { note: () => {} },
+    clock: { now: () => 0 },
+  });
+  return { box, sent };
 }
 
 test('Outbox: sends messages that depend on a write in order once the write is durable, and other messages at once', (t) => {

@@ -48,10 +48,10 @@ test('Peers: the server suspects even a member that it hears, as long as the end
   const peers = peersWith({ suspect: (_to, speaks) => void (speaks === spokenTo || hellos++) });
   peers.heard('n1', from('second'));
   hellos = 0;
-  peers.suspectLost();
+  peers.suspectRestarts();
   t.is(hellos, 1);
   spokenTo = 'second';
-  peers.suspectLost();
+  peers.suspectRestarts();
   t.is(hellos, 1);
 });
 
@@ -150,11 +150,11 @@ test('Peers.moved: the server sends to the address that a member’s name resolv
   const away = { ...from('second'), address: '10.0.0.7:7700' };
   t.is(peers.moved(member, away, false), member.address);
   t.is(peers.addressOf('n1'), member.address, 'it may be a copy of its disk');
-  t.is(peers.movedHome(), null);
+  t.is(peers.relocatedMember(), null);
   homeNow = away.address;
   t.is(peers.moved(member, away, false), null, 'told once');
   t.is(peers.addressOf('n1'), away.address);
-  t.deepEqual(peers.movedHome(), { ...member, address: away.address });
+  t.deepEqual(peers.relocatedMember(), { ...member, address: away.address });
 });
 
 test('Peers: a member has not moved just because an earlier version spelled its address differently', (t) => {

@@ -2,7 +2,7 @@ import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
 import { type Configuration, votersOf } from '#core/raft/configuration.ts';
 import type { Raft } from '#core/raft/raft.ts';
-import { Patience } from '#core/server/pause-aware-clock.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { Policy } from '#core/server/replica/policy.ts';
 import type { SpaceState, Storage } from '#core/storage/interface.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -43,8 +43,15 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
     transferTo: (node: string) => void transfers.push(node),
   } as unknown as Raft;
   const self = { node: 'n1', storageId: 'n1' };
-  const patience = new Patience(clock);
-  const policy = new Policy({ self, raft, storage: own as Storage, clock, patience, logger: SILENT_LOGGER });
+  const pauseAwareClock = new PauseAwareClock(clock);
+  const policy = new Policy({
+    self,
+    raft,
+    storage: own as Storage,
+    clock,
+    pauseAwareClock,
+    logger: SILENT_LOGGER,
+  });
   return { policy, transfers, steppedDownAt, proposed, clock };
 }
 
@@ -57,7 +64,7 @@ test('Policy: a leader whose disk is full knows that a better disk exists, and h
     { ...WELL, matchIndex: 8 },
     { ...WELL, matchIndex: 9, silentMs: 600 },
   ]);
-  t.true(policy.knowsBetterDisk());
+  t.true(policy.hasHealthierSuccessor());
   policy.lead();
   t.deepEqual(transfers, ['n4']);
 });
@@ -71,7 +78,7 @@ test('Policy: data may grow only if the leader and a majority have room on their
 
 test('Policy: a leader with a bad disk keeps leading if no other member has a better one', (t) => {
   const full = leader({ space: 'full', stalledMs: 0 }, [{ ...WELL, roomy: false, matchIndex: 9 }]);
-  t.false(full.policy.knowsBetterDisk());
+  t.false(full.policy.hasHealthierSuccessor());
   const stalled = leader({ space: 'ok', stalledMs: 5_000 }, [{ ...WELL, stalledMs: 3_000, matchIndex: 9 }]);
   for (const { policy, transfers } of [full, stalled]) {
     policy.lead();
@@ -86,7 +93,7 @@ test('Policy: a leader whose records are damaged hands over, and waits before it
   ]);
   for (const ms of [0, 4_999, 1]) {
     clock.advance(ms);
-    policy.handOverDamaged('store/1-1.data is damaged at offset 0');
+    policy.transferAfterCorruption('store/1-1.data is damaged at offset 0');
     t.is(transfers.length, ms === 1 ? 2 : 1);
   }
   t.deepEqual(transfers, ['n3', 'n3']);
@@ -131,7 +138,7 @@ test('Policy: a new disk may replace a member that is gone, but not the leader o
     { ...WELL, matchIndex: 9, silentMs: 1_000 },
   ]);
   for (const node of ['n1', 'n2', 'n3'])
-    policy.joinAsked({ node, storageId: 'new', address: '', heardAt: clock.now() });
+    policy.recordJoinRequest({ node, storageId: 'new', address: '', heardAt: clock.now() });
   policy.lead();
   t.deepEqual(proposed, [['n1', 'n2']]);
 });

@@ -1,12 +1,16 @@
 import test from 'ava';
 import { SILENT_LOGGER } from '#core/base/ports.ts';
-import { SnapshotReceiver, type SnapshotReceiverOptions } from '#core/server/replica/snapshot-receiver.ts';
+import {
+  SnapshotReceiver,
+  type SnapshotReceiverOptions,
+  type SnapshotTarget,
+} from '#core/server/replica/snapshot-receiver.ts';
 import { SnapshotSender, type SnapshotSenderOptions } from '#core/server/replica/snapshot-sender.ts';
 import { decodePeerMessage, encodeSnapshotPayload } from '#core/wire/peer-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const FROM = { node: 'a', storageId: '1'.repeat(32) };
-const TAKES_ANY_STATE: Partial<SnapshotReceiverOptions<unknown>> = {
+const TAKES_ANY_STATE: Partial<SnapshotTarget<unknown>> = {
   accepts: () => true,
   readState: (input) => input.read((reader) => reader.raw(input.remaining)),
 };
@@ -24,15 +28,21 @@ function lastPartCame() {
     clock,
     logger: SILENT_LOGGER,
     storage: { unpersistedBytes: 0 },
-    appliedIndex: () => state.applied,
-    termAt: (index: number) => (index <= state.lastIndex ? 1 : null),
-    saving: () => false,
-    send: (_node: string, message: Uint8Array) => {
-      const decoded = decodePeerMessage(message);
-      if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
+    target: {
+      get appliedIndex() {
+        return state.applied;
+      },
+      termAt: (index: number) => (index <= state.lastIndex ? 1 : null),
+      saving: false,
+      install: async ({ index }: { readonly index: number }) => installed.push(index) > 0,
+      ...TAKES_ANY_STATE,
     },
-    install: async ({ index }: { readonly index: number }) => installed.push(index) > 0,
-    ...TAKES_ANY_STATE,
+    peers: {
+      send: (_node: string, message: Uint8Array) => {
+        const decoded = decodePeerMessage(message);
+        if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
+      },
+    },
   } as unknown as SnapshotReceiverOptions<unknown>);
   const payload = {
     index: 10,
@@ -91,34 +101,44 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
     ...common,
     self: FROM,
     storage: { holdRecords: () => () => {} },
-    term: () => 1,
-    take: async () => ({
-      index: 10,
+    source: {
       term: 1,
-      configuration: new Uint8Array(),
-      machine: new Uint8Array(9),
-      logs: [],
-    }),
-    finished: (_node: string, index: number | null) => finished.push(index),
-    send: (_node: string, message: Uint8Array, over: () => void = () => {}) => {
-      const decoded = decodePeerMessage(message);
-      if (decoded.ok) clock.soon(() => follower.receive(decoded.value));
-      over();
+      take: async () => ({
+        index: 10,
+        term: 1,
+        configuration: new Uint8Array(),
+        machine: new Uint8Array(9),
+        logs: [],
+      }),
+      finished: (_node: string, index: number | null) => finished.push(index),
+    },
+    peers: {
+      send: (_node: string, message: Uint8Array, over: () => void = () => {}) => {
+        const decoded = decodePeerMessage(message);
+        if (decoded.ok) clock.soon(() => follower.receive(decoded.value));
+        over();
+      },
     },
   } as unknown as SnapshotSenderOptions);
   const follower = new SnapshotReceiver({
     ...common,
     self: { node: 'b', storageId: '2'.repeat(32) },
     storage: { unpersistedBytes: 0 },
-    appliedIndex: () => 3,
-    termAt: () => null,
-    saving: () => clock.now() < savedAt,
-    send: (_node: string, message: Uint8Array) => {
-      const decoded = decodePeerMessage(message);
-      if (decoded.ok) clock.soon(() => leader.receive(decoded.value));
+    target: {
+      appliedIndex: 3,
+      termAt: () => null,
+      get saving() {
+        return clock.now() < savedAt;
+      },
+      install: () => new Promise<boolean>((resolve) => void clock.after(installMs, () => resolve(true))),
+      ...TAKES_ANY_STATE,
     },
-    install: () => new Promise<boolean>((resolve) => void clock.after(installMs, () => resolve(true))),
-    ...TAKES_ANY_STATE,
+    peers: {
+      send: (_node: string, message: Uint8Array) => {
+        const decoded = decodePeerMessage(message);
+        if (decoded.ok) clock.soon(() => leader.receive(decoded.value));
+      },
+    },
   } as unknown as SnapshotReceiverOptions<unknown>);
   leader.begin('b');
   await settled();

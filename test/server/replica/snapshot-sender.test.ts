@@ -25,15 +25,19 @@ async function offered(storage: object = {}) {
     clock,
     logger: SILENT_LOGGER,
     storage: { holdRecords: () => () => {}, ...storage },
-    term: () => 1,
-    finished: (_node: string, index: number | null) => finished.push(index),
-    take: async () => {
-      taken.push(10);
-      return payload;
+    source: {
+      term: 1,
+      finished: (_node: string, index: number | null) => finished.push(index),
+      take: async () => {
+        taken.push(10);
+        return payload;
+      },
     },
-    send: (_node: string, message: Uint8Array, over: OnOver = () => {}) => {
-      const decoded = decodePeerMessage(message);
-      if (decoded.ok) sent.push({ type: decoded.value.type, over });
+    peers: {
+      send: (_node: string, message: Uint8Array, over: OnOver = () => {}) => {
+        const decoded = decodePeerMessage(message);
+        if (decoded.ok) sent.push({ type: decoded.value.type, over });
+      },
     },
   } as unknown as SnapshotSenderOptions);
   sender.begin('b');

@@ -104,17 +104,21 @@ async function fetchFrom(
     ...common,
     self: FOLLOWER,
     storage: follower.storage,
-    saving: () => false,
-    appliedIndex: () => follower.applied,
-    termAt: () => null,
-    accepts: () => true,
-    hasRoom: () => true,
-    readState: (input) => input.read((reader) => reader.raw(300_000).length),
-    send: (_node, message) => deliver(message, sender),
-    install: async (payload) => {
-      follower.install(payload);
-      return true;
+    target: {
+      saving: false,
+      get appliedIndex() {
+        return follower.applied;
+      },
+      termAt: () => null,
+      accepts: () => true,
+      hasRoom: () => true,
+      readState: (input) => input.read((reader) => reader.raw(300_000).length),
+      install: async (payload) => {
+        follower.install(payload);
+        return true;
+      },
     },
+    peers: { send: (_node, message) => deliver(message, sender) },
   });
   for (const [at, { applied, turns }] of leaders.entries()) {
     const storage = new MemoryStorage(new MemoryDisk());
@@ -143,21 +147,25 @@ async function fetchFrom(
       ...common,
       self: { node: `l${at}`, storageId: '1'.repeat(32) },
       storage,
-      term: () => 1,
-      take: async () => {
-        taken += 1;
-        return { ...state, index: present, logs: history.manifests[present] as readonly LogInfo[] };
+      source: {
+        term: 1,
+        take: async () => {
+          taken += 1;
+          return { ...state, index: present, logs: history.manifests[present] as readonly LogInfo[] };
+        },
+        finished: (node, index) => {
+          if (index === null) sender.begin(node);
+          else isFinished = true;
+        },
+        unreadable: (error) => {
+          throw error;
+        },
       },
-      finished: (node, index) => {
-        if (index === null) sender.begin(node);
-        else isFinished = true;
-      },
-      unreadable: (error) => {
-        throw error;
-      },
-      send: (_node, message, over = () => {}) => {
-        deliver(message, receiver);
-        clock.after(300, () => over(true));
+      peers: {
+        send: (_node, message, over = () => {}) => {
+          deliver(message, receiver);
+          clock.after(300, () => over(true));
+        },
       },
     });
     sender.begin(FOLLOWER.node);

@@ -59,7 +59,7 @@ async function install(
   const snapshots = new Snapshots({
     self: { node: 'b', storageId: '2'.repeat(32) },
     clock,
-    patience: clock,
+    pauseAwareClock: clock,
     logger: SILENT_LOGGER,
     raft,
     policy: {
@@ -69,16 +69,20 @@ async function install(
     },
     storage: { ...ROOMY, fileStates: () => [], saveSnapshot },
     room: { followerBytes: ROOMY.room.bytes, snapshotBytes: ROOMY.room.bytes },
-    pump: () => {},
-    machine: () => new Machine(),
     afterEntries: 1,
-    appliedIndex: () => APPLIED,
-    supports: () => true,
-    hasEnded: () => false,
-    replace: ({ index }: { readonly index: number }) => replaced.push(index),
-    send: (_node: string, message: Uint8Array) => {
-      const decoded = decodePeerMessage(message);
-      if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
+    replica: {
+      processReady: () => {},
+      machine: new Machine(),
+      appliedIndex: APPLIED,
+      supports: () => true,
+      hasEnded: false,
+      replace: ({ index }: { readonly index: number }) => replaced.push(index),
+    },
+    peers: {
+      send: (_node: string, message: Uint8Array) => {
+        const decoded = decodePeerMessage(message);
+        if (decoded.ok && decoded.value.type === 'snapshot-result') results.push(decoded.value.installed);
+      },
     },
   } as unknown as SnapshotsOptions);
   const bytes = encodeSnapshotPayload({
@@ -135,11 +139,9 @@ test('Snapshots: a server takes none while an aborted fetch has left its files a
     storage: { ...ROOMY, fileStates: () => files, saveSnapshot },
     logger: SILENT_LOGGER,
     clock,
-    patience: clock,
-    machine: () => new Machine(),
+    pauseAwareClock: clock,
     afterEntries: 1,
-    appliedIndex: () => APPLIED,
-    hasEnded: () => false,
+    replica: { machine: new Machine(), appliedIndex: APPLIED, hasEnded: false },
   } as unknown as SnapshotsOptions);
   const after = async (ms: number): Promise<number> => {
     clock.advance(ms);

@@ -3,10 +3,10 @@
 import test from 'ava';
 import type { Role } from '#core/raft/interface.ts';
 import type { RaftBody, RaftMessage } from '#core/raft/messages.ts';
-import { NOTE_GAP_MS, NOTES_MAX, Notebook } from '#core/server/replica/trace-buffer.ts';
+import { NOTES_MAX, Notebook, SAMPLE_GAP_MS } from '#core/server/replica/trace-buffer.ts';
 import type { RaftNote } from '#core/wire/raft-trace.ts';
 
-function notebook() {
+function trace() {
   const raft = {
     role: 'follower' as Role,
     term: 1,
@@ -33,7 +33,7 @@ const from = (node: string, body: RaftBody): RaftMessage => ({
 const reply = (durableIndex: number): RaftBody => ({ type: 'append-reply', durableIndex });
 
 test('Notebook: notes each vote and each change of state, and nothing if the state stays', (t) => {
-  const { raft, book, all } = notebook();
+  const { raft, book, all } = trace();
   book.look(1);
   for (const now of [2, 3]) book.note('received', from('n3', { type: 'vote-reply', granted: true }), now);
   Object.assign(raft, { term: 2, leader: null, votedFor: 'n3/disk' });
@@ -48,18 +48,18 @@ test('Notebook: notes each vote and each change of state, and nothing if the sta
 });
 
 test('Notebook: in a flood of messages it notes one per peer and interval, and the first after a change of state', (t) => {
-  const { raft, book, all } = notebook();
-  for (let now = 0; now < 2 * NOTE_GAP_MS; now += 0.25)
+  const { raft, book, all } = trace();
+  for (let now = 0; now < 2 * SAMPLE_GAP_MS; now += 0.25)
     for (const peer of ['n2', 'n3']) book.note('received', from(peer, reply(now * 4)), now);
   raft.term = 2;
-  book.look(2 * NOTE_GAP_MS - 0.1);
-  book.note('received', from('n2', reply(999)), 2 * NOTE_GAP_MS - 0.1);
+  book.look(2 * SAMPLE_GAP_MS - 0.1);
+  book.note('received', from('n2', reply(999)), 2 * SAMPLE_GAP_MS - 0.1);
   const noted = all().flatMap((note) => (note.type === 'state' ? [] : [`${note.peer} ${note.first}`]));
   t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
 });
 
 test('Notebook: stays within its limit, tells a late reader that it skipped notes, and keeps a note of the state', (t) => {
-  const { book, all } = notebook();
+  const { book, all } = trace();
   for (let now = 0; now < 3 * NOTES_MAX; now++) book.note('received', from(`n${now}`, reply(1)), now);
   t.is(all().length, NOTES_MAX);
   t.true(book.page(0, 0).skipped);

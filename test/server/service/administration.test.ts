@@ -3,13 +3,13 @@
 import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
 import { Counters } from '#core/server/counters.ts';
-import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { ClusterChange, Command } from '#core/state-machine/commands.ts';
 import { Machine } from '#core/state-machine/machine.ts';
 import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { stubbedClientService } from './stubbed-client-service.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' } as Remote;
 
@@ -22,26 +22,37 @@ function lead(machine = new Machine()) {
     service.applied(index, command, machine.apply({ index, term: 1, command }));
     return { index };
   };
-  const service = new ClientService({
-    machine: () => machine,
+  const service = stubbedClientService({
     memory: new SessionMemory(),
     clock: new ManualClock(),
     counters: new Counters(),
-    keeper: { silentWaiters: () => [] },
+    leaseKeeper: { silentWaiters: () => [] },
     propose: apply,
-    term: () => 1,
-    positions: () => ({ lastIndex: machine.index, appliedIndex: machine.index }),
-    membership: (change: ClusterChange, done: (refused: Reason | null) => void) =>
-      begun.push({ change, done }),
-    telemetry: { answered: () => {} },
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (!response.ok) return;
-      const { body } = response.value;
-      answers.push(body.type === 'answer' ? `${body.answer.code} ${body.answer.reason}` : body.type);
+    telemetry: { recordLatency: () => {} },
+    replica: {
+      machine: machine,
+      term: 1,
+      get lastIndex() {
+        return machine.index;
+      },
+      get appliedIndex() {
+        return machine.index;
+      },
     },
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    membership: {
+      request: (change: ClusterChange, done: (refused: Reason | null) => void) =>
+        begun.push({ change, done }),
+    },
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (!response.ok) return;
+        const { body } = response.value;
+        answers.push(body.type === 'answer' ? `${body.answer.code} ${body.answer.reason}` : body.type);
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   if (machine.index === 0)
     apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default', hasTable: true });
   let request = 0;

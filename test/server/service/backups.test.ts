@@ -10,14 +10,16 @@ test('Backups: a resent request gets the same snapshot again, and a new request 
   const backups = new Backups({
     clock: new ManualClock(),
     storage: new MemoryStorage(new MemoryDisk()),
-    take: async (): Promise<SnapshotPayload> => {
-      const index = ++taken;
-      await new Promise<void>((resolve) => {
-        finish = resolve;
-      });
-      return { index, term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
+    snapshots: {
+      take: async (): Promise<SnapshotPayload> => {
+        const index = ++taken;
+        await new Promise<void>((resolve) => {
+          finish = resolve;
+        });
+        return { index, term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
+      },
     },
-    confirm: (done) => done(1),
+    replica: { confirm: (done) => done(1) },
   });
   const indexes: number[] = [];
   const ask = (request: string): void =>
@@ -37,21 +39,23 @@ test('Backups: a resent request gets the same snapshot again, and a new request 
 });
 
 test('Backups: all requests that arrive while the server takes a snapshot share the next snapshot', async (t) => {
-  let underWay = 0;
+  let inFlight = 0;
   let most = 0;
   let index = 0;
   const backups = new Backups({
     clock: new ManualClock(),
     storage: new MemoryStorage(new MemoryDisk()),
-    take: async (): Promise<SnapshotPayload> => {
-      const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
-      const taken = { index: ++index, ...parts };
-      most = Math.max(most, ++underWay);
-      await new Promise((resolve) => setImmediate(resolve));
-      underWay--;
-      return taken;
+    snapshots: {
+      take: async (): Promise<SnapshotPayload> => {
+        const parts = { term: 1, configuration: new Uint8Array(), machine: new Uint8Array(9), logs: [] };
+        const taken = { index: ++index, ...parts };
+        most = Math.max(most, ++inFlight);
+        await new Promise((resolve) => setImmediate(resolve));
+        inFlight--;
+        return taken;
+      },
     },
-    confirm: (done) => done(1),
+    replica: { confirm: (done) => done(1) },
   });
   const ask = (request: string): Promise<number> =>
     new Promise((resolve) => {
@@ -81,8 +85,8 @@ test('Backups: the server holds the records until no client has asked for half a
   const backups = new Backups({
     clock,
     storage,
-    confirm: (done) => done(1),
-    take: async () => ({ index: 5, term: 1, ...parts }),
+    replica: { confirm: (done) => done(1) },
+    snapshots: { take: async () => ({ index: 5, term: 1, ...parts }) },
   });
   const ask = (body: Parameters<Backups['serve']>[1]): Promise<string> =>
     new Promise((resolve) =>

@@ -2,8 +2,7 @@ import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
 import { HOLDERS_MAX, SESSION_WINDOW } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Patience } from '#core/server/pause-aware-clock.ts';
-import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { Command, Operation } from '#core/state-machine/commands.ts';
@@ -12,6 +11,7 @@ import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import type { RequestBody } from '#core/wire/client-messages.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { stubbedClientService } from './stubbed-client-service.ts';
 import { UNGUARDED } from './unguarded.ts';
 
 /**
@@ -31,19 +31,29 @@ function thinksThatItLeads(): {
   let reason: Reason = 'none';
   const options = {
     guard: UNGUARDED,
-    machine: () => new Machine(),
-    version: () => 5,
     counters: new Counters(),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      answers.push(response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?');
-    },
-    confirm: (done: (index: number | null) => void) => confirmations.push(done),
     propose: (command: Command) => ({ index: proposed.push(command) }),
-    keeper: { serving: false },
-    leadership: () => ({ serving: reason === 'none', leader: '', reason }),
-  } as unknown as ClientServiceOptions;
-  const service = new ClientService(options);
+    leaseKeeper: { serving: false },
+    replica: {
+      machine: new Machine(),
+      version: 5,
+      confirm: (done: (index: number | null) => void) => confirmations.push(done),
+    },
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        answers.push(
+          response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?',
+        );
+      },
+    },
+    serving: {
+      get leadership() {
+        return { serving: reason === 'none', leader: '', reason };
+      },
+    },
+  };
+  const service = stubbedClientService(options);
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
   let request = 0;
   return {
@@ -117,29 +127,28 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
   for (const [at, command] of commands.entries()) machine.apply({ index: at + 1, term: 1, command });
   const clock = new ManualClock();
   const memory = new SessionMemory();
-  const keeper = new LeaseKeeper({
-    machine: () => machine,
+  const leaseKeeper = new LeaseKeeper({
     memory,
-    patience: new Patience(clock),
-    propose: () => null,
-    term: () => 1,
-    version: () => 2,
+    pauseAwareClock: new PauseAwareClock(clock),
+    replica: { machine: machine, term: 1, version: 2 },
+    proposer: { propose: () => ({ refused: 'not-leader' }) },
   });
   const answers: string[] = [];
-  const service = new ClientService({
+  const service = stubbedClientService({
     guard: UNGUARDED,
-    machine: () => machine,
     memory,
-    keeper,
+    leaseKeeper,
     clock,
     counters: new Counters(),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (response.ok) answers.push(response.value.body.type);
+    replica: { machine: machine, confirm: (done: (index: number | null) => void) => done(0) },
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (response.ok) answers.push(response.value.body.type);
+      },
     },
-    confirm: (done: (index: number | null) => void) => done(0),
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
   const renew = (session: number, owner: number): void => {
     const body = { type: 'renew', lock: 'a', owner, token: 1 } as const;
@@ -163,22 +172,27 @@ test('ClientService: a large append that becomes valid during the confirmation i
     machine.apply({ index: machine.index + 1, term: 1, command });
   };
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
-  const service = new ClientService({
+  const service = stubbedClientService({
     guard: UNGUARDED,
-    machine: () => machine,
     memory: new SessionMemory(),
     clock: new ManualClock(),
     counters: new Counters(),
     propose: (command: Command) => ({ index: proposed.push(structuredClone(command)) }),
-    keeper: { silentWaiters: () => [] },
-    positions: () => ({ lastIndex: 2, appliedIndex: 2 }),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (response.ok && response.value.body.type === 'refused') answers.push(response.value.body.reason);
+    leaseKeeper: { silentWaiters: () => [] },
+    replica: {
+      machine: machine,
+      lastIndex: 2,
+      appliedIndex: 2,
+      confirm: (done: (index: number | null) => void) => confirmations.push(done),
     },
-    confirm: (done: (index: number | null) => void) => confirmations.push(done),
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (response.ok && response.value.body.type === 'refused') answers.push(response.value.body.reason);
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   const operation = { type: 'append', log: 'a', data: new Uint8Array(100_000).fill(7), fence: null } as const;
   const sequence = SESSION_WINDOW + 1;
   const numbers = { request: 1, attempt: 1, session: 1, sequence, answeredBelow: 1 };
@@ -206,20 +220,20 @@ test('ClientService: an observer that names a session neither keeps it alive nor
   let writes = 0;
   const options = {
     guard: UNGUARDED,
-    machine: () => machine,
     clock,
     memory,
     counters: new Counters(),
     reads: { serve: () => {} },
-    early: {
+    deferredReleases: {
       whenApplied: () => {
         writes++;
         return null;
       },
     },
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions;
-  const service = new ClientService(options);
+    replica: { machine: machine },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  };
+  const service = stubbedClientService(options);
   const list = { type: 'lock-list', after: '', limit: 1 } as const;
   const ask = (keyClass: 'client' | 'observer') =>
     service.receive(
@@ -248,25 +262,30 @@ test('ClientService: the leader limits grants and waiters across all sessions, a
   Object.defineProperty(machine, 'counts', { get: () => counts });
   const proposed: string[] = [];
   const refused: string[] = [];
-  const service = new ClientService({
+  const service = stubbedClientService({
     guard: UNGUARDED,
-    machine: () => machine,
     memory: new SessionMemory(),
     clock: new ManualClock(),
     counters: new Counters(),
-    keeper: { silentWaiters: () => [], noteEnding() {} },
-    positions: () => ({ lastIndex: 1, appliedIndex: 1 }),
+    leaseKeeper: { silentWaiters: () => [], markEnding() {} },
     propose: (command: Command) => {
       if (command.type === 'request') proposed.push(command.operation.type);
       return { index: 2 };
     },
-    confirm: (done: (index: number | null) => void) => done(0),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (response.ok && response.value.body.type === 'refused') refused.push(response.value.body.reason);
+    replica: {
+      machine: machine,
+      lastIndex: 1,
+      appliedIndex: 1,
+      confirm: (done: (index: number | null) => void) => done(0),
     },
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (response.ok && response.value.body.type === 'refused') refused.push(response.value.body.reason);
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
   let sequence = 1;
   const ask = (operation: Operation): void => {
@@ -291,26 +310,35 @@ test('ClientService: an append under the wrong lock gets code 2, while the state
     const index = machine.index + 1;
     return { index, effects: machine.apply({ index, term: 1, command }) };
   };
-  const service = new ClientService({
+  const service = stubbedClientService({
     guard: UNGUARDED,
-    machine: () => machine,
     memory,
     clock,
     counters: new Counters(),
-    keeper: { silentWaiters: () => [] },
-    telemetry: { answered: () => {} },
-    positions: () => ({ lastIndex: machine.index, appliedIndex: machine.index }),
+    leaseKeeper: { silentWaiters: () => [] },
+    telemetry: { recordLatency: () => {} },
     propose: (command: Command) => {
       const { index, effects } = apply(command);
       service.applied(index, command, effects);
       return { index };
     },
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      if (response.ok && response.value.body.type === 'answer') codes.push(response.value.body.answer.code);
+    replica: {
+      machine: machine,
+      get lastIndex() {
+        return machine.index;
+      },
+      get appliedIndex() {
+        return machine.index;
+      },
     },
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        if (response.ok && response.value.body.type === 'answer') codes.push(response.value.body.answer.code);
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   apply({ type: 'bootstrap', files: 1 });
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };

@@ -3,8 +3,7 @@
 import test from 'ava';
 import { SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { Patience } from '#core/server/pause-aware-clock.ts';
-import { ClientService, type ClientServiceOptions } from '#core/server/service/client-service.ts';
+import { PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { Command, Effects, Operation } from '#core/state-machine/commands.ts';
@@ -13,6 +12,7 @@ import type { Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
+import { stubbedClientService } from './stubbed-client-service.ts';
 
 const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
 
@@ -36,22 +36,20 @@ function contended(clock = new ManualClock()) {
     appliedIndex: index,
   });
   request(2, 1, { ...acquire, ttlMs: 60_000, resendMs: 15_000 });
-  const keeper = new LeaseKeeper({
-    machine: () => machine,
+  const leaseKeeper = new LeaseKeeper({
     memory,
-    patience: new Patience(clock),
-    term: () => 1,
-    version: () => 2,
-    propose: (command) => proposed.push(command),
+    pauseAwareClock: new PauseAwareClock(clock),
+    replica: { machine: machine, term: 1, version: 2 },
+    proposer: { propose: (command) => ({ index: proposed.push(command) }) },
   });
   const release = (): Effects =>
     request(1, 2, { type: 'release', lock: 'a', owner: 1, token: granted?.token ?? 0 });
-  return { clock, machine, memory, keeper, proposed, release };
+  return { clock, machine, memory, leaseKeeper, proposed, release };
 }
 
 test('when a lock passes to a session whose end is in the log, the leader confirms neither the grant nor a renewal', (t) => {
-  const { memory, keeper, release } = contended();
-  keeper.startServing();
+  const { memory, leaseKeeper, release } = contended();
+  leaseKeeper.startServing();
   memory.received(
     { session: 2, sequence: 1 },
     { remote: REMOTE, request: 1, attempt: 2 },
@@ -61,29 +59,33 @@ test('when a lock passes to a session whose end is in the log, the leader confir
   const effects = release();
   const [grant] = effects.granted;
   t.is(grant?.session, 2);
-  keeper.applied(effects);
-  t.is(keeper.endsInLog(grant?.token ?? 0), Number.POSITIVE_INFINITY, 'no renewal is granted');
+  leaseKeeper.applied(effects);
+  t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), Number.POSITIVE_INFINITY, 'no renewal is granted');
   t.is(memory.answered({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must ask for one');
 });
 
 test('the leader refuses a request of a session whose end is in the log, and the request blocks no renewal', (t) => {
-  const { machine, memory, keeper, proposed } = contended();
-  keeper.startServing();
+  const { machine, memory, leaseKeeper, proposed } = contended();
+  leaseKeeper.startServing();
   memory.markEnding(2);
   const answers: string[] = [];
-  const service = new ClientService({
-    machine: () => machine,
+  const service = stubbedClientService({
     memory,
-    keeper,
+    leaseKeeper,
     counters: new Counters(),
-    send: (_to: Remote, message: Uint8Array) => {
-      const response = decodeResponse(message);
-      answers.push(response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?');
-    },
     propose: (command: Command) => ({ index: proposed.push(command) }),
     clock: new ManualClock(),
-    leadership: () => ({ serving: true, leader: '', reason: 'none' }),
-  } as unknown as ClientServiceOptions);
+    replica: { machine: machine },
+    sender: {
+      reply: (_to: Remote, message: Uint8Array) => {
+        const response = decodeResponse(message);
+        answers.push(
+          response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?',
+        );
+      },
+    },
+    serving: { leadership: { serving: true, leader: '', reason: 'none' } },
+  });
   const operation = { type: 'force-release', lock: 'a' } as const;
   const body = { type: 'operation', operation } as const;
   service.receive(
@@ -93,13 +95,13 @@ test('the leader refuses a request of a session whose end is in the log, and the
   t.deepEqual(answers, ['session-ending']);
   t.deepEqual(proposed, []);
   const [grant] = machine.grants('a');
-  t.is(keeper.endsInLog(grant?.token ?? 0), 0, 'its holder still renews');
+  t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), 0, 'its holder still renews');
 });
 
 test('a new leader counts the silence of sessions from when it began to serve', (t) => {
-  const { clock, keeper, proposed } = contended();
+  const { clock, leaseKeeper, proposed } = contended();
   clock.advance(2 * SESSION_TIMEOUT_MS);
-  keeper.startServing();
+  leaseKeeper.startServing();
   const ended = () => proposed.filter(({ type }) => type === 'end-session').length;
   clock.advance(SESSION_TIMEOUT_MS);
   t.is(ended(), 0);
@@ -109,9 +111,9 @@ test('a new leader counts the silence of sessions from when it began to serve', 
 
 test('sessions survive a pause of their server, even if their messages are lost meanwhile', (t) => {
   const clock = new StoppedClock();
-  const { keeper, proposed } = contended(clock);
+  const { leaseKeeper, proposed } = contended(clock);
   const ended = (): number => proposed.filter(({ type }) => type === 'end-session').length;
-  keeper.startServing();
+  leaseKeeper.startServing();
   for (let times = 0; times < 3; times++) {
     clock.advance(500);
     clock.stop(60_000);

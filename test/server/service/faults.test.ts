@@ -69,7 +69,7 @@ test('Faults: adding the same fault again prolongs it, and does not apply it twi
   add('a');
   clock.advance(600);
   add('a');
-  t.deepEqual(said, ['a fault is injected']);
+  t.deepEqual(said, ['fault injected']);
   clock.advance(600);
   t.is(state.rules.length, 1);
   clock.advance(400);

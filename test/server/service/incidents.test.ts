@@ -13,7 +13,11 @@ function leader() {
   const machine = new Machine();
   const clock = new ManualClock();
   const names = new ClientNames();
-  const incidents = new Incidents({ machine: () => machine, names, clock });
+  const incidents = new Incidents({
+    names,
+    clock,
+    replica: { machine: machine },
+  });
   let index = 0;
   const sequences = new Map<number, number>();
   const apply = (command: Command) => {
@@ -109,6 +113,6 @@ test('ClientNames: forgets owners that have left, keeps a waiter that got the lo
   t.is(names.introduce(3, many), 0);
   t.is(names.introduce(4, [{ owner: 0, name: 'one too many' }]), 1);
   t.is(names.introduce(3, [{ owner: 5, name: 'changed' }]), 0);
-  names.keep((session) => session !== 3);
+  names.retain((session) => session !== 3);
   t.is(names.introduce(4, [{ owner: 0, name: 'room again' }]), 0);
 });

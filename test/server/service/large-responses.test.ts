@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Counters } from '#core/server/counters.ts';
-import { LongAnswers } from '#core/server/service/large-responses.ts';
+import { ResponseSender } from '#core/server/service/large-responses.ts';
 import type { Endpoint, OnOver, Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest, encodeResponse } from '#core/wire/client-codec.ts';
 
@@ -15,7 +15,7 @@ const answer = (request: number, size: number): Uint8Array =>
     body: { type: 'records', from: 0, count: 1, records: [new Uint8Array(size)] },
   });
 
-test('LongAnswers: while a fragmented answer is in transit, the server only acknowledges repeats of that request', (t) => {
+test('ResponseSender: while a fragmented answer is in transit, the server only acknowledges repeats of that request', (t) => {
   const over: (OnOver | undefined)[] = [];
   const sent: Uint8Array[] = [];
   const counters = new Counters();
@@ -25,20 +25,20 @@ test('LongAnswers: while a fragmented answer is in transit, the server only ackn
     over.push(onOver);
     return !isFull;
   };
-  const answers = new LongAnswers({ reply } as unknown as Endpoint, counters);
+  const answers = new ResponseSender({ reply } as unknown as Endpoint, counters);
   answers.reply(from, answer(1, 100));
-  t.false(answers.holdsOff(from, asked(1, 2)), 'a short one may be lost');
+  t.false(answers.acknowledgeIfInFlight(from, asked(1, 2)), 'a short one may be lost');
   answers.reply(from, answer(2, 100_000));
-  t.false(answers.holdsOff(from, asked(3, 1)));
-  t.false(answers.holdsOff({ ...from, boot: 'other' }, asked(2, 2)));
-  t.true(answers.holdsOff(from, asked(2, 7)));
+  t.false(answers.acknowledgeIfInFlight(from, asked(3, 1)));
+  t.false(answers.acknowledgeIfInFlight({ ...from, boot: 'other' }, asked(2, 2)));
+  t.true(answers.acknowledgeIfInFlight(from, asked(2, 7)));
   t.deepEqual(decodeResponse(sent.at(-1) as Uint8Array), {
     ok: true,
     value: { request: 2, attempt: 7, body: { type: 'ack' } },
   });
   over[1]?.(false);
-  t.false(answers.holdsOff(from, asked(2, 8)), 'it was given up');
+  t.false(answers.acknowledgeIfInFlight(from, asked(2, 8)), 'it was given up');
   isFull = true;
   answers.reply(from, answer(4, 100_000));
-  t.false(answers.holdsOff(from, asked(4, 2)), 'it was never sent');
+  t.false(answers.acknowledgeIfInFlight(from, asked(4, 2)), 'it was never sent');
 });

@@ -1,7 +1,7 @@
 // How the leader passes a lock on when its holder or a waiter has gone silent.
 
 import test from 'ava';
-import { BACK_WITHIN_MS, Patience } from '#core/server/pause-aware-clock.ts';
+import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
 import { LeaseKeeper } from '#core/server/service/lease-keeper.ts';
 import { SessionMemory } from '#core/server/service/session-memory.ts';
 import type { Command, Waiter } from '#core/state-machine/commands.ts';
@@ -18,13 +18,11 @@ function held() {
   const machine = new Machine();
   const memory = new SessionMemory();
   const proposed: Command[] = [];
-  const keeper = new LeaseKeeper({
-    machine: () => machine,
+  const leaseKeeper = new LeaseKeeper({
     memory,
-    patience: new Patience(clock),
-    term: () => 1,
-    version: () => 2,
-    propose: (command) => proposed.push(command),
+    pauseAwareClock: new PauseAwareClock(clock),
+    replica: { machine: machine, term: 1, version: 2 },
+    proposer: { propose: (command) => ({ index: proposed.push(command) }) },
   });
   machine.apply({
     index: 1,
@@ -38,46 +36,46 @@ function held() {
   };
   const request = { type: 'request', session: 1, sequence: 1, answeredBelow: 1, silent: [] } as const;
   const [grant] = machine.apply({ index: 2, term: 1, command: { ...request, operation } }).granted;
-  keeper.startServing();
-  return { clock, keeper, proposed, token: grant?.token ?? 0 };
+  leaseKeeper.startServing();
+  return { clock, leaseKeeper, proposed, token: grant?.token ?? 0 };
 }
 
 test('LeaseKeeper: the leader ends an expired lease for a client that does not wait, too', (t) => {
-  const { clock, keeper, proposed, token } = held();
+  const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS - 1);
-  t.false(keeper.mayPassOn(ASKER), 'it is held');
+  t.false(leaseKeeper.mayBecomeFree(ASKER), 'it is held');
   clock.advance(1);
   t.deepEqual(proposed, [], 'nobody wants it');
-  t.true(keeper.mayPassOn(ASKER));
+  t.true(leaseKeeper.mayBecomeFree(ASKER));
   clock.advance(5);
   t.deepEqual(proposed, [{ type: 'expire', term: 1, grants: [{ lock: 'a', token }], silent: [] }]);
-  t.false(keeper.mayPassOn(ASKER), 'what is asked for now comes behind its end');
+  t.false(leaseKeeper.mayBecomeFree(ASKER), 'what is asked for now comes behind its end');
 });
 
 test('LeaseKeeper: a renewal that has already arrived wins over a client that does not wait', (t) => {
-  const { clock, keeper, proposed, token } = held();
+  const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS);
-  t.true(keeper.mayPassOn(ASKER));
-  keeper.leases.renew(token, clock.now());
+  t.true(leaseKeeper.mayBecomeFree(ASKER));
+  leaseKeeper.leases.renew(token, clock.now());
   clock.advance(TTL_MS - 1);
   t.deepEqual(proposed, []);
-  t.false(keeper.mayPassOn(ASKER));
+  t.false(leaseKeeper.mayBecomeFree(ASKER));
 });
 
 test('LeaseKeeper: a holder that re-enters its lock does not end any lease', (t) => {
-  const { clock, keeper } = held();
+  const { clock, leaseKeeper } = held();
   clock.advance(TTL_MS);
-  t.false(keeper.mayPassOn({ ...ASKER, session: 1 }));
+  t.false(leaseKeeper.mayBecomeFree({ ...ASKER, session: 1 }));
 });
 
 test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its earlier term', (t) => {
-  const { keeper, token } = held();
-  keeper.noteEnding(token, Number.POSITIVE_INFINITY);
-  t.is(keeper.endsInLog(token), Number.POSITIVE_INFINITY);
-  keeper.stopServing();
+  const { leaseKeeper, token } = held();
+  leaseKeeper.markEnding(token, Number.POSITIVE_INFINITY);
+  t.is(leaseKeeper.pendingEnds(token), Number.POSITIVE_INFINITY);
+  leaseKeeper.stopServing();
   // Another leader may have replaced the entry that ended the lease.
-  keeper.startServing();
-  t.is(keeper.endsInLog(token), 0);
+  leaseKeeper.startServing();
+  t.is(leaseKeeper.pendingEnds(token), 0);
 });
 
 /**
@@ -86,27 +84,31 @@ test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its ea
  */
 function crowd(holders: number, version = 2, clock = new ManualClock()) {
   const machine = new Machine();
-  const patience = new Patience(clock);
+  const pauseAwareClock = new PauseAwareClock(clock);
   const memory = new SessionMemory();
   const proposed: Command[] = [];
   let index = 0;
   let looked = 0;
-  const keeper = new LeaseKeeper({
-    machine: () => machine,
+  const leaseKeeper = new LeaseKeeper({
     memory,
-    patience,
-    term: () => 1,
-    version: () => version,
-    propose: (command) => index + proposed.push(command),
+    pauseAwareClock,
+    replica: {
+      machine: machine,
+      term: 1,
+      get version() {
+        return version;
+      },
+    },
+    proposer: { propose: (command) => ({ index: index + proposed.push(command) }) },
   });
-  const { isSilent } = keeper;
-  keeper.isSilent = (...waiter) => {
+  const { isSilent } = leaseKeeper;
+  leaseKeeper.isSilent = (...waiter) => {
     looked += 1;
-    return isSilent.apply(keeper, waiter);
+    return isSilent.apply(leaseKeeper, waiter);
   };
-  keeper.startServing();
+  leaseKeeper.startServing();
   const apply = (command: Command): void =>
-    keeper.applied(machine.apply({ index: ++index, term: 1, command }));
+    leaseKeeper.applied(machine.apply({ index: ++index, term: 1, command }));
   const acquire = (
     session: number,
     lock: string,
@@ -128,7 +130,7 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   };
   for (let session = 1; session <= 2 * holders; session++)
     acquire(session, 'a', session <= holders ? 'shared' : 'exclusive', 2 * TTL_MS);
-  return { clock, patience, keeper, machine, proposed, apply, acquire, looked: () => looked };
+  return { clock, pauseAwareClock, leaseKeeper, machine, proposed, apply, acquire, looked: () => looked };
 }
 
 test('LeaseKeeper: when hundreds fall silent at once, the leader names each waiter once and checks it only a few times', (t) => {
@@ -187,7 +189,7 @@ const GONE = { lock: 'b', session: 2, owner: 1 };
 test('LeaseKeeper: a reader joins the present readers once the writer before it is silent', (t) => {
   const { clock, proposed, acquire } = writerGone();
   acquire(3, 'b', 'shared', TTL_MS, 5_000);
-  clock.advance(BACK_WITHIN_MS);
+  clock.advance(CLIENT_RETRY_MS_MAX);
   t.deepEqual(proposed, [], 'the writer may live');
   clock.advance(20);
   t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
@@ -197,14 +199,14 @@ test('LeaseKeeper: a reader joins the present readers once the writer before it 
 
 test('LeaseKeeper: after a pause, the leader gives waiters time to be heard again before it treats them as silent', (t) => {
   const clock = new StoppedClock();
-  const { keeper, patience, machine, acquire } = crowd(0, 2, clock);
+  const { leaseKeeper, pauseAwareClock, machine, acquire } = crowd(0, 2, clock);
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
-  clock.advance(2 * BACK_WITHIN_MS);
+  clock.advance(2 * CLIENT_RETRY_MS_MAX);
   const [first] = machine.waiters('b');
-  const isSilent = (): boolean => keeper.isSilent(first as Waiter, patience.now());
+  const isSilent = (): boolean => leaseKeeper.isSilent(first as Waiter, pauseAwareClock.now());
   t.true(isSilent(), 'it was not heard');
   clock.stop(60_000);
-  clock.advance(BACK_WITHIN_MS - 10);
+  clock.advance(CLIENT_RETRY_MS_MAX - 10);
   t.false(isSilent());
   clock.advance(200);
   t.true(isSilent());
@@ -217,30 +219,30 @@ test('LeaseKeeper: behind a silent writer, a reader that comes later or does not
   later.acquire(3, 'b', 'shared', TTL_MS, 5_000);
   later.clock.advance(20);
   t.deepEqual(later.proposed, [{ type: 'pass-over', silent: [GONE] }]);
-  const { clock, keeper, proposed } = writerGone();
+  const { clock, leaseKeeper, proposed } = writerGone();
   const reader = { lock: 'b', session: 3, owner: 1, mode: 'shared' } as const;
-  t.false(keeper.mayPassOn(reader), 'the writer may live');
+  t.false(leaseKeeper.mayBecomeFree(reader), 'the writer may live');
   clock.advance(3_000);
-  t.true(keeper.mayPassOn(reader));
+  t.true(leaseKeeper.mayBecomeFree(reader));
   clock.advance(20);
   t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
-  t.false(keeper.mayPassOn({ ...reader, session: 1 }), 'who shares it already enters once more');
+  t.false(leaseKeeper.mayBecomeFree({ ...reader, session: 1 }), 'who shares it already enters once more');
 });
 
 test('LeaseKeeper: an acquire that does not wait ends only leases that are over', (t) => {
-  const { clock, keeper, proposed, acquire } = crowd(0);
+  const { clock, leaseKeeper, proposed, acquire } = crowd(0);
   acquire(1, 'b', 'shared');
   clock.advance(TTL_MS);
-  t.true(keeper.mayPassOn({ lock: 'b', session: 2, owner: 1, mode: 'exclusive' }));
+  t.true(leaseKeeper.mayBecomeFree({ lock: 'b', session: 2, owner: 1, mode: 'exclusive' }));
   clock.advance(20);
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 1 }] }]);
   t.is(proposed.length, 1, 'nobody is to be passed over');
 });
 
 test('LeaseKeeper: the leader passes over no waiter if the cluster version has no pass-over entry', (t) => {
-  const { clock, keeper, proposed, acquire } = writerGone(1);
+  const { clock, leaseKeeper, proposed, acquire } = writerGone(1);
   clock.advance(3_000);
-  t.false(keeper.mayPassOn({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));
+  t.false(leaseKeeper.mayBecomeFree({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));
   acquire(3, 'b', 'shared', TTL_MS, 5_000);
   clock.advance(3_000);
   t.deepEqual(proposed, []);

@@ -22,11 +22,15 @@ function watched() {
   let index = 0;
   const reads = new Reads({
     guard: UNGUARDED,
-    machine: () => machine,
     clock,
     counters: new Counters(),
-    appliedIndex: () => index,
-    confirm: (done: (index: number | null) => void) => done(index),
+    replica: {
+      machine: machine,
+      get appliedIndex() {
+        return index;
+      },
+      confirm: (done: (index: number | null) => void) => done(index),
+    },
   } as unknown as ReadsOptions);
   const apply = (command: Parameters<Machine['apply']>[0]['command']): void =>
     reads.applied(machine.apply({ index: ++index, term: 1, command }));
@@ -91,13 +95,15 @@ test('Reads: each page of a lock list fits into a message, however many holders 
   };
   const reads = new Reads({
     guard: UNGUARDED,
-    machine: () => ({ locksAfter }),
     clock: new ManualClock(),
     leases: { get: () => null },
     memory: { addressOf: () => `[${'f'.repeat(45)}%${'w'.repeat(15)}]:65535` },
     names: { of: () => '🐢'.repeat(CLIENT_NAME_CHARACTERS_MAX) },
-    confirm: (done: (index: number) => void) => done(0),
-    appliedIndex: () => 0,
+    replica: {
+      machine: { locksAfter },
+      confirm: (done: (index: number) => void) => done(0),
+      appliedIndex: 0,
+    },
   } as unknown as ReadsOptions);
   const caller = { remote: { boot: '1', keyClass: 'client', address: '' }, request: 1, attempt: 1 } as const;
   const listed: string[] = [];
@@ -129,10 +135,10 @@ test('Reads: the server reports a read error of the disk as damaged, not as trim
   let error = new Error('EIO: i/o error, read');
   const reads = new Reads({
     guard: UNGUARDED,
-    machine: () => ({ log: () => log }),
     counters: new Counters(),
     logger: SILENT_LOGGER,
     storage: { readRecords: () => Promise.reject(error) },
+    replica: { machine: { log: () => log } },
   } as unknown as ReadsOptions);
   const read = (): Promise<ResponseBody> => {
     const caller = {
@@ -154,10 +160,10 @@ function slowFiles() {
   const reading: (() => void)[] = [];
   const reads = new Reads({
     guard: UNGUARDED,
-    machine: () => ({ log: () => log }),
     counters: new Counters(),
     logger: SILENT_LOGGER,
     storage: { readRecords: () => new Promise((resolve) => reading.push(() => resolve([]))) },
+    replica: { machine: { log: () => log } },
   } as unknown as ReadsOptions);
   const answers: ResponseBody[] = [];
   const read = (request: number, isBusy: boolean): void => {

@@ -3,7 +3,7 @@
 import test from 'ava';
 import { NO_LEADER_PAUSE_MS, RESEND_CEILING_MS } from '#core/base/limits.ts';
 import { Counters } from '#core/server/counters.ts';
-import { TurnedAway } from '#core/server/service/rejected-clients.ts';
+import { NotServingResponder } from '#core/server/service/rejected-clients.ts';
 import type { Leadership } from '#core/server/service/serving.ts';
 import type { KeyClass, Remote } from '#core/transport/interface.ts';
 import { decodeResponse, encodeRequest } from '#core/wire/client-codec.ts';
@@ -13,18 +13,20 @@ import { ManualClock } from '../../support/manual-clock.ts';
 function server(leadership: Partial<Leadership>, lagMs = 0) {
   const clock = new ManualClock();
   const answers: ResponseBody[] = [];
-  const turnedAway = new TurnedAway({
+  const notServing = new NotServingResponder({
     clock,
-    lagMs: () => lagMs,
     counters: new Counters(),
-    leadership: () => ({ serving: false, leader: '', reason: 'no-leader', ...leadership }),
-    send: (_to, message) => {
-      const response = decodeResponse(message);
-      if (response.ok) answers.push(response.value.body);
+    replica: { lagMs: lagMs },
+    serving: { leadership: { serving: false, leader: '', reason: 'no-leader', ...leadership } },
+    sender: {
+      reply: (_to, message) => {
+        const response = decodeResponse(message);
+        if (response.ok) answers.push(response.value.body);
+      },
     },
   });
   const ask = (body: RequestBody = { type: 'keep-alive' }, keyClass: KeyClass = 'client'): boolean =>
-    turnedAway.refuses(
+    notServing.refuses(
       { boot: '1', keyClass, address: '10.1.0.1:1' } as Remote,
       encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 0, answeredBelow: 1, body }),
     );
@@ -33,7 +35,7 @@ function server(leadership: Partial<Leadership>, lagMs = 0) {
   return { clock, answers, ask, pauses };
 }
 
-test('TurnedAway: a few clients may retry when they like, but in a crowd the server tells each when to come back', (t) => {
+test('NotServingResponder: a few clients may retry when they like, but in a crowd the server tells each when to come back', (t) => {
   const { clock, ask, pauses } = server({});
   for (let count = 0; count < 10; count++) t.true(ask());
   t.deepEqual([...new Set(pauses())], [0]);
@@ -46,20 +48,20 @@ test('TurnedAway: a few clients may retry when they like, but in a crowd the ser
   t.is(pauses().at(-1), 0, 'the crowd has gone');
 });
 
-test('TurnedAway: a server whose event loop lags tells clients to wait longer', (t) => {
+test('NotServingResponder: a server whose event loop lags tells clients to wait longer', (t) => {
   const { ask, pauses } = server({}, 200);
   for (let count = 0; count < 20; count++) ask();
   t.true((pauses().at(-1) as number) > 300);
 });
 
-test('TurnedAway: a server that knows the leader names it, and asks for no pause even in a crowd', (t) => {
+test('NotServingResponder: a server that knows the leader names it, and asks for no pause even in a crowd', (t) => {
   const leader = '10.0.0.2:7700';
   const { ask, answers } = server({ reason: 'not-leader', leader });
   for (let count = 0; count < 1_000; count++) ask();
   t.deepEqual(answers.at(-1), { type: 'refused', code: 5, reason: 'not-leader', leader });
 });
 
-test('TurnedAway: lets through requests that need no leader, and requests that the key does not allow at all', (t) => {
+test('NotServingResponder: lets through requests that need no leader, and requests that the key does not allow at all', (t) => {
   t.false(server({ serving: true }).ask());
   const { ask, answers } = server({});
   t.false(ask({ type: 'status' }));
@@ -68,7 +70,7 @@ test('TurnedAway: lets through requests that need no leader, and requests that t
   t.deepEqual(answers, []);
 });
 
-test('TurnedAway: refuses an operation in sessions both with and without a table', (t) => {
+test('NotServingResponder: refuses an operation in sessions both with and without a table', (t) => {
   const operation = { type: 'kv-delete', key: 'a' } as const;
   const { ask, answers } = server({});
   t.true(ask({ type: 'operation', operation }));

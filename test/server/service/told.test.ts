@@ -1,12 +1,12 @@
 import test from 'ava';
 import { REASONS } from '#core/base/codes.ts';
-import { asTold } from '#core/server/service/told.ts';
+import { toClientResult } from '#core/server/service/told.ts';
 import { done, refusal } from '../../state-machine/kit.ts';
 
-test('asTold: a client without a table of open requests gets a reason that earlier programs know', (t) => {
-  const { reason, code } = asTold(refusal(4, 'values-full'), undefined);
+test('toClientResult: a client without a table of open requests gets a reason that earlier programs know', (t) => {
+  const { reason, code } = toClientResult(refusal(4, 'values-full'), undefined);
   t.is(code, 4);
   t.true(REASONS.indexOf(reason) <= REASONS.indexOf('version-too-low'), reason);
-  t.is(asTold(refusal(4, 'values-full'), 0).reason, 'values-full');
-  t.deepEqual(asTold(done(17), undefined), done(17));
+  t.is(toClientResult(refusal(4, 'values-full'), 0).reason, 'values-full');
+  t.deepEqual(toClientResult(done(17), undefined), done(17));
 });

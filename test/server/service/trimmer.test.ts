@@ -1,5 +1,5 @@
 import test from 'ava';
-import { TimeWithLeaders } from '#core/server/service/leader-time.ts';
+import { ClusterTime } from '#core/server/service/leader-time.ts';
 import { Trimmer } from '#core/server/service/trimmer.ts';
 import type { Command } from '#core/state-machine/commands.ts';
 import { Driver } from '../../state-machine/kit.ts';
@@ -15,7 +15,7 @@ function trimming() {
   const clock = new ManualClock();
   const driver = new Driver();
   const session = driver.open();
-  const time = new TimeWithLeaders(clock);
+  const time = new ClusterTime(clock);
   const proposed: Command[] = [];
   const reads: number[] = [];
   const disk = { isStalled: false };
@@ -24,19 +24,27 @@ function trimming() {
   const trimmer = new Trimmer({
     clock,
     time,
-    machine: () => driver.machine,
-    appliedIndex: () => driver.index,
-    propose: (command) => {
-      proposed.push(command);
-      if (disk.isStalled) return { index: driver.index + 1 };
-      driver.apply(command);
-      return { index: driver.index };
-    },
     storage: {
       recordsBefore: async (_, offset) => {
         reads.push(offset);
         meanwhile.run();
         return { bytes: offset * RECORD.length, chain: 0 };
+      },
+    },
+    replica: {
+      get machine() {
+        return driver.machine;
+      },
+      get appliedIndex() {
+        return driver.index;
+      },
+    },
+    proposer: {
+      propose: (command) => {
+        proposed.push(command);
+        if (disk.isStalled) return { index: driver.index + 1 };
+        driver.apply(command);
+        return { index: driver.index };
       },
     },
   });

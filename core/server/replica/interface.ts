@@ -1,0 +1,84 @@
+/** The interfaces between the replica and the components around it: the event loop, the service and snapshots. */
+
+import type { Reason } from '../../base/codes.ts';
+import type { Configuration } from '../../raft/configuration.ts';
+import type { LogSnapshot } from '../../raft/log.ts';
+import type { Command, Effects } from '../../state-machine/commands.ts';
+import type { Machine } from '../../state-machine/machine.ts';
+import type { Confirmed } from './confirmations.ts';
+
+/** What the service reads from the replica. Implemented by `Replica`. */
+export interface ReplicatedState {
+  /** Do not cache the state machine: installing a snapshot replaces the whole object. */
+  readonly machine: Machine;
+  readonly appliedIndex: number;
+  /** The index of the Raft log's last entry. */
+  readonly lastIndex: number;
+  readonly term: number;
+  /** The committed cluster version. */
+  readonly version: number;
+  /** The p99 of the event loop's lag. */
+  readonly lagMs: number;
+  /** True once the server is shutting down and admits no more commands. */
+  readonly isStopping: boolean;
+  /**
+   * Confirms leadership with a majority (ReadIndex). Calls back with the index that must be applied before a
+   * linearizable read, or with null if this server is not the leader.
+   */
+  confirm(done: Confirmed): void;
+}
+
+/** The command's index in the Raft log, or the reason why the leader refused it. */
+export type Proposed = { readonly index: number } | { readonly refused: Reason };
+
+/** Implemented by `Proposals`, and by `DeferredReleases`, which flushes its buffer first. */
+export interface Proposer {
+  /** Appends a command to the leader's log. `growing`: it grows the state, so a majority needs free disk space. */
+  propose(command: Command, growing: boolean): Proposed;
+}
+
+/** Synchronous notifications from the replica. Implemented by `Service`. */
+export interface ReplicaListener {
+  /** This server is the leader, and has applied the first entry of its term at `index`. */
+  onLeading(index: number): void;
+  onApplied(index: number, term: number, command: Command, effects: Effects): void;
+  /** A no-op or configuration entry was applied. */
+  onNonCommandApplied(): void;
+  /** Raft has stepped, so the leader may have changed. */
+  onStepped(): void;
+  /** This server is about to transfer leadership or shut down: the last chance to propose a command. */
+  onLeaving(): void;
+}
+
+/** The server's event loop. Implemented by `Server`. */
+export interface EventLoop {
+  /** Requests a turn soon. */
+  schedule(): void;
+  /** Runs a turn now. */
+  turn(): void;
+}
+
+/** Implemented by `Replica`. */
+export interface ReadyProcessor {
+  /** Persists, sends and applies until Raft has no more work. */
+  processReady(): void;
+}
+
+/** A decoded snapshot from the leader. */
+export interface LeaderSnapshot extends LogSnapshot {
+  readonly machine: Machine;
+}
+
+/** What `Snapshots` needs from the replica. Implemented by `Replica`. */
+export interface SnapshotHost extends ReadyProcessor, Pick<ReplicatedState, 'machine' | 'appliedIndex'> {
+  /** The total size of the values written by entries applied since the process started. */
+  readonly valueBytesWritten: number;
+  /** True after shutdown or a fatal error. The replica then neither steps nor writes. */
+  readonly hasEnded: boolean;
+  /** Whether this release supports the configuration's cluster version. If not, reports a fatal error. */
+  supports(configuration: Configuration): boolean;
+  /** Replaces the applied state with the leader's snapshot, which must be durable. */
+  replace(snapshot: LeaderSnapshot): void;
+  /** Drops the state machine's large tables, to free memory for the leader's snapshot. */
+  dropTables(): void;
+}
