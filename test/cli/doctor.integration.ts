@@ -136,7 +136,7 @@ test('doctor: reports an unresponsive member, a version mismatch and a missing l
   } as unknown as ClusterStatus;
   const lines = assessCluster(status, 'n1', '2').map((finding) => `${finding.state} ${finding.text}`);
   t.deepEqual(lines, [
-    'ok n1 is well',
+    'ok n1 is healthy',
     'wrong no leader, so writes are unavailable',
     'warning n3 (c:1): no answer',
     'ok datagrams of 1232 bytes arrive, of 1372 bytes get lost: n1 → n3 (a tunnel or DSL link lowers the path MTU; the servers adapt)',

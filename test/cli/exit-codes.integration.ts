@@ -32,7 +32,7 @@ const cases: readonly {
     what: 'kv get of a key that is absent',
     args: ['kv', 'get', 'absent'],
     exit: 1,
-    stderr: /no key "absent"/,
+    stderr: /Key "absent" not found/,
   },
   { what: 'kv delete of a key that is absent', args: ['kv', 'delete', 'absent'], exit: 1 },
   { what: 'kv cas that does not match', args: ['kv', 'cas', 'absent', 'a', 'b'], exit: 1 },

@@ -299,7 +299,7 @@ test('ansible/README.md: the crontab line makes a backup in cron’s environment
   const home = temporaryFolder(t);
   const checkout = join(home, 'bramble');
   mkdirSync(join(checkout, 'ansible/keys'), { recursive: true });
-  for (const part of ['node_modules', 'agent']) symlinkSync(join(ROOT, part), join(checkout, part));
+  for (const part of ['node_modules', 'bin']) symlinkSync(join(ROOT, part), join(checkout, part));
   const server = await startServer(t);
   const environment = `export BRAMBLE_SERVERS=127.0.0.1:1,${server.address} BRAMBLE_INSECURE=1 BRAMBLE_TIMEOUT=5s\n`;
   writeFileSync(join(checkout, 'ansible/keys/environment'), environment);

@@ -142,7 +142,7 @@ test.serial('an append inside CMD of a shared lock works where no lock guards th
   const environment = { BRAMBLE_LOCK: 'files', BRAMBLE_TOKEN: '1' };
   const late = await server().run(['append', 'unguarded', 'x'], { environment });
   t.is(late.code, 4);
-  t.regex(late.stderr, /^BRAMBLE_TOKEN .* unset/m);
+  t.regex(late.stderr, /^BRAMBLE_TOKEN .* Unset/m);
 });
 
 test.serial('--json prints the lock and its token once held', async (t) => {
