@@ -1,9 +1,8 @@
 /**
- * The checker: is this history linearizable?
+ * The linearizability checker.
  *
- * It splits the history into partitions, and judges each one with the search that fits it. A partition that cannot be
- * right decides the verdict. If a partition cannot be judged, since the time or the memory for states runs out, the
- * verdict is unknown, unless another partition decides it.
+ * It splits the history into partitions and checks each with the algorithm for its kind. One non-linearizable partition
+ * decides the verdict. Otherwise, the verdict is unknown if any partition hit the time limit or the state limit.
  */
 
 import { CHECK_STATES_MAX, CHECK_TIMEOUT_MS } from '../core/base/limits.ts';
@@ -21,12 +20,12 @@ type VerdictWord = 'linearizable' | 'not-linearizable' | 'unknown';
 
 export interface Verdict {
   readonly verdict: VerdictWord;
-  /** How many operations were judged. */
+  /** The number of operations checked. */
   readonly operations: number;
   readonly partitions: number;
-  /** The partition that decides the verdict; null: all partitions are right. */
+  /** The partition that decides the verdict; null if all partitions are linearizable. */
   readonly partition: string | null;
-  /** Sentences that say why the history is wrong, or why the checker could not tell. Empty if all is right. */
+  /** Explains the violation, or why the check was inconclusive. Empty if the history is linearizable. */
   readonly why: readonly string[];
   /** The operations that contradict each other; null: none were found. */
   readonly finding: Finding | null;
@@ -36,11 +35,11 @@ export interface CheckOptions {
   /** Measures the time limit. Without a clock there is no limit. */
   readonly clock?: Pick<Clock, 'now'>;
   readonly timeoutMs?: number;
-  /** How many orders the search of one register may hold at once. */
+  /** The maximum number of configurations that the search of one register may hold in memory. */
   readonly statesMax?: number;
 }
 
-/** The share of the time that is kept for cutting a contradiction down to few operations. */
+/** The fraction of the timeout reserved for shrinking a counterexample. */
 const SHRINK_FRACTION = 1 / 4;
 
 class Deadline {
@@ -52,7 +51,7 @@ class Deadline {
     this.#clock = clock;
     this.#end = (clock?.now() ?? 0) + durationMs;
   }
-  /** Looks at the clock only now and then, since a look costs more than a step. */
+  /** Reads the clock on every 16th call only, because a read costs more than a search step. */
   over(): boolean {
     if (this.#clock === undefined || this.#over) return this.#over;
     if (this.#calls++ % 16 === 0) this.#over = this.#clock.now() >= this.#end;
@@ -60,26 +59,26 @@ class Deadline {
   }
 }
 
-/** Judges a history in one go. */
+/** Checks a history synchronously. */
 export function checkHistory(history: History, options: CheckOptions = {}): Verdict {
   const steps = judge(history, options);
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
-/** Judges a history step by step, so that the caller can do something else in between, or stop. */
+/** Checks a history incrementally. The caller can do other work between steps, or cancel the check. */
 export function* judge(history: History, options: CheckOptions = {}): Generator<void, Verdict> {
   const { clock, timeoutMs = CHECK_TIMEOUT_MS, statesMax = CHECK_STATES_MAX } = options;
   const deadline = new Deadline(clock, timeoutMs * (1 - SHRINK_FRACTION));
   const shrinking = { clock, durationMs: timeoutMs * SHRINK_FRACTION };
   const parts = partitions(history);
   const base = { operations: history.operations.length, partitions: parts.length };
-  // Small partitions come first, since they take little time from the large ones.
+  // Check small partitions first, so that a large one cannot starve them of time.
   parts.sort((a, b) => a.operations.length - b.operations.length);
   let open: { readonly partition: string; readonly why: string } | null = null;
   for (const partition of parts) {
     const { name } = partition;
     if (deadline.over()) {
-      open ??= { partition: name, why: 'The time was over before this part was judged.' };
+      open ??= { partition: name, why: 'The check timed out before it reached this partition.' };
       break;
     }
     const judged =
@@ -104,7 +103,7 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
   if (open === null && history.truncated) {
     open = {
       partition: 'the whole',
-      why: 'The history is larger than the checker takes; its beginning is right.',
+      why: "The history exceeds the checker's size limit; the prefix that was checked is linearizable.",
     };
   }
   if (open === null) {
@@ -114,14 +113,14 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
 }
 
 const OPEN = {
-  'out-of-time': 'The time was over before all orders were tried.',
+'out-of-time': 'The check timed out before it had tried all orders.',
   'too-many-states':
-    'So many operations overlap that their orders do not fit the memory that the checker allows itself.',
+    'Too many operations are concurrent: the search exceeded its memory limit.',
   'too-many-fillings':
-    'There are too many ways in which the operations with unknown outcome may have happened.',
+    'Too many operations have an unknown outcome: the search exceeded its limit of combinations.',
 } as const;
 
-/** Runs a search until it ends or the time is over. */
+/** Runs a search until it finishes or the deadline expires. */
 function* within<T>(
   search: Generator<void, T>,
   deadline: Deadline,
@@ -150,10 +149,7 @@ function* judgeRegister(
   return { type: 'not-linearizable' as const, finding: explainRegister(shrinker.best, operations) };
 }
 
-/**
- * Returns the lines of the operations that contradict each other, in the format of a history and in the order of their
- * times.
- */
+/** Returns the history lines of the minimal counterexample, in chronological order. */
 export function shortest(finding: Finding | null): Readonly<Record<string, unknown>>[] {
   if (finding === null) return [];
   const time = (each: Operation | LostHold): number => ('invoke' in each ? each.invoke : each.heldUntil);

@@ -1,17 +1,14 @@
-/**
- * Puts operations into words that a student understands: as sentences, as entries of a table, and with the durations
- * between them.
- */
+/** Formats operations as sentences and table labels, and formats durations. */
 
 import { unreachable } from '../core/base/assert.ts';
 import type { Operation, Value } from './history.ts';
 
-/** Says what was done, as its client saw it: `client 3 read "a" from register x`. */
+/** Describes an operation as its client observed it: `client 3 read "a" from register x`. */
 export function deed(operation: Operation): string {
   return `client ${operation.client} ${predicate(operation)}`;
 }
 
-/** Goes after the deed of another operation: `so was client 4`, or `then again` if both have the same client. */
+/** Continues the description of `other`: `so was client 4`, or `then again` if the client is the same. */
 export function soWas(operation: Operation, other: Operation): string {
   return operation.client === other.client ? 'then again' : `so was client ${operation.client}`;
 }
@@ -73,7 +70,7 @@ function predicate({ action, key, outcome, code }: Operation): string {
   }
 }
 
-/** The operation as an entry of a table: `get → "a"`. */
+/** Formats an operation as a table label: `get → "a"`. */
 export function label({ action, outcome, code }: Operation): string {
   const result = (text: string): string =>
     outcome === 'done' ? text : outcome === 'unknown' ? ' → ?' : ` → refused, code ${code}`;

@@ -1,9 +1,9 @@
 /**
- * Draws a contradiction as one HTML page that needs no other file. Each client has a lane, and each operation a bar
- * from its invocation to its completion. The impossible operation is marked. A table shows the same. The page is light
- * or dark as the reader's browser asks for.
+ * Renders a counterexample as a self-contained HTML page. Each client has a lane, and each operation a bar from its
+ * invocation to its completion. The operation that cannot be linearized is highlighted. A table repeats the data. The
+ * page follows the browser's color scheme.
  *
- * Everything that comes from the history is escaped, and the page runs no script.
+ * All text from the history is escaped, and the page runs no script.
  */
 
 import type { Verdict } from './check.ts';
@@ -17,20 +17,20 @@ const LANE_RIGHT = 24;
 const ROW_HEIGHT = 44;
 const BAR_HEIGHT = 12;
 const HEAD_HEIGHT = 34;
-/** A reader could not see a shorter bar, or point at it. */
+/** A narrower bar would be too small to see or hover over. */
 const BAR_WIDTH_MIN = 3;
-/** The width of one character of a label. It shows how much room a label needs. */
+/** The width of one character, used to estimate the width of a label. */
 const CHARACTER_WIDTH = 7.1;
 
 export function drawing(verdict: Verdict, title: string): string {
   const headings: Record<Verdict['verdict'], string> = {
     linearizable: 'Linearizable',
     'not-linearizable': 'Not linearizable',
-    unknown: 'Could not tell',
+    unknown: 'Inconclusive',
   };
   const { finding, why, partition, operations } = verdict;
   const parts = finding === null ? '' : figure(finding);
-  const where = partition === null ? `${verdict.partitions} parts` : escaped(partition);
+  const where = partition === null ? `${verdict.partitions} partitions` : escaped(partition);
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -45,8 +45,8 @@ export function drawing(verdict: Verdict, title: string): string {
 <p class="verdict ${verdict.verdict}">${headings[verdict.verdict]}</p>
 <h1>${where}</h1>
 <p class="about">${escaped(title)} · ${operations} operations in the whole history</p>
-<p class="about">Linearizable means: one order of the operations explains every answer, and in it each operation happened
-between the moment it was asked for and the moment it was answered.</p>
+<p class="about">Linearizable means: one order of the operations explains every response, and each operation takes effect
+between its request and its response.</p>
 </header>
 ${why.length === 0 ? '' : `<section class="why">${why.map((each) => `<p>${escaped(each)}</p>`).join('\n')}</section>`}
 ${parts}
@@ -56,21 +56,19 @@ ${parts}
 `;
 }
 
-/** Draws the contradiction alone, for another page that has DRAWING_STYLE. */
+/** Renders only the counterexample, for embedding in a page that includes DRAWING_STYLE. */
 export function figure(finding: Finding): string {
   const { rows, end } = rowsOf(finding);
   return `<figure>
 <div class="scroll">${lanes(rows, end)}</div>
-<figcaption>Each bar lasts from the moment a client asked to the moment it was answered; the operation happened somewhere
-inside it. A bar that fades was never answered: it may have happened later, or not at all. The marked one cannot be given a
-place beside the others.</figcaption>
+<figcaption>Each bar runs from a client's request to the response; the operation took effect somewhere in between. A bar
+that fades got no response: the operation may have taken effect later, or never. The marked operation cannot be ordered
+consistently with the others.</figcaption>
 </figure>
 ${table(rows)}`;
 }
 
-/**
- * Draws a lane for each client. An operation that would lie over another one's label gets a row of its own in the lane.
- */
+/** Draws one lane per client. An operation that would overlap another one's label gets its own row in the lane. */
 function lanes(rows: readonly Row[], end: number): string {
   const inner = WIDTH - LANE_LEFT - LANE_RIGHT;
   const x = (time: number): number => LANE_LEFT + (end === 0 ? 0 : (time / end) * inner * 0.97);
@@ -115,7 +113,7 @@ function bar(
   const y = top + 22;
   const name = row.impossible ? 'impossible' : row.kind;
   const open = row.to === null ? ` open` : '';
-  const until = row.to === null ? 'never answered' : `until ${span(row.to)} (${span(row.to - row.from)})`;
+  const until = row.to === null ? 'no response' : `until ${span(row.to)} (${span(row.to - row.from)})`;
   const hint = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${span(row.from)} ${until}`;
   const body =
     row.kind === 'lost'
@@ -124,7 +122,7 @@ function bar(
   return `<g class="operation ${name}${open}" tabindex="0"><title>${escaped(hint)}</title>${body}<text x="${round(textLeft)}" y="${y - 6}">${row.impossible ? '✗ ' : ''}${escaped(text)}</text></g>`;
 }
 
-/** Draws four to eight marks at round times. */
+/** Draws four to eight ticks at round times. */
 function axis(x: (time: number) => number, end: number, height: number): string {
   if (end === 0) return '';
   const raw = end / 5;
@@ -144,7 +142,7 @@ function table(rows: readonly Row[]): string {
   const body = rows.map(
     (row) =>
       `<tr${row.impossible ? ' class="impossible"' : ''}><td>${row.impossible ? '✗' : ''}</td><td class="number">${row.client}</td>` +
-      `<td>${escaped(row.key)}</td><td>${escaped(row.text)}</td><td class="number">${span(row.from)}</td><td class="number">${row.to === null ? 'never answered' : span(row.to)}</td></tr>`,
+      `<td>${escaped(row.key)}</td><td>${escaped(row.text)}</td><td class="number">${span(row.from)}</td><td class="number">${row.to === null ? 'no response' : span(row.to)}</td></tr>`,
   );
   return `<div class="scroll"><table><thead><tr><th></th><th class="number">client</th><th>on</th><th>operation</th><th class="number">from</th><th class="number">to</th></tr></thead>
 <tbody>${body.join('\n')}</tbody></table></div>`;
@@ -167,16 +165,16 @@ export function escaped(text: string): string {
     '"': '&quot;',
     "'": '&#39;',
   };
-  // A page may not have control characters, whatever the record holds.
+  // HTML forbids control characters, but a record may contain them.
   return (
     text
       .replace(/[&<>"']/g, (found) => names[found] as string)
-      // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the ones to take out
+      // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to replace them
       .replace(/[\u0000-\u0008\u000b-\u001f\u007f]/g, '�')
   );
 }
 
-/** The style for a page that has a `figure` in it, or that should look like such a page. */
+/** The style sheet for a page that embeds a `figure` or should match its look. */
 export const DRAWING_STYLE = `
 :root{color-scheme:light dark;--paper:#fff;--ink:#1c2026;--soft:#5b6470;--line:#e3e6ea;--bar:#4c78a8;--bad:#c62f3a;--bad-paper:#fdf0f0;--good:#2d7d46;--open:#9a6700;--shade:#0003}
 @media (prefers-color-scheme:dark){:root{--paper:#14171b;--ink:#e6e9ed;--soft:#98a2ae;--line:#2a3037;--bar:#6ea3d8;--bad:#ff6f76;--bad-paper:#2b181b;--good:#5cc27d;--open:#e0b050;--shade:#fff3}}

@@ -1,7 +1,6 @@
 /**
- * Says in words why the smallest part of a register's history cannot be right. Each common mistake has a sentence of
- * its own: a value that no client wrote, a value from the future, a value that was overwritten, or a change that was
- * made twice.
+ * Explains a register's minimal counterexample. Each common anomaly has its own message: a read of a value that was
+ * never written, a read from the future, a stale read, and a compare-and-swap that succeeded twice.
  */
 
 import { capital, deed, quoted, span } from './describe.ts';
@@ -11,7 +10,7 @@ import type { RegisterCore } from './register-core.ts';
 import type { RegisterOperation } from './register-steps.ts';
 
 export function explainRegister(core: RegisterCore, all: readonly RegisterOperation[]): Finding {
-  // The core's own operations may be cut off where the contradiction shows. The reader must see the whole ones.
+  // The shrinker may have truncated operations at the point of the violation. Report the originals.
   const inCore = new Set(core.operations.map(({ operation }) => operation));
   const operations = all.filter(({ operation }) => inCore.has(operation));
   const at = operations.find(({ operation }) => operation === core.at.operation) as RegisterOperation;
@@ -23,11 +22,11 @@ export function explainRegister(core: RegisterCore, all: readonly RegisterOperat
   );
 }
 
-/** For each value that the part sees but does not write, finds the write that it most likely came from. */
+/** For each value that `part` reads but does not write, finds the most likely source write. */
 function origins(part: readonly RegisterOperation[], all: readonly RegisterOperation[]): RegisterOperation[] {
   const found = new Set<RegisterOperation>();
   for (const { step, invoke } of part) {
-    if (step.type !== 'look' && step.type !== 'swap') continue;
+    if (step.type !== 'read' && step.type !== 'swap') continue;
     if (part.some((each) => writes(each, step.expect))) continue;
     const origin = lastBefore(all, step.expect, invoke) ?? all.find((each) => writes(each, step.expect));
     if (origin !== undefined) found.add(origin);
@@ -42,7 +41,7 @@ function sentences(
 ): string[] {
   const { operation, step } = at;
   const what = capital(deed(operation));
-  if (step.type === 'look' || step.type === 'swap') {
+  if (step.type === 'read' || step.type === 'swap') {
     const wanted = step.expect;
     const writers = all.filter((each) => writes(each, wanted));
     if (wanted !== null && writers.length === 0)
@@ -54,7 +53,7 @@ function sentences(
     if (wanted !== null && earliest !== null && earliest.invoke > operation.complete) {
       const early = span(earliest.invoke - operation.complete);
       return [
-        `${what}, ${early} before the first to write that value had begun: ${deed(earliest.operation)}.`,
+        `${what}, ${early} before the first write of that value began: ${deed(earliest.operation)}.`,
       ];
     }
     const stale = staleSentence(part, at, wanted);
@@ -63,15 +62,15 @@ function sentences(
   if (part.length === 1) return [`${what}, and nothing in this history makes that possible.`];
   return (
     twiceChanged(part) ?? [
-      `There is no order of these ${part.length} operations on register ${operation.key} in which each saw what it saw and none happened before it began or after it ended.`,
-      `It shows at the operation that was the last to end: ${deed(operation)}.`,
+      `There is no order of these ${part.length} operations on register ${operation.key} that explains their results and respects their real-time order.`,
+      `The violation appears at the last operation to complete: ${deed(operation)}.`,
     ]
   );
 }
 
 /**
- * Explains a part with more changes from one value than the register can have had that value. Returns null for any
- * other part.
+ * Explains a counterexample in which more compare-and-swaps succeeded from one value than there were writes of that
+ * value. Returns null for any other counterexample.
  */
 function twiceChanged(part: readonly RegisterOperation[]): string[] | null {
   const swaps = part.filter((each) => each.step.type === 'swap');
@@ -90,8 +89,8 @@ function twiceChanged(part: readonly RegisterOperation[]): string[] | null {
 }
 
 /**
- * Returns `but that value had been overwritten: …` if one write of the part had overwritten every source of the value.
- * Otherwise returns null.
+ * Returns `but that value had been overwritten: …` if one write in `part` had overwritten every source of the value, or
+ * null otherwise.
  */
 function staleSentence(
   part: readonly RegisterOperation[],
@@ -117,7 +116,7 @@ function writes(each: RegisterOperation, value: Value): boolean {
   return (each.step.type === 'write' || each.step.type === 'swap') && each.step.value === value;
 }
 
-/** Returns the last write of a value that had begun by a time. */
+/** Returns the last write of `value` that was invoked by `time`. */
 function lastBefore(
   all: readonly RegisterOperation[],
   value: Value,

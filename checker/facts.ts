@@ -1,16 +1,13 @@
 /**
- * What operations on locks and logs say about their order. Each operation has facts, and a pair of facts may say which
- * of two operations must come first.
+ * Ordering constraints between lock and log operations. Each operation contributes facts, and a pair of facts may force
+ * one operation to precede another:
+ * - Records are ordered by offset.
+ * - A read follows the records that it returns, and precedes those that it would have returned had they existed.
+ * - Grants are ordered by fencing token.
+ * - An operation under a token follows that token's grant and precedes the next conflicting grant.
+ * - A rejection of a token follows every operation accepted under that token.
  *
- * These are the rules of the service, each as an order:
- * - Records have the order of their offsets.
- * - A read comes after the records that it shows. It comes before those that it would have shown if they had been
- *   there.
- * - Grants have the order of their tokens.
- * - What was done under a token comes after its grant, and before the next grant that conflicts with it.
- * - What was refused for a token comes after everything that was accepted under it.
- *
- * A lease may end silently at any time, which orders nothing.
+ * A lease may expire unobserved at any time, so expiry adds no constraint.
  */
 
 import type { Operation } from './history.ts';
@@ -18,7 +15,8 @@ import type { Operation } from './history.ts';
 export type Fact =
   | { readonly type: 'record'; readonly log: string; readonly offset: number }
   /**
-   * Shows the records below `seen`. The log had at most `end` records; infinite if the read was cut off by its limit.
+   * A read that observed the records below `seen`. The log had at most `end` records; `end` is infinite if the read
+   * reached its limit.
    */
   | { readonly type: 'view'; readonly log: string; readonly seen: number; readonly end: number }
   | {
@@ -33,7 +31,7 @@ type LockFact = Extract<Fact, { lock: string }>;
 
 export class Facts {
   readonly #facts = new Map<Operation, Fact[]>();
-  /** Orders between two operations that do not follow from a pair of facts. */
+  /** Explicit constraints that do not follow from a pair of facts. */
   readonly #pairs = new Map<Operation, Map<Operation, string>>();
 
   add(operation: Operation, fact: Fact): void {
@@ -48,7 +46,7 @@ export class Facts {
     this.#pairs.set(first, seconds);
   }
 
-  /** Returns why the first operation must come before the second; null: it need not. */
+  /** Returns why `first` must precede `second`, or null if it need not. */
   reason(first: Operation, second: Operation): string | null {
     for (const a of this.#facts.get(first) ?? []) {
       for (const b of this.#facts.get(second) ?? []) {
@@ -76,7 +74,7 @@ function logReason(a: LogFact, b: LogFact): string | null {
   }
   const shows = a.end === 0 ? 'that the log was empty' : `that the log had no offset ${a.end}`;
   if (b.type === 'record') return b.offset >= a.end ? `the read found ${shows} yet` : null;
-  return b.seen > a.end ? `the one read found ${shows}, the other did read on beyond` : null;
+  return b.seen > a.end ? `one read found ${shows}, and the other read past that point` : null;
 }
 
 function lockReason(a: LockFact, b: LockFact): string | null {
@@ -88,12 +86,12 @@ function lockReason(a: LockFact, b: LockFact): string | null {
     if (accepted && b.type === 'refusal') {
       return `a token that was refused once is not accepted again`;
     }
-    return a.type === 'use' && b.type === 'end' ? `after its release, token ${a.token} is over` : null;
+    return a.type === 'use' && b.type === 'end' ? `after its release, token ${a.token} is invalid` : null;
   }
   if (a.token > b.token || a.type === 'refusal') return null;
   if (a.type === 'grant') {
     return b.type === 'grant' ? 'tokens only grow' : `token ${a.token} is granted before token ${b.token}`;
   }
-  if (!a.shared || !b.shared) return `once token ${b.token} is granted, token ${a.token} is over`;
+  if (!a.shared || !b.shared) return `once token ${b.token} is granted, token ${a.token} is invalid`;
   return null;
 }

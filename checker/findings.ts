@@ -1,14 +1,14 @@
-/** What the checker found: operations that cannot all be right together, and sentences that say why. */
+/** A counterexample: a set of mutually inconsistent operations, with an explanation. */
 
 import type { LostHold, Operation } from './history.ts';
 
 export interface Finding {
-  /** The first sentence says what is wrong. */
+  /** The explanation. The first sentence states the violation. */
   readonly sentences: readonly string[];
-  /** Only the operations that contradict each other, in the order of their times. */
+  /** The conflicting operations, in chronological order. */
   readonly operations: readonly Operation[];
   readonly lost: readonly LostHold[];
-  /** The operation at which the contradiction shows: the last one that cannot be given a place. */
+  /** The operation at which the violation appears: the last one that cannot be linearized. */
   readonly impossible: Operation;
 }
 
@@ -26,7 +26,7 @@ export function inTime(a: Operation, b: Operation): number {
   return a.invoke - b.invoke || a.line - b.line;
 }
 
-/** Returns the finding with the fewest operations. Of several such findings, it returns the first in time. */
+/** Returns the finding with the fewest operations. The earliest finding wins a tie. */
 export function smallest(findings: readonly Finding[]): Finding | null {
   let best: Finding | null = null;
   for (const each of findings) {

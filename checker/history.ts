@@ -1,22 +1,21 @@
 /**
- * Histories: what each client asked and was told, as `chaos` and `lab` write them. Each line is one JSON object. The
- * reader takes one line after another, checks every field, and turns the lines into operations.
+ * The history format and its parser. A history records each client's requests and responses, one JSON object per line,
+ * as written by `chaos` and `lab`. The parser validates every field and converts the lines into operations.
  *
  *   {"client":3,"op":"append","key":"file_7","arg":{"data":"x","lock":"files","token":7},
  *    "invokeNs":"120","completeNs":"340","result":{"offset":3},"code":0,"definite":true}
  *   {"client":3,"op":"lost","key":"files","arg":{"token":7},"heldUntilNs":"900"}
  *
- * A history that is still being written lacks the operations under way, although other clients may have seen their
- * effect. So a line may also have `"underWaySinceNs"`: the earliest invocation that had no line yet when this line was
- * written. If the last line has it, the reader leaves out what happened from then on. Up to there the history is whole,
- * and the beginning of a linearizable history is linearizable.
+ * A history that is still being written lacks the operations in flight, although other clients may have observed their
+ * effects. A line may therefore carry `"underWaySinceNs"`: the earliest invocation that had no line when this line was
+ * written. If the last line has this field, the parser drops everything from that time on. The remaining prefix is
+ * complete, and every prefix of a linearizable history is linearizable.
  *
  * Invariants:
- * - An operation is `done` (code 0), `refused` (another code: it did not happen) or `unknown` (no answer). An unknown
- *   operation happened at any time after `invoke`, or never, so its `complete` is infinite.
- * - Times are nanoseconds after the first line's time, exact as JavaScript numbers; invoke ≤ complete.
- * - A line that breaks the format ends the reading with a HistoryError that names the line. If the checker skipped such
- *   a line, it would judge another history.
+ * - An operation is `done` (code 0), `refused` (any other code: it had no effect) or `unknown` (no response). An unknown
+ *   operation takes effect at any time after `invoke`, or never, so its `complete` is infinite.
+ * - Times are nanoseconds since the first line, exactly representable as JavaScript numbers; invoke ≤ complete.
+ * - A malformed line raises a HistoryError with its line number. Skipping the line would check a different history.
  */
 
 import { DuplicateFieldError, parseJson } from '../core/base/json.ts';
@@ -51,7 +50,7 @@ export type Action =
   | {
       readonly type: 'read';
       readonly from: number;
-      /** Null: the client library's own limit. If a read shows fewer records than its limit, the log ended there. */
+      /** Null means the client library's default. A read that returns fewer records reached the end of the log. */
       readonly limit: number | null;
       readonly records: readonly ReadRecord[];
     }
@@ -63,7 +62,7 @@ export type Action =
 export type Outcome = 'done' | 'refused' | 'unknown';
 
 export interface Operation {
-  /** Counts from 1. Operations of the same time are shown in this order. */
+  /** The 1-based line number. Breaks ties between operations with equal times. */
   readonly line: number;
   readonly client: number;
   readonly key: string;
@@ -72,11 +71,11 @@ export interface Operation {
   readonly outcome: Outcome;
   readonly code: number | null;
   readonly action: Action;
-  /** The line's JSON object, so that it can be shown again. */
+  /** The original JSON object, for reporting. */
   readonly source: Readonly<Record<string, unknown>>;
 }
 
-/** A handle gave up its lock. Its holder relied on the lock until `heldUntil`. */
+/** A lock that its client reported as lost. The holder relied on the lock until `heldUntil`. */
 export interface LostHold {
   readonly line: number;
   readonly client: number;
@@ -89,13 +88,13 @@ export interface LostHold {
 export interface History {
   readonly operations: readonly Operation[];
   readonly lost: readonly LostHold[];
-  /** The history is larger than the checker takes, so `operations` has only its beginning. */
+  /** The history exceeds the size limit, so `operations` is only a prefix. */
   readonly truncated: boolean;
-  /** How many operations at the end were left out, since others were under way that have no line yet. */
+  /** The number of trailing operations dropped because concurrent operations have no line yet. */
   readonly unsettled: number;
 }
 
-/** Thrown for a line that breaks the format. */
+/** Thrown for a malformed line. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError';
   readonly line: number;
@@ -109,7 +108,7 @@ type Json = Readonly<Record<string, unknown>>;
 
 const OPERATIONS = ['acquire', 'release', 'append', 'read', 'put', 'get', 'cas', 'delete'] as const;
 
-/** The fields of a line and of its `arg`. Many are optional, so a misspelt one would change what is checked. */
+/** The allowed fields of a line and its `arg`. Many are optional, so an ignored typo would change the check. */
 const COMMON_FIELDS = ['client', 'op', 'key', 'arg'];
 const OPERATION_FIELDS = [...COMMON_FIELDS, 'invokeNs', 'completeNs', 'result', 'code', 'definite'];
 const LOST_FIELDS = [...COMMON_FIELDS, 'heldUntilNs'];
@@ -123,9 +122,9 @@ const ARG_FIELDS: Readonly<Record<string, readonly string[]>> = {
 };
 
 const IS_ARRAY =
-  'begins a JSON array, and a history has one JSON object a line; jq -c ".[]" makes lines of an array';
+  'begins a JSON array, but a history has one JSON object per line; convert it with jq -c ".[]"';
 
-/** Takes one line after another and returns the history. */
+/** Parses a history line by line. */
 export class HistoryReader {
   readonly #operations: Operation[] = [];
   readonly #lost: LostHold[] = [];
@@ -133,16 +132,16 @@ export class HistoryReader {
   #bytes = 0;
   #baseNs: bigint | null = null;
   #truncated = false;
-  /** As the last line says; null: it does not say. */
+  /** The last line's `underWaySinceNs`, or null if it has none. */
   #underWaySince: number | null = null;
   #tellsUnderWay = false;
 
-  /** Whether the writer notes which operations are under way, so that the history may end anywhere. */
+  /** Whether the writer records in-flight operations, in which case the history may be cut at any line. */
   get tellsUnderWay(): boolean {
     return this.#tellsUnderWay;
   }
 
-  /** Returns false once the history is larger than the checker takes. The caller need not read the rest. */
+  /** Returns false once the history exceeds the size limit; the caller can then stop reading. */
   add(text: string): boolean {
     this.#line++;
     if (text.trim() === '') return true;
@@ -161,7 +160,7 @@ export class HistoryReader {
     }
     if (Array.isArray(json)) throw this.#wrong(IS_ARRAY);
     if (!isObject(json)) throw this.#wrong(`must be a JSON object, not ${shortened(text)}`);
-    // This field says nothing about the operation itself. It would be wrong where the line is shown alone.
+    // This field describes the history, not the operation, so it is omitted from reported lines.
     const { underWaySinceNs = null, ...source } = json;
     if (json.op === 'lost') this.#lost.push(this.#lostHold(source));
     else this.#operations.push(this.#operation(source, this.#line));
@@ -176,7 +175,7 @@ export class HistoryReader {
     const since = this.#underWaySince ?? Number.POSITIVE_INFINITY;
     const settled = this.#operations.filter(({ invoke }) => invoke < since);
     return {
-      // An operation that was answered later was still under way at that time.
+      // An operation that completed after the cut-off was still in flight at the cut-off.
       operations: settled.map((each) =>
         each.complete < since || each.outcome === 'unknown' ? each : this.#unanswered(each),
       ),
@@ -247,7 +246,7 @@ export class HistoryReader {
       throw this.#wrong('code 3 means in progress, so the outcome is unknown: "definite" must be false');
     }
     const complete = this.#time(json, 'completeNs');
-    if (complete < invoke) throw this.#wrong('"completeNs" lies before "invokeNs"');
+    if (complete < invoke) throw this.#wrong('"completeNs" is earlier than "invokeNs"');
     return { outcome: code === 0 ? 'done' : 'refused', complete, code };
   }
 
@@ -261,7 +260,7 @@ export class HistoryReader {
           throw this.#wrong(`"arg.shared" must be true or false, not ${shown(shared)}`);
         }
         if (owner !== null && typeof owner !== 'string' && typeof owner !== 'number') {
-          throw this.#wrong(`"arg.owner" must be a text, not ${shown(owner)}`);
+          throw this.#wrong(`"arg.owner" must be a string, not ${shown(owner)}`);
         }
         if (typeof depth !== 'number' || !Number.isInteger(depth) || depth < 1) {
           throw this.#wrong(`"arg.depth" must be a whole number from 1, not ${shown(depth)}`);
@@ -313,7 +312,7 @@ export class HistoryReader {
     });
   }
 
-  /** Bytes that are no text come in base64. The prefix tells them from plain text with the same letters. */
+  /** Binary data is base64-encoded. The prefix distinguishes it from a string with the same characters. */
   #data(json: Json, place: string): string {
     const data = this.#text(json, 'data', place);
     if ((json.encoding ?? null) === null) return data;
@@ -324,13 +323,13 @@ export class HistoryReader {
   #time(json: Json, name: string): number {
     const text = json[name];
     if (typeof text !== 'string' || !/^\d{1,20}$/.test(text)) {
-      throw this.#wrong(`"${name}" must be nanoseconds as a text of digits, not ${shown(text)}`);
+      throw this.#wrong(`"${name}" must be nanoseconds as a string of digits, not ${shown(text)}`);
     }
     const atNs = BigInt(text);
     this.#baseNs ??= atNs;
     const relative = Number(atNs - this.#baseNs);
     if (!Number.isSafeInteger(relative)) {
-      throw this.#wrong(`"${name}" lies more than 100 days from the first line: is it the same clock?`);
+      throw this.#wrong(`"${name}" is more than 100 days from the first line: is it the same clock?`);
     }
     return relative;
   }
@@ -344,13 +343,13 @@ export class HistoryReader {
   #text(json: Json, name: string, place = ''): string {
     const value = json[name];
     if (typeof value === 'string') return value;
-    throw this.#wrong(`"${place}${name}" must be a text, not ${shown(value)}`);
+    throw this.#wrong(`"${place}${name}" must be a string, not ${shown(value)}`);
   }
 
   #value(json: Json, name: string, place = ''): Value {
     const value = json[name] ?? null;
     if (value === null || typeof value === 'string') return value;
-    throw this.#wrong(`"${place}${name}" must be a text or null, not ${shown(value)}`);
+    throw this.#wrong(`"${place}${name}" must be a string or null, not ${shown(value)}`);
   }
 
   #object(json: Json, name: string): Json {
@@ -376,7 +375,7 @@ function shortened(text: string): string {
   return text.length <= 60 ? text : `${text.slice(0, 57)}…`;
 }
 
-/** Reads a whole history at once, for the simulator and for tests. */
+/** Parses a complete history. Used by the simulator and by tests. */
 export function readHistory(lines: Iterable<string>): History {
   const reader = new HistoryReader();
   for (const line of lines) if (!reader.add(line)) break;

@@ -1,9 +1,9 @@
 /**
- * Puts the operations on locks and logs in order by name, token and offset. Also checks the rules that need no search:
- * - An offset is given out once.
- * - A read shows what was appended.
- * - A first acquire gets a new token.
- * - On the one clock of a history, no two conflicting holders rely on a lock at the same time.
+ * Indexes lock and log operations by name, fencing token and offset, and checks the rules that need no search:
+ * - Each offset is assigned once.
+ * - A read returns what was appended.
+ * - An acquire that is not a re-entry gets a new token.
+ * - On the history's global clock, two conflicting holders never rely on a lock at the same time.
  */
 
 import { capital, deed, quoted, soWas, span } from './describe.ts';
@@ -19,19 +19,19 @@ export interface LogLedger {
   readonly appends: Map<number, Of<'append'>>;
   readonly unknown: Of<'append'>[];
   readonly refused: Of<'append'>[];
-  /** Reads that were answered. If a read was told that there is no such log, it found the log empty. */
+  /** Completed reads. A read that failed because the log did not exist counts as a read of an empty log. */
   readonly reads: Of<'read'>[];
-  /** Appends that were told that there is no such log. The log was empty then. */
+  /** Appends that failed because the log did not exist. Each observed an empty log. */
   readonly absent: Of<'append'>[];
-  /** By offset: the record, and the first read that shows it. */
+  /** By offset: the record's data and the first read that returned it. */
   readonly seen: Map<number, { readonly data: string; readonly read: Of<'read'> }>;
 }
 
 export interface TokenLedger {
   readonly token: number;
-  /** The acquire that was given this token first; null: none is known. */
+  /** The acquire that first received this token, or null if the history has none. */
   grant: Of<'acquire'> | null;
-  /** Acquires by which the owner entered the lock again. */
+  /** The owner's re-entrant acquires. */
   readonly entries: Of<'acquire'>[];
   readonly releases: Of<'release'>[];
   readonly appends: Of<'append'>[];
@@ -45,14 +45,14 @@ export interface LockLedger {
   readonly unknownAcquires: Of<'acquire'>[];
   readonly unknownReleases: Of<'release'>[];
   readonly lost: LostHold[];
-  /** True if the checker chose an unanswered acquire as the grant of some token. Another choice might fit, too. */
+  /** True if the checker attributed a token to an acquire with unknown outcome. Another choice might also fit. */
   guessed: boolean;
 }
 
 export interface Ledger {
   readonly logs: ReadonlyMap<string, LogLedger>;
   readonly locks: ReadonlyMap<string, LockLedger>;
-  /** Contradictions that were found while the operations were put in order. */
+  /** Violations found during indexing. */
   readonly findings: readonly Finding[];
 }
 
@@ -208,7 +208,7 @@ class LedgerBuilder implements Ledger {
         this.findings.push(
           finding(
             [
-              `${capital(deed(read))}, but offset ${offset} stands where offset ${from + index} must: ${offset > from + index ? 'records are missing between' : 'records are out of order or repeated'}.`,
+              `${capital(deed(read))}, but it returned offset ${offset} instead of offset ${from + index}: ${offset > from + index ? 'records are missing between' : 'records are out of order or repeated'}.`,
             ],
             read,
             [log.appends.get(from + index)].filter((each) => each !== undefined),
@@ -232,24 +232,23 @@ class LedgerBuilder implements Ledger {
     });
   }
 
-  /** Does what is possible only once all grants are known. */
+  /** Runs the steps that require all grants to be indexed. */
   finish(): void {
     for (const lock of this.locks.values()) for (const token of lock.tokens.values()) firstGrant(lock, token);
     for (const { lock, token, operation } of this.#refused) {
       const ledger = this.locks.get(lock)?.tokens.get(token);
-      // A client does not know a token before its grant is answered. If the refusal came earlier, the client had
-      // guessed the token.
+      // A client learns its token from the response to its acquire. A rejection before that response concerns a guessed
+      // token.
       const known = [ledger?.grant ?? null, ...(ledger?.entries ?? [])].filter(
         (each) => each !== null && each.complete < operation.invoke,
       );
-      // A shared token never appends. And a release is refused to every client but the holder.
+      // A shared token can never append, and only the holder can release, so other rejections prove nothing.
       const says = known.some((each) =>
         operation.action.type === 'append'
           ? each?.action.shared === false
           : each?.client === operation.client,
       );
-      // A handle that has given up its lock refuses by itself, without asking a server. So this says nothing about the
-      // servers.
+      // A handle that has lost its lock rejects calls locally, which proves nothing about the servers.
       const { lost } = this.lock(lock);
       const gaveUp = lost.some((each) => each.token === token && each.heldUntil <= operation.complete);
       if (says && !gaveUp) ledger?.refused.push(operation);
@@ -258,10 +257,10 @@ class LedgerBuilder implements Ledger {
 }
 
 /**
- * Finds the first acquire of a token of which only re-entries were answered. It was an acquire of the same owner with
- * unknown outcome. If there is none, it was one of the re-entries, which found the lock free.
+ * Finds the initial acquire of a token for which only re-entries completed. It is an acquire with unknown outcome by
+ * the same owner or, failing that, a re-entry that found the lock free.
  *
- * An exclusive holder may enter the lock again shared, but a shared holder may not enter it again exclusively.
+ * An exclusive holder may re-enter in shared mode, but a shared holder may not re-enter in exclusive mode.
  */
 function firstGrant(lock: LockLedger, token: TokenLedger): void {
   const { grant, entries } = token;
@@ -281,7 +280,7 @@ function firstGrant(lock: LockLedger, token: TokenLedger): void {
   if (unknown !== undefined) lock.guessed = true;
 }
 
-/** Returns the contradictions between two or three operations of one partition. */
+/** Returns the violations that involve only two or three operations of a partition. */
 export function ledgerFindings(ledger: Ledger): Finding[] {
   const findings = [...ledger.findings];
   for (const log of ledger.logs.values()) findings.push(...contentFindings(log));
@@ -289,7 +288,7 @@ export function ledgerFindings(ledger: Ledger): Finding[] {
   return findings;
 }
 
-/** Finds reads that show another record at an offset than the one that was acknowledged there. */
+/** Finds reads that return a different record than the one acknowledged at that offset. */
 function contentFindings(log: LogLedger): Finding[] {
   const findings: Finding[] = [];
   const offsets = new Map<string, Of<'append'>>();
@@ -316,7 +315,7 @@ function contentFindings(log: LogLedger): Finding[] {
 interface Hold {
   readonly grant: Of<'acquire'>;
   readonly token: number;
-  /** If no end is known, this is the time at which the grant was answered. */
+  /** The end of the hold, or the completion time of the grant if the end is unknown. */
   readonly until: number;
   readonly ended: Of<'release'> | LostHold | null;
 }
@@ -341,11 +340,11 @@ function overlapFindings(lock: LockLedger): Finding[] {
 }
 
 /**
- * Returns the holds whose duration is known, in the order of their grants. A holder relies on the lock until it asks
- * for the release, or until the deadline at which it gives up.
+ * Returns the holds of known duration, in grant order. A holder relies on the lock until it invokes the release or its
+ * lease deadline passes.
  *
- * If a holder did neither, its program died, and it claims only the moment of its grant. If its token was also refused,
- * it claims nothing: it was paused, and its lease may have been over when it heard of its grant.
+ * If the history shows neither, the holder crashed, and the hold covers only the instant of the grant. If its token was
+ * also rejected, there is no hold: the client was paused, and its lease may have expired before it saw the grant.
  */
 function holdsOf(lock: LockLedger): Hold[] {
   const holds: Hold[] = [];
@@ -353,10 +352,10 @@ function holdsOf(lock: LockLedger): Hold[] {
   const lost = Map.groupBy(lock.lost, ({ token }) => token);
   for (const { token, grant: first, entries, releases, refused } of lock.tokens.values()) {
     if (first === null) continue;
-    // The answer that the holder heard first. The first acquire itself may never have been answered.
+    // The first response that the holder received. The initial acquire may never have completed.
     const grant = entries.reduce((a, b) => (b.complete < a.complete ? b : a), first);
-    // Any client that knows the token can ask for a release, so only the holder's own requests count. And a client that
-    // was refused asks for the release although it no longer relies on the lock.
+    // Any client that knows the token can request a release, so only the holder's own requests count. A client whose
+    // token was rejected still sends a release, although it no longer relies on the lock.
     const own =
       refused.length > 0 ? [] : (unknown.get(token) ?? []).filter(({ client }) => client === grant.client);
     const last = [...releases, ...own].sort(inTime)[entries.length];
@@ -367,8 +366,8 @@ function holdsOf(lock: LockLedger): Hold[] {
       if (refused.length === 0) holds.push({ grant, token, until: grant.complete, ended: null });
     } else if (end[0] > grant.complete) holds.push({ grant, token, until: end[0], ended: end[1] });
   }
-  // If two clients heard of their grants at the same moment, the one with the lower token may have released the lock
-  // before the other got it.
+  // If two grants completed at the same time, the holder of the lower token may have released the lock before the other
+  // acquired it.
   return holds.sort((a, b) => a.grant.complete - b.grant.complete || a.token - b.token);
 }
 
@@ -376,11 +375,11 @@ function overlap(lock: string, first: Hold, second: Hold): Finding {
   const togetherNs = Math.min(first.until, second.until) - second.grant.complete;
   const lasted = togetherNs > 0 ? ` for ${span(togetherNs)}` : '';
   const isLost = (each: Hold['ended']): each is LostHold => each !== null && 'heldUntil' in each;
-  const end = isLost(first.ended) ? 'until its deadline' : 'until it asked for its release';
+  const end = isLost(first.ended) ? 'until its deadline' : 'until it requested the release';
   const ends = [first.ended, second.ended];
   return finding(
     [
-      `Lock ${lock} had two holders at once${lasted}: client ${first.grant.client} (token ${first.token}) counted on it ${end}, and client ${second.grant.client} was granted it with token ${second.token} before that.`,
+      `Lock ${lock} had two holders at once${lasted}: client ${first.grant.client} (token ${first.token}) relied on it ${end}, and client ${second.grant.client} was granted it with token ${second.token} before that.`,
     ],
     second.grant,
     [first.grant, ...ends.filter((each): each is Of<'release'> => each !== null && !isLost(each))],

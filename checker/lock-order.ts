@@ -1,7 +1,7 @@
 /**
- * Tests one way to explain a partition of locks and logs. Every operation that happened becomes a node, and every rule
- * an edge. `Precedence` says whether all operations can be given a place in time. If they cannot, the contradiction is
- * cut down to operations that follow directly from one another.
+ * Tests one candidate explanation of a lock-and-log partition. Each operation that took effect becomes a node, and each
+ * ordering rule an edge. `Precedence` decides whether every node can get a linearization point. If not, the violation
+ * is reduced to operations that constrain each other directly.
  */
 
 import { READ_RECORDS_DEFAULT } from '../core/base/limits.ts';
@@ -12,21 +12,15 @@ import type { Operation } from './history.ts';
 import type { Ledger, LockLedger, LogLedger, Of, TokenLedger } from './ledger.ts';
 import { Precedence } from './precedence.ts';
 
-/**
- * What the test assumes about operations with unknown outcome: which of them happened, and what their clients would
- * have been told.
- */
+/** A hypothesis about the operations with unknown outcome: which of them took effect, and with which results. */
 export interface Assumption {
   /** By log and offset: the append that is assumed to have written the record. */
   readonly records: ReadonlyMap<string, ReadonlyMap<number, Of<'append'>>>;
-  /**
-   * By lock and token: the acquire that is assumed to have been given the token. An acquire with line 0 was never
-   * recorded.
-   */
+  /** By lock and token: the acquire assumed to have received the token. An acquire with line 0 is synthetic. */
   readonly grants: ReadonlyMap<string, ReadonlyMap<number, Of<'acquire'>>>;
 }
 
-/** Returns null if all operations can be given a place. */
+/** Returns the violation under this assumption, or null if all operations can be linearized. */
 export function contradiction(ledger: Ledger, assumption: Assumption): Finding | null {
   return new LockOrder(ledger, assumption).finding();
 }
@@ -39,8 +33,9 @@ class LockOrder {
   readonly #assumption: Assumption;
   readonly #findings: Finding[] = [];
   /**
-   * The operation that another one needs as its evidence. An operation of unknown outcome happened if a read shows its
-   * record, or if its token was used. A refusal shows the end of what had been granted, so it needs the grant.
+   * Maps an operation to the operation that a report must include as evidence. An operation with unknown outcome took
+   * effect if a read returns its record or its token was used. A rejection shows that a grant ended, so its evidence is
+   * the grant.
    */
   readonly #evidence = new Map<Operation, Operation>();
 
@@ -143,7 +138,7 @@ class LockOrder {
         const grant = ledger.grant ?? assumedGrants?.get(token) ?? null;
         return { ledger, grant, appends: [...ledger.appends, ...(assumedUses.get(token) ?? [])] };
       })
-      // If no acquire got this token and no server accepted it, it says nothing.
+      // A token that was neither granted nor accepted adds no constraint.
       .filter((each) => each.grant !== null);
     const overs: { node: number; shared: boolean }[] = [];
     let last: Operation | null = null;
@@ -156,7 +151,7 @@ class LockOrder {
       const over = this.#token({ lock, ledger, grant, appends });
       if (last !== null) this.#edge(last, grant);
       last = grant;
-      // Shared holders may hold the lock together until an exclusive one comes.
+      // Shared holds may overlap until the next exclusive grant.
       const conflicting = shared ? overs.filter((each) => !each.shared) : overs;
       for (const { node } of conflicting) this.#precedence.edge(node, this.#node(grant));
       const left = shared ? overs.filter((each) => each.shared) : [];
@@ -164,7 +159,7 @@ class LockOrder {
     }
   }
 
-  /** A shared holder can neither append nor enter the lock again exclusively. */
+  /** A shared holder can neither append nor re-enter in exclusive mode. */
   #shared(lock: LockLedger, grant: Operation, uses: readonly (Of<'append'> | Of<'acquire'>)[]): void {
     const use = uses.find(({ action }) => action.type === 'append' || !action.shared);
     if (use === undefined) return;
@@ -176,7 +171,7 @@ class LockOrder {
     this.#findings.push(this.#made([sentence], use, [grant, use]));
   }
 
-  /** Orders all operations of one token. Returns the joint after which the token is over. */
+  /** Orders all operations of one token. Returns the virtual node after which the token is invalid. */
   #token(of: {
     readonly lock: LockLedger;
     readonly ledger: TokenLedger;
@@ -206,8 +201,8 @@ class LockOrder {
   }
 
   /**
-   * Returns the release that ended a token, or null. A token ends when it has as many releases as entries. Each entry
-   * comes before its release.
+   * Returns the release that ended a token, or null. A token ends when it has as many releases as acquires. Each
+   * acquire precedes its release.
    */
   #releases(of: {
     readonly lock: LockLedger;
@@ -224,7 +219,7 @@ class LockOrder {
       this.#findings.push(
         finding(
           [
-            `Token ${ledger.token} of lock ${lock.lock} was acquired ${times}, but released ${releases.length} times: ${deed(last)} although it was over.`,
+            `Token ${ledger.token} of lock ${lock.lock} was acquired ${times}, but released ${releases.length} times: ${deed(last)} although the token was no longer valid.`,
           ],
           last,
           [...entries, ...releases],
@@ -237,17 +232,17 @@ class LockOrder {
       if (entry === grant) return;
       this.#edge(grant, entry);
       this.#edge(entry, release);
-      this.#facts.pair(entry, release, 'a lock that is released is held');
+      this.#facts.pair(entry, release, 'a lock is acquired before it is released');
     });
     return releases.length === entries.length ? (releases.at(-1) as Of<'release'>) : null;
   }
 
   /**
-   * Returns the entries that the releases undo, in the order of their times. A release that does not end the token
-   * needs one more entry before it.
+   * Returns the acquires that the releases undo, in chronological order. A release that does not end the token must be
+   * preceded by one more acquire.
    *
-   * Re-entries of unknown outcome count too, as many as can have come in time. With them the token may live on, which
-   * allows more.
+   * Includes as many re-entries with unknown outcome as were invoked early enough. They may keep the token valid, which
+   * permits more orders.
    */
   #entriesFor(
     releases: readonly Of<'release'>[],
@@ -269,13 +264,13 @@ class LockOrder {
     return known.sort(inTime);
   }
 
-  // --- words --------------------------------------------------------------------------------------------------------
+  // --- explanations -------------------------------------------------------------------------------------------------
 
   #named(nodes: readonly number[]): Operation[] {
     return nodes.map((node) => this.#operations[node] ?? null).filter((each) => each !== null);
   }
 
-  /** Returns the same chain with as few steps as possible. Each step follows from one rule. */
+  /** Shortens a chain to the fewest steps such that each step follows from one rule. */
   #direct(chain: readonly Operation[]): Operation[] {
     const way = [chain[0] as Operation];
     for (let at = 0; at < chain.length - 1; ) {
@@ -305,12 +300,12 @@ class LockOrder {
     const gap = span(first.invoke - last.complete);
     const sentences = [
       `${capital(deed(last))}. That ended ${gap} before this began: ${deed(first)}.`,
-      `But they must have happened the other way round: ${this.#steps(way)}.`,
+      `But they must have happened in the opposite order: ${this.#steps(way)}.`,
     ];
     return this.#made(sentences, first, way);
   }
 
-  /** Makes a finding, and adds the evidence for its operations. */
+  /** Builds a finding and adds the evidence for its operations. */
   #made(sentences: readonly string[], impossible: Operation, way: readonly Operation[]): Finding {
     const shown = [...sentences];
     const operations = [...way];
@@ -320,7 +315,7 @@ class LockOrder {
       operations.push(evidence);
       if (operation.outcome !== 'unknown') continue;
       shown.push(
-        `Client ${operation.client} was never told what came of its ${operation.action.type}, but it happened: ${deed(evidence)}.`,
+        `Client ${operation.client} got no response to its ${operation.action.type}, but it took effect: ${deed(evidence)}.`,
       );
     }
     return finding(shown, impossible, operations);

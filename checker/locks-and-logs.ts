@@ -1,16 +1,16 @@
 /**
- * Judges a lock together with the logs that it guards.
+ * Checks a lock together with the logs that it guards.
  *
- * Acknowledged operations carry their place: appends have their offset, and grants have their token. The search must
- * only find out which operations with unknown outcome happened:
- * - If no client was told of an offset below a known one, one of the unknown appends wrote it.
- * - If a token was accepted but no client was told of its grant, one of the unknown acquires got it.
+ * Acknowledged operations carry their position: an append has an offset, and a grant has a fencing token. The search
+ * only has to decide which operations with unknown outcome took effect:
+ * - An unacknowledged offset below a known offset was written by one of the unknown appends.
+ * - A token that was accepted without an acknowledged grant went to one of the unknown acquires.
  *
- * The search goes through all ways to fill these gaps. lock-order.ts then tests each filling by its order alone.
+ * The search enumerates all assignments of unknown operations to these gaps, and lock-order.ts tests each assignment.
  *
- * An unknown operation that fills no gap is assumed not to have happened. This loses no order. A lease may end silently
- * at any time, so a release or a grant that no client sees explains nothing more. If no client sees a record, nor any
- * record after it, it can be struck from the end of its log.
+ * An unknown operation that fills no gap is assumed to have had no effect. This excludes no valid order. A lease may
+ * expire unobserved at any time, so an unobserved release or grant explains nothing. An unobserved suffix of a log can
+ * be dropped.
  */
 
 import { CHECK_FILLINGS_MAX } from '../core/base/limits.ts';
@@ -42,7 +42,7 @@ interface Gap {
 
 type Grants = Map<string, Map<number, Of<'acquire'>>>;
 
-/** Judges one partition. Yields between fillings. */
+/** Checks one partition. Yields between assignments. */
 export function* judgeLocks(partition: Partition): Generator<void, LockVerdict> {
   const ledger = makeLedger(partition.operations, partition.lost);
   const gaps: Gap[] = [];
@@ -50,13 +50,13 @@ export function* judgeLocks(partition: Partition): Generator<void, LockVerdict> 
   for (const log of ledger.logs.values()) findings.push(...gapsOf(log, gaps));
   const direct = smallest(findings);
   if (direct !== null) return { type: 'not-linearizable', finding: direct };
-  // Gaps with few candidates come first, since they leave the least to try.
+  // Try the gaps with the fewest candidates first, to keep the search tree small.
   gaps.sort((a, b) => a.candidates.length - b.candidates.length || a.offset - b.offset);
   const search = new FillingSearch(ledger, gaps);
   return yield* search.run();
 }
 
-// --- which offsets are open -----------------------------------------------------------------------------------------
+// --- unacknowledged offsets -----------------------------------------------------------------------------------------
 
 function gapsOf(log: LogLedger, gaps: Gap[]): Finding[] {
   const open = openOffsets(log);
@@ -73,7 +73,7 @@ function gapsOf(log: LogLedger, gaps: Gap[]): Finding[] {
       shown.set(record.data, [...(shown.get(record.data) ?? []), offset]);
     }
     const likely = candidates.filter((each) => bounds?.(each, offset) ?? true);
-    // If no candidate is likely, the test of the order shall say why none is possible.
+    // If no candidate is plausible, keep them all, so that the ordering test explains why none fits.
     found.push({ log, offset, candidates: likely.length > 0 ? likely : candidates });
   }
   for (const [data, offsets] of shown) {
@@ -93,8 +93,8 @@ function openOffsets(log: LogLedger): number[] {
   for (const offset of log.appends.keys()) length = Math.max(length, offset + 1);
   for (const offset of log.seen.keys()) length = Math.max(length, offset + 1);
   const open = new Set<number>();
-  // One open offset more than there are unknown appends is enough to know that an append is missing. The loop must stop
-  // there, since the last offset may be a wild number.
+  // One more gap than there are unknown appends proves that an append is missing. Stop there, because the last offset
+  // may be arbitrarily large.
   for (let offset = 0; offset < length && open.size <= log.unknown.length; offset++) {
     if (!log.appends.has(offset)) open.add(offset);
   }
@@ -103,11 +103,11 @@ function openOffsets(log: LogLedger): number[] {
 }
 
 /**
- * Returns a quick test: can an unknown append stand at an offset, judged by its neighbours?
- * - The append must have begun before the end of any operation that shows this record or a later one.
- * - Its token must not be higher than the next record's, nor lower than the previous record's.
+ * Returns a cheap filter that decides whether an unknown append can have written an offset:
+ * - The append must be invoked before the completion of any operation that observed this record or a later one.
+ * - Its token must be between the tokens of the previous record and the next record.
  *
- * The quick test refuses only what the full test would refuse.
+ * The filter rejects only what the full test would reject.
  */
 function boundsOf(log: LogLedger): (append: Of<'append'>, offset: number) => boolean {
   const known = [...log.appends.values()].sort((a, b) => offsetOf(a) - offsetOf(b));
@@ -142,8 +142,8 @@ function boundsOf(log: LogLedger): (append: Of<'append'>, offset: number) => boo
 }
 
 /**
- * Returns the last index for which `holds` is true; -1: there is none. `holds` must be true for the beginning of the
- * list, and false for the rest.
+ * Binary search for the last index at which `holds` is true, or -1. `holds` must be true for a prefix of the list and
+ * false for the rest.
  */
 function lastIndex<T>(list: readonly T[], holds: (item: T) => boolean): number {
   let low = 0;
@@ -160,7 +160,7 @@ function offsetOf(append: Of<'append'>): number {
   return append.action.offset as number;
 }
 
-/** A read shows a record that no append explains. */
+/** Reports a record that a read returned but no append explains. */
 function unexplained(log: LogLedger, data: string, offsets: readonly number[]): Finding {
   const offset = offsets[0] as number;
   const { read } = log.seen.get(offset) as { read: Operation };
@@ -175,7 +175,7 @@ function unexplained(log: LogLedger, data: string, offsets: readonly number[]): 
     const times = acknowledged.length + unknown.length;
     return finding(
       [
-        `${where}, and it stands at offset ${also.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
+        `${where}, and it is at offset ${also.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
       ],
       reads.at(-1) as Operation,
       [...acknowledged, ...unknown, ...reads],
@@ -188,7 +188,7 @@ function unexplained(log: LogLedger, data: string, offsets: readonly number[]): 
   return finding([`${where}, but no client appended it.`], read, []);
 }
 
-/** No append can have written this offset, although later ones are there. */
+/** Reports an offset that no append can have written, although later offsets exist. */
 function missingRecord(log: LogLedger, offset: number): Finding {
   const later = [...log.appends.values()].filter((each) => offsetOf(each) >= offset);
   const shows = later.reduce<Of<'append'> | null>(
@@ -215,10 +215,10 @@ class FillingSearch {
   readonly #used = new Set<Operation>();
   #tried = 0;
   #steps = 0;
-  /** `#first`: what was wrong with the first filling. `#stuck`: the first gap for which no append was left. */
+  /** The violation in the first assignment tried. `#stuck` is the first gap that ran out of candidates. */
   #first: Finding | null = null;
   #stuck: Gap | null = null;
-  /** Whether some way to hand out tokens was not tried. The search then cannot be certain that the history is wrong. */
+  /** Whether the search skipped some assignment of tokens, in which case it cannot prove a violation. */
   #inexact: boolean;
 
   constructor(ledger: Ledger, gaps: readonly Gap[]) {
@@ -243,7 +243,7 @@ class FillingSearch {
   }
 
   *#fill(at: number): Generator<void, boolean> {
-    // Gaps that leave no choice are filled in a loop, since there may be more of them than calls can nest.
+    // Fill single-candidate gaps iteratively, because recursion could overflow the stack.
     const filled: {
       readonly records: Map<number, Of<'append'>>;
       readonly offset: number;
@@ -315,7 +315,7 @@ class FillingSearch {
     return false;
   }
 
-  /** Hands out the tokens that were accepted but never answered. The earliest acquire gets the lowest token. */
+  /** Assigns tokens that were accepted without an acknowledged grant. The earliest acquire gets the lowest token. */
   #grant(grants: Grants): Finding | null {
     const assumed = new Map<string, Map<number, Operation>>();
     for (const records of this.#records.values()) {
@@ -363,14 +363,14 @@ class FillingSearch {
   }
 }
 
-/** Returns an acquire or a release that was answered. It shows that the lock itself was recorded. */
+/** Returns a successful acquire or release, which proves that the history records this lock's operations. */
 function toldOf({ tokens }: LockLedger): Operation | null {
   for (const { grant, entries, releases } of tokens.values())
     for (const each of [grant, ...entries, ...releases]) if (each?.outcome === 'done') return each;
   return null;
 }
 
-/** If only the logs were recorded, this stands for a grant of their lock. It has no line, and came at any time. */
+/** A placeholder grant for histories that record only the logs. It has no line and no time bounds. */
 function untoldGrant(lock: string): Of<'acquire'> {
   return {
     line: 0,
@@ -385,7 +385,7 @@ function untoldGrant(lock: string): Of<'acquire'> {
   };
 }
 
-/** `told`: an operation that shows that the lock was recorded at all. */
+/** Reports a token that was used but never granted. `evidence` shows that the history records this lock. */
 function ungranted(lock: string, witness: Operation, told: Operation): Finding {
   const sentence = `${capital(deed(witness))}, but no client was granted that token of lock ${lock}.`;
   return finding([sentence], witness, [told]);

@@ -1,9 +1,8 @@
 /**
- * Splits a history into parts that can be judged one by one, since no part says anything about another (Herlihy and
- * Wing: linearizability is local). A part is a register, a log without a lock, or a lock with the logs that it guards.
+ * Splits a history into partitions that can be checked independently (Herlihy and Wing: linearizability is local). A
+ * partition is a register, an unguarded log, or a lock with the logs that it guards.
  *
- * The appends to a log show which lock guards it. If clients appended to a log under two locks, both locks are in one
- * part.
+ * The appends to a log identify its guard. If clients appended to a log under two locks, both locks share a partition.
  */
 
 import type { History, LostHold, Operation } from './history.ts';
@@ -78,7 +77,7 @@ function groupName(members: readonly string[]): string {
   return parts.join(' with ');
 }
 
-/** Groups names that belong together (union-find with path halving). */
+/** Union-find over names, with path halving. */
 class Groups {
   readonly #parents = new Map<string, string>();
 

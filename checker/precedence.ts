@@ -1,28 +1,23 @@
 /**
- * Decides whether operations can be given points in time when a part of their order is prescribed. Each point must lie
- * between the operation's invocation and its completion, and after the points of all operations that must come before
- * it.
+ * Decides whether operations can be assigned linearization points under a partial order. Each point must lie between
+ * the operation's invocation and completion, and after the points of all its predecessors.
  *
- * An operation's earliest point is its invocation, or the earliest point of an operation that must come before it,
- * whichever is later. Points exist exactly if two things hold: no operation must come before itself, and no operation's
- * earliest point lies after its completion.
+ * An operation's earliest point is the maximum of its invocation and its predecessors' earliest points. An assignment
+ * exists if and only if the graph is acyclic and no operation's earliest point is after its completion.
  *
- * The time is linear in operations and edges, so nothing has to be searched where the order is known.
+ * This takes time linear in nodes and edges, so a known order needs no search.
  */
 
 import { assert } from '../core/base/assert.ts';
 
 export type Placement =
   | { readonly type: 'possible' }
-  /**
-   * In each chain, every operation must come before the next one. But the first was invoked after the last had
-   * completed.
-   */
+  /** In each chain, every operation must precede the next, but the first was invoked after the last completed. */
   | { readonly type: 'late'; readonly chains: readonly (readonly number[])[] }
-  /** In each circle, every operation must come before the next one, and the last before the first. */
-  | { readonly type: 'circle'; readonly circles: readonly (readonly number[])[] };
+  /** In each cycle, every operation must precede the next, and the last must precede the first. */
+| { readonly type: 'cycle'; readonly circles: readonly (readonly number[])[] };
 
-/** How many contradictions are traced back. The shortest one is shown. */
+/** The maximum number of violations to trace back. The shortest is reported. */
 const TRACED_MAX = 200;
 
 export class Precedence {
@@ -30,7 +25,7 @@ export class Precedence {
   readonly #completes: number[] = [];
   readonly #after: number[][] = [];
 
-  /** Adds a node. A node without bounds only joins edges. */
+  /** Adds a node. A node without time bounds is virtual and only connects edges. */
   add(invoke = Number.NEGATIVE_INFINITY, complete = Number.POSITIVE_INFINITY): number {
     assert(invoke <= complete, 'a node that ends before it begins');
     this.#invokes.push(invoke);
@@ -65,7 +60,7 @@ export class Precedence {
         if (missing[next] === 0) queue.push(next);
       }
     }
-    if (queue.length < count) return { type: 'circle', circles: this.#circles(missing) };
+    if (queue.length < count) return { type: 'cycle', circles: this.#circles(missing) };
     const late: number[] = [];
     for (let node = 0; node < count; node++) {
       if ((points[node] as number) > (this.#completes[node] as number)) late.push(node);
@@ -75,7 +70,7 @@ export class Precedence {
     return { type: 'late', chains: late.slice(0, TRACED_MAX).map((node) => chainTo(node, from)) };
   }
 
-  /** Returns the shortest way from a node back to itself, for some of the nodes that are left over. */
+  /** Returns the shortest cycle through each of the first nodes that the topological sort left over. */
   #circles(missing: Uint32Array): number[][] {
     const circles: number[][] = [];
     let tried = 0;
@@ -85,7 +80,7 @@ export class Precedence {
       const circle = this.#wayBack(start, missing);
       if (circle !== null) circles.push(circle);
     }
-    assert(circles.length > 0 || tried === TRACED_MAX, 'nodes are left over and none is on a circle');
+    assert(circles.length > 0 || tried === TRACED_MAX, 'the topological sort left nodes over, but none is on a cycle');
     return circles.length > 0 ? circles : [this.#anyCircle(missing)];
   }
 
@@ -108,7 +103,7 @@ export class Precedence {
     return null;
   }
 
-  /** Every node that is left over waits for another one. So a walk back must come to a node where it was before. */
+  /** Every leftover node has a leftover predecessor, so walking backwards must revisit a node. */
   #anyCircle(missing: Uint32Array): number[] {
     const before = new Map<number, number>();
     this.#after.forEach((nexts, node) => {

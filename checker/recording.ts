@@ -1,7 +1,7 @@
 /**
- * Records what a client asks and is told, as lines of a history. history.ts has the format, and reads them.
+ * Records a client's requests and responses as history lines. history.ts defines and parses the format.
  *
- * Invariant: an operation's line has an end only if its outcome is known: a server has answered, or nothing was sent.
+ * Invariant: a line has a completion time only if the outcome is definite: a server responded, or nothing was sent.
  */
 
 import { BrambleError } from '../core/base/errors.ts';
@@ -30,14 +30,14 @@ export interface LostLine {
 }
 
 /**
- * Numbers the clients of a history and makes its lines. A subclass has the clock and keeps the lines: the simulator in
+ * Assigns client numbers and builds history lines. A subclass supplies the clock and stores the lines: the simulator in
  * memory, the lab in a file.
  */
 export abstract class HistoryRecorder {
   #clients = 0;
 
   protected abstract nowNs(): string;
-  /** Takes the line of an operation that begins. Returns a function that takes its final line. */
+  /** Receives an operation's line at invocation. Returns a callback for its final line. */
   protected abstract begin(begun: OperationLine): (ended: OperationLine) => void;
   protected abstract addLost(line: LostLine): void;
 
@@ -46,8 +46,8 @@ export abstract class HistoryRecorder {
   }
 
   /**
-   * Runs an operation and records its line. `result` turns the value from `run` into the line's result. Throws what the
-   * operation throws.
+   * Runs an operation and records its line. `result` converts the value of `run` into the line's result. Rethrows the
+   * operation's error.
    */
   async record<T>(asked: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
     const line = {
@@ -65,14 +65,14 @@ export abstract class HistoryRecorder {
       end({ ...line, completeNs, result: result(value), code: 0, definite: true });
       return value;
     } catch (error) {
-      // Without a code the client began nothing, and no server answered. The table of codes has 5 for that.
+      // A definite error without a code means that the client sent nothing. The history uses code 5 for that.
       const isKnown = error instanceof BrambleError && error.definite;
       end(isKnown ? { ...line, completeNs: this.nowNs(), code: error.code ?? 5, definite: true } : line);
       throw error;
     }
   }
 
-  /** Records that a handle gave up its lock. Its holder relied on the lock until `heldUntilMs`. */
+  /** Records that a client lost a lock, on which it relied until `heldUntilMs`. */
   lost(lost: {
     readonly client: number;
     readonly key: string;

@@ -1,15 +1,16 @@
 /**
- * Finds the smallest part of a register's history that cannot be right by itself.
+ * Shrinks a register's non-linearizable history to a minimal counterexample.
  *
- * Leaving out an operation can make others look wrong: without the put of "a", any get of "a" is wrong. So an operation
- * is left out only together with every look that might have seen it. A look cannot have seen a write that began after
- * the look had ended. Nor can it have seen a write that was certainly overwritten before the look began, by a write
- * that is still in the part.
+ * Removing an operation can create a false violation: without the put of "a", any get of "a" is invalid. A write is
+ * therefore removed only together with every read that might have observed it. A read cannot have observed a write that
+ * was invoked after the read completed, nor one that a remaining write had definitely overwritten before the read was
+ * invoked.
  *
- * Invariant: if the part has no order, the whole has none. Proof: take an order of the whole, and strike out what is
- * not in the part. No look in the part had its value from what was struck out, so the rest is an order of the part.
+ * Invariant: if the subset is not linearizable, neither is the full history. Proof: take a linearization of the full
+ * history and delete the operations outside the subset. No read in the subset took its value from a deleted write, so
+ * the remainder linearizes the subset.
  *
- * The part is locally minimal: if any one more operation is left out, the rest could be right.
+ * The result is locally minimal: removing any further operation could make it linearizable.
  */
 
 import type { Value } from './history.ts';
@@ -17,20 +18,20 @@ import { isLook, type RegisterOperation } from './register-steps.ts';
 import { searchRegister } from './registers.ts';
 
 export interface RegisterCore {
-  /** In the order of their invocations. */
+  /** In invocation order. */
   readonly operations: readonly RegisterOperation[];
-  /** The operation at which the contradiction shows. */
+  /** The operation at which the violation appears. */
   readonly at: RegisterOperation;
 }
 
-/** The first part that is tried has this many operations. Each further one has twice as many. */
+/** The size of the first suffix tried. Each further attempt doubles it. */
 const WINDOW_START = 8;
 
-/** Yields between tries. A caller that stops early takes `best`, the smallest part so far. */
+/** Yields between attempts. A caller that stops early uses `best`, the smallest counterexample so far. */
 export class RegisterShrinker {
   /**
-   * All operations that can matter: those that began before the operation where the contradiction shows had ended. If a
-   * write among them ended later, it is optional.
+   * All relevant operations: those invoked before the violating operation completed. A write among them that completed
+   * later is optional.
    */
   readonly #whole: readonly RegisterOperation[];
   readonly #writersByValue = new Map<Value, RegisterOperation[]>();
@@ -57,8 +58,7 @@ export class RegisterShrinker {
   }
 
   *shrink(): Generator<void, void> {
-    // Operations that contradict each other are mostly close together. So the search tries the last ones first, twice
-    // as many each time.
+    // Conflicting operations are usually close together, so try suffixes of doubling size first.
     for (let size = WINDOW_START; size < this.#whole.length; size *= 2) {
       if (yield* this.#try(this.#whole.slice(-size))) break;
     }
@@ -76,8 +76,8 @@ export class RegisterShrinker {
   }
 
   /**
-   * Leaves out what may have seen a missing write. Returns whether the rest still cannot be right; it is the best part
-   * so far then.
+   * Removes the operations that may depend on a missing write. If the remainder is still not linearizable, stores it in
+   * `best` and returns true.
    */
   *#try(part: readonly RegisterOperation[]): Generator<void, boolean> {
     yield;
@@ -92,7 +92,7 @@ export class RegisterShrinker {
     }
   }
 
-  /** Returns the part without the operations that may have seen a write outside it. */
+  /** Returns `part` without the operations that may have observed a write outside it. */
   #honest(part: readonly RegisterOperation[]): readonly RegisterOperation[] {
     for (let kept = part; ; ) {
       const inside = new Set(kept);
@@ -103,7 +103,7 @@ export class RegisterShrinker {
     }
   }
 
-  /** Whether this operation may have seen a write outside the part. */
+  /** Whether the operation may have observed a write outside the subset. */
   #mayHaveSeen(
     seer: RegisterOperation,
     inside: ReadonlySet<RegisterOperation>,
@@ -112,7 +112,7 @@ export class RegisterShrinker {
     if (seer.step.type === 'write') return false;
     const possible = (writer: RegisterOperation): boolean =>
       writer.invoke <= seer.complete && writer.complete >= overwrittenBefore && !inside.has(writer);
-    if (seer.step.type !== 'look-not') {
+    if (seer.step.type !== 'read-not') {
       return this.#writersByValue.get(seer.step.expect)?.some(possible) ?? false;
     }
     for (const [value, writers] of this.#writersByValue) {
@@ -123,8 +123,8 @@ export class RegisterShrinker {
 }
 
 /**
- * Returns a function of a time. It gives the latest invocation of a write that had certainly ended by then. Any write
- * that ended before that invocation is overwritten.
+ * Returns a function that maps a time to the latest invocation of a write that had definitely completed by then. Any
+ * write that completed before that invocation has been overwritten.
  */
 function overwriting(part: readonly RegisterOperation[]): (time: number) => number {
   const writes = part

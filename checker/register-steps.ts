@@ -1,13 +1,11 @@
-/**
- * What each operation of a history says about one register: which value it must have found, and which value it leaves.
- */
+/** Models each register operation as the value that it must observe and the value that it writes. */
 
 import type { Operation, Value } from './history.ts';
 
 export type RegisterStep =
-  | { readonly type: 'look'; readonly expect: Value }
-  /** A cas that failed, since the register had another value. */
-  | { readonly type: 'look-not'; readonly expect: Value }
+  | { readonly type: 'read'; readonly expect: Value }
+  /** A compare-and-swap that failed because the register held a different value. */
+  | { readonly type: 'read-not'; readonly expect: Value }
   | { readonly type: 'write'; readonly value: Value }
   | { readonly type: 'swap'; readonly expect: Value; readonly value: Value };
 
@@ -15,33 +13,30 @@ export interface RegisterOperation {
   readonly operation: Operation;
   readonly step: RegisterStep;
   readonly invoke: number;
-  /** Infinite if the outcome is unknown. The operation may never have happened then. */
+  /** Infinite if the outcome is unknown, in which case the operation may never have taken effect. */
   readonly complete: number;
 }
 
-/**
- * Returns what an operation says about its register. Returns null if it says nothing: it did not happen, or its client
- * learned nothing.
- */
+/** Returns the operation's step, or null if it neither changed nor observed the register. */
 function registerStep(operation: Operation): RegisterStep | null {
   const { action, outcome, code } = operation;
   const refused = outcome === 'refused';
   switch (action.type) {
     case 'get':
       if (outcome === 'unknown') return null;
-      if (refused) return code === 1 ? { type: 'look', expect: null } : null;
-      return { type: 'look', expect: action.value };
+      if (refused) return code === 1 ? { type: 'read', expect: null } : null;
+      return { type: 'read', expect: action.value };
     case 'put':
       return refused ? null : { type: 'write', value: action.value };
     case 'delete':
-      if (refused) return code === 1 ? { type: 'look', expect: null } : null;
+      if (refused) return code === 1 ? { type: 'read', expect: null } : null;
       return { type: 'write', value: null };
     case 'cas':
-      if (refused) return code === 6 ? { type: 'look-not', expect: action.expect } : null;
+      if (refused) return code === 6 ? { type: 'read-not', expect: action.expect } : null;
       if (action.expect !== action.value) {
         return { type: 'swap', expect: action.expect, value: action.value };
       }
-      return outcome === 'unknown' ? null : { type: 'look', expect: action.expect };
+      return outcome === 'unknown' ? null : { type: 'read', expect: action.expect };
     default:
       return null;
   }
@@ -57,6 +52,6 @@ export function registerOperations(operations: readonly Operation[]): RegisterOp
   return steps;
 }
 
-export function isLook(step: RegisterStep): step is Extract<RegisterStep, { type: 'look' | 'look-not' }> {
-  return step.type === 'look' || step.type === 'look-not';
+export function isLook(step: RegisterStep): step is Extract<RegisterStep, { type: 'read' | 'read-not' }> {
+  return step.type === 'read' || step.type === 'read-not';
 }

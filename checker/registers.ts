@@ -1,28 +1,27 @@
 /**
- * Decides whether the operations on one register can be put in an order. The search follows Wing and Gong (1993), with
- * Lowe's just-in-time linearization (2017).
+ * Checks the linearizability of one register, using the algorithm of Wing and Gong (1993) with Lowe's just-in-time
+ * linearization (2017).
  *
- * The search takes the events in the order of their times. It gives an operation its place in the order only when the
- * operation must have one, at its return. It carries along all orders that are possible so far, as configurations. If
- * no configuration is left, no order is possible, and the contradiction shows at the operation that returned.
+ * The search processes events in time order and linearizes an operation only when it must, at its return. It tracks all
+ * orders that are still possible, as configurations. If none remains, the history is not linearizable, and the
+ * violation appears at the operation that returned.
  *
- * A configuration has the register's value after the operations placed so far, and what this means for those under way.
- * Four facts keep the number of configurations small, and none of them loses an order:
- * - An operation that only looks (get, a cas that failed, a cas to the same value) is placed as soon as the value fits.
- *   It changes nothing, so an earlier place is never worse.
- * - A blind write (put, delete) can stand right before the next blind write, if no operation sees its value in between.
- *   So every blind write marks the others under way as `covered`: they may count as placed whenever that is wanted.
- * - A blind write, or a write of unknown outcome, is placed before its time only if an operation sees its value.
- * - A configuration is dropped if it allows no more than another one with the same value.
+ * A configuration holds the register's value after the operations linearized so far, and the status of those in flight.
+ * Four optimizations keep the set small without excluding a valid order:
+ * - A read-only operation (get, a failed cas, a cas to the same value) is linearized as soon as the value matches. It
+ *   changes nothing, so an earlier position is never worse.
+ * - A blind write (put, delete) can go immediately before the next blind write if nothing observes its value. Each
+ *   blind write therefore marks the other in-flight blind writes as `covered`: they may count as linearized at will.
+ * - A blind write or a write with unknown outcome is linearized early only if an operation observes its value.
+ * - A configuration is dropped if another one with the same value subsumes it.
  *
- * Hurried searches go ahead of the whole search. They keep only the likeliest configurations, and assume that a write
- * of unknown outcome happened only when nothing else is left. If a hurried search finds an order, the history is right.
- * If it finds none, that proves nothing. Hurried searches are mostly enough for a right history with many unknown
- * outcomes.
+ * Heuristic passes run before the exhaustive pass. They keep only the likeliest configurations, and apply a write with
+ * unknown outcome only as a last resort. Their success proves linearizability; their failure proves nothing. They
+ * usually suffice for a valid history with many unknown outcomes.
  *
  * Invariants:
- * - Times that are equal count as overlapping.
- * - A write of unknown outcome may be placed at any time after its invocation, once, or never.
+ * - Events with equal times are concurrent.
+ * - A write with unknown outcome may be linearized at most once, at any time after its invocation.
  */
 
 import { assert } from '../core/base/assert.ts';
@@ -31,31 +30,31 @@ import { isLook, type RegisterOperation } from './register-steps.ts';
 
 export type RegisterVerdict =
   | { readonly type: 'linearizable' }
-  /** `at` is the operation at whose return no order was left. */
+  /** `at` is the operation whose return left no valid order. */
   | { readonly type: 'not-linearizable'; readonly at: RegisterOperation }
   | { readonly type: 'too-many-states' };
 
 interface Configuration {
-  /** The number that stands for the register's value. */
+  /** The register's value, interned as a number. */
   readonly value: number;
-  /** The numbers of placed operations that are still under way. Each list is sorted. */
+  /** The indexes of in-flight operations that are already linearized. Each list is sorted. */
   readonly looked: readonly number[];
   readonly written: readonly number[];
   readonly covered: readonly number[];
-  /** The writes of unknown outcome that were placed. */
+  /** The linearized writes with unknown outcome. */
   readonly used: readonly number[];
 }
 
 interface Pass {
-  /** How many configurations are kept after an event. */
+  /** The maximum number of configurations retained after an event. */
   readonly keep: number;
-  /** Whether the search leaves out what is not likely. */
+  /** Whether the pass prunes unlikely configurations. */
   readonly hurried: boolean;
 }
 
 /**
- * Searches an order for the operations on one register. Yields between events, so that the caller can look at its clock
- * and stop.
+ * Searches for a linearization of one register's operations. Yields between events, so that the caller can enforce a
+ * deadline.
  */
 export function* searchRegister(
   operations: readonly RegisterOperation[],
@@ -87,7 +86,7 @@ export function* searchRegister(
   return { type: 'too-many-states' };
 }
 
-/** Returns the events in order. At the same time, invocations come before returns. */
+/** Returns the events in time order. Invocations precede returns with the same time. */
 function eventsOf(operations: readonly RegisterOperation[]): { at: number; returns: boolean }[] {
   const events: { at: number; time: number; returns: boolean }[] = [];
   operations.forEach(({ invoke, complete }, at) => {
@@ -97,14 +96,14 @@ function eventsOf(operations: readonly RegisterOperation[]): { at: number; retur
   return events.sort((a, b) => a.time - b.time || Number(a.returns) - Number(b.returns) || a.at - b.at);
 }
 
-/** An operation with its values as numbers, so that configurations are compared quickly. */
+/** An operation with its values interned as numbers, for fast comparison. */
 interface Node {
   readonly type: RegisterOperation['step']['type'];
-  /** The value that the operation must find, and the value that it leaves; -1: none. */
+  /** The value that the operation must observe, and the value that it writes; -1 for none. */
   readonly expect: number;
   readonly value: number;
   readonly unknown: boolean;
-  /** Writes that do the same have the same signature. */
+  /** Equivalent writes have the same signature. */
   readonly signature: string;
 }
 
@@ -119,12 +118,12 @@ class RegisterSearch {
   readonly #nodes: readonly Node[];
   readonly #pass: Pass;
   readonly #statesMax: number;
-  /** The operations under way, by kind. Those of unknown outcome never return, so they stay. */
+  /** The in-flight operations, by kind. Those with unknown outcome never return and are never removed. */
   readonly #looks = new Set<number>();
   readonly #writes = new Set<number>();
   readonly #unknowns: number[] = [];
   #configurations: Configuration[];
-  /** Whether a hurried pass left something out. If it finds no order then, that proves nothing. */
+  /** Whether a heuristic pass pruned anything, in which case its failure proves nothing. */
   leftOut = false;
 
   constructor(operations: readonly RegisterOperation[], pass: Pass, statesMax: number) {
@@ -132,14 +131,14 @@ class RegisterSearch {
     for (const { step } of operations) {
       if (step.type !== 'write' && !numbers.has(step.expect)) numbers.set(step.expect, numbers.size);
     }
-    // Values that no operation asks for need not be told apart, so they have one number.
+    // Values that no operation expects are interchangeable and share one number.
     const numberOf = (value: Value): number => numbers.get(value) ?? numbers.size;
     this.#configurations = [{ value: numberOf(null), looked: [], written: [], covered: [], used: [] }];
     this.#nodes = operations.map(({ step, complete }) => {
       const expect = step.type === 'write' ? -1 : numberOf(step.expect);
       const value = isLook(step) ? -1 : numberOf(step.value);
       const unknown = complete === Number.POSITIVE_INFINITY;
-      assert(!unknown || !isLook(step), 'a look of unknown outcome says nothing');
+      assert(!unknown || !isLook(step), 'a read with unknown outcome must have been filtered out');
       return { type: step.type, expect, value, unknown, signature: `${expect}>${value}` };
     });
     this.#pass = pass;
@@ -159,7 +158,7 @@ class RegisterSearch {
     );
   }
 
-  /** Takes the end of an operation. Returns whether some order still explains all answers. */
+  /** Processes an operation's return. Returns whether some order still explains all responses. */
   return(at: number): boolean | 'too-many' {
     let found: Configuration[] = [];
     const attempts = this.#pass.hurried && this.#unknowns.length > 0 ? [false, true] : [true];
@@ -168,12 +167,12 @@ class RegisterSearch {
         this.leftOut = true;
         break;
       }
-      // Remembers which configurations were tried for this return, so that each is tried only once.
+      // Tracks the configurations visited for this return, so that each is expanded once.
       const way: Way = { target: at, seen: new Set(), found: [], unknowns };
       for (const configuration of this.#configurations) {
         const placed = withoutNumber(configuration, at);
         if (placed !== null) way.found.push(placed);
-        // A covered write may be placed where it is covered, or last.
+        // A covered write may be linearized where it was covered, or last.
         if (placed === null || configuration.covered.includes(at)) this.#extend(configuration, false, way);
         if (way.seen.size > this.#statesMax || way.found.length > this.#statesMax) return 'too-many';
       }
@@ -186,8 +185,8 @@ class RegisterSearch {
   }
 
   /**
-   * A hurried pass keeps the configurations that assume the fewest unknown writes. Among those, it keeps the ones that
-   * have placed the most operations.
+   * A heuristic pass prefers the configurations that assume the fewest unknown writes, and then those that have
+   * linearized the most operations.
    */
   #kept(configurations: Configuration[]): Configuration[] {
     if (configurations.length <= this.#pass.keep) return configurations;
@@ -199,8 +198,8 @@ class RegisterSearch {
   }
 
   /**
-   * Tries all ways to place writes after `from` until the target is placed. `unseen`: the last write was placed only to
-   * be seen, and no operation has seen it yet.
+   * Tries every sequence of writes after `from` until the target is linearized. `unseen` means that the last write is
+   * only useful if an operation observes it, and none has yet.
    */
   #extend(from: Configuration, unseen: boolean, way: Way): void {
     const { target, seen } = way;
@@ -214,7 +213,7 @@ class RegisterSearch {
     const tried = new Set<string>();
     for (const at of way.unknowns ? this.#unknowns : []) {
       const { signature } = this.#node(at);
-      // If several unknown writes do the same, the earliest stands for all of them.
+      // Of several equivalent unknown writes, try only the earliest.
       if (tried.has(signature) || from.used.includes(at)) continue;
       tried.add(signature);
       this.#place(from, at, unseen, way);
@@ -223,7 +222,7 @@ class RegisterSearch {
     const last = this.#apply(from, target, unseen);
     if (last === null) return;
     const done = withoutNumber(last.next, target);
-    assert(done !== null, 'a write that was placed is not in its configuration');
+    assert(done !== null, 'a write that was linearized is missing from its configuration');
     way.found.push(done);
   }
 
@@ -233,14 +232,14 @@ class RegisterSearch {
     const node = this.#node(at);
     const stillUnseen = (node.type === 'write' || node.unknown) && !applied.wasSeen;
     const placed = withoutNumber(applied.next, way.target);
-    // The target is placed, since the value that it looks for came about, or since it was covered just now. A covered
+    // The target is linearized because its expected value appeared or because it has just been covered. A covered
     // target may still come last.
     if (placed !== null && !stillUnseen) way.found.push(placed);
     if (placed !== null && !applied.next.covered.includes(way.target)) return;
     this.#extend(applied.next, stillUnseen, way);
   }
 
-  /** Returns the configuration after one more write; null: the write cannot come now. */
+  /** Returns the configuration after one more write, or null if the write is not allowed here. */
   #apply(
     from: Configuration,
     at: number,
@@ -254,7 +253,7 @@ class RegisterSearch {
       if (fits(this.#node(look), node.value) && !looked.includes(look)) looked = withNumber(looked, look);
     }
     let covered = from.covered;
-    // A swap sees the value that stood before it, so no write can hide there.
+    // A swap observes the previous value, so it cannot cover another write.
     for (const write of blind ? this.#writes : []) {
       if (write === at || this.#node(write).type !== 'write') continue;
       if (!from.written.includes(write) && !covered.includes(write)) covered = withNumber(covered, write);
@@ -275,7 +274,7 @@ class RegisterSearch {
 }
 
 function fits({ type, expect }: Node, value: number): boolean {
-  return type === 'look' ? expect === value : expect !== value;
+  return type === 'read' ? expect === value : expect !== value;
 }
 
 function withNumber(numbers: readonly number[], number: number): readonly number[] {
@@ -283,7 +282,7 @@ function withNumber(numbers: readonly number[], number: number): readonly number
   return at < 0 ? [...numbers, number] : [...numbers.slice(0, at), number, ...numbers.slice(at)];
 }
 
-/** Returns the configuration once `at` has returned; null: `at` was not placed, so it could not return. */
+/** Returns the configuration after `at` has returned, or null if `at` is not linearized yet. */
 function withoutNumber(configuration: Configuration, at: number): Configuration | null {
   for (const name of ['looked', 'written', 'covered'] as const) {
     const numbers = configuration[name];
@@ -297,12 +296,12 @@ function keyOf({ value, looked, written, covered, used }: Configuration): string
 }
 
 /**
- * A configuration is compared with at most this many others of its value. With more, comparing costs more than it
+ * A configuration is compared with at most this many others of the same value. Beyond that, pruning costs more than it
  * saves.
  */
 const COMPARED_MAX = 128;
 
-/** Drops repeated configurations, and those that allow no more than another one. */
+/** Drops duplicate and subsumed configurations. */
 function strongest(configurations: readonly Configuration[]): Configuration[] {
   if (configurations.length === 1) return [...configurations];
   const different = new Map(configurations.map((each) => [keyOf(each), each]));

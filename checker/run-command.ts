@@ -1,6 +1,6 @@
 /**
- * `bramble check` tells whether a history is linearizable. It reads the file line by line, and shows the shortest part
- * that is wrong.
+ * Implements `bramble check`: streams a history file, checks it for linearizability, and prints a minimal
+ * counterexample.
  */
 
 import { createReadStream } from 'node:fs';
@@ -25,7 +25,7 @@ import {
 
 const EXITS = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
 
-/** How long the check runs before the event loop gets a turn, for Ctrl-C and the progress line. */
+/** How long the check runs before it yields to the event loop, for Ctrl-C and the progress line. */
 const TURN_MS = 50;
 
 export async function check(context: Context): Promise<number> {
@@ -50,7 +50,7 @@ export async function check(context: Context): Promise<number> {
   if (history.unsettled > 0 && !settings.switch('json')) {
     const operations = history.unsettled === 1 ? 'operation' : 'operations';
     await output.line(
-      `Not judged yet: ${history.unsettled} ${operations} at the end, since the history lacks what was under way meanwhile.`,
+      `Not checked yet: ${history.unsettled} ${operations} at the end, because the history lacks concurrent operations that were still in flight.`,
     );
   }
   return EXITS[verdict.verdict];
@@ -72,14 +72,14 @@ async function readFile(context: Context, name: string): Promise<History> {
   }
   const history = reader.finish();
   const isEmpty = history.operations.length + history.lost.length + history.unsettled === 0;
-  // An empty history proves nothing. More likely the file is the wrong one, or the program that wrote it failed.
+  // An empty history proves nothing. It usually means a wrong file or a failed writer.
   if (isEmpty) throw wrongUsage(`Cannot check ${name}: it holds no operations`);
   return history;
 }
 
-/** Gives each line to `reader`, until it has enough. A line that is too long is refused, so that memory is bounded. */
+/** Feeds lines to `reader` until it reaches its size limit. Rejects overlong lines to bound memory use. */
 async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): Promise<void> {
-  // TextDecoder drops the byte order mark that editors on Windows put in front.
+  // TextDecoder strips the byte order mark that Windows editors add.
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let rest = '';
   let lines = 0;
@@ -99,11 +99,11 @@ async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): 
   try {
     JSON.parse(rest);
   } catch {
-    // This history says which operations are under way, so it is complete without the line that is being written.
+    // This history records its in-flight operations, so it is consistent without the partial last line.
     if (reader.tellsUnderWay) return;
     throw new HistoryError(
       lines + 1,
-      'ends in the middle. Is it still being written? Stop its writer first: what is missing would look like a fault',
+      'is incomplete. Is the history still being written? Stop the writer first: missing operations would look like a violation',
     );
   }
   reader.add(rest);
@@ -122,7 +122,7 @@ async function judged(context: Context, history: History, timeoutMs: number): Pr
     const now = nodeClock.now();
     if (now - turnAt < TURN_MS) continue;
     output.progress(
-      `Judging ${history.operations.length} operations … ${Math.round((now - startedAt) / 1_000)} s`,
+      `Checking ${history.operations.length} operations … ${Math.round((now - startedAt) / 1_000)} s`,
     );
     await new Promise<void>((resolve) => nodeClock.soon(resolve));
     turnAt = nodeClock.now();
@@ -134,14 +134,14 @@ async function print({ output }: Context, verdict: Verdict, timeoutMs: number): 
   switch (verdict.verdict) {
     case 'linearizable':
       await output.line(
-        `${output.colour('green', 'linearizable')}: ${operations} operations in ${partitions} ${partitions === 1 ? 'part' : 'parts'}`,
+        `${output.colour('green', 'linearizable')}: ${operations} operations in ${partitions} ${partitions === 1 ? 'partition' : 'partitions'}`,
       );
       return;
     case 'unknown':
-      await output.line(`${output.colour('yellow', 'unknown')}: could not judge ${partition}`);
+      await output.line(`${output.colour('yellow', 'unknown')}: could not check ${partition}`);
       for (const sentence of why) await output.line(sentence);
       await output.line(
-        `Within --timeout ${formatDuration(timeoutMs)} nothing wrong was found among ${operations} operations.`,
+        `No violation was found among ${operations} operations within --timeout ${formatDuration(timeoutMs)}.`,
       );
       return;
     case 'not-linearizable': {
@@ -151,7 +151,7 @@ async function print({ output }: Context, verdict: Verdict, timeoutMs: number): 
       const bold = (text: string): string => output.colour('bold', text);
       const count = finding.operations.length + finding.lost.length;
       const those = count === 1 ? 'This one' : `These ${count}`;
-      const wrong = count === 1 ? 'cannot be right' : 'cannot be right together';
+const wrong = count === 1 ? 'cannot be linearized' : 'cannot be linearized together';
       await output.line(`\n${those} of ${operations} operations ${wrong}:\n`);
       for (const line of timeline(finding, bold)) await output.line(line);
     }

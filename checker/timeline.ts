@@ -1,5 +1,5 @@
 /**
- * Shows a contradiction as a table for a terminal. Each operation has a line, with a bar from its invocation to its
+ * Renders a counterexample as a table for a terminal. Each operation has a line, with a bar from its invocation to its
  * completion:
  *
  *       client  operation     from     to
@@ -17,9 +17,9 @@ const OPERATION_WIDTH_MAX = 52;
 export interface Row {
   readonly client: number;
   readonly text: string;
-  /** In nanoseconds after the beginning of the first row. */
+  /** Nanoseconds since the start of the first row. */
   readonly from: number;
-  /** Null if the operation was never answered. */
+  /** Null if the operation got no response. */
   readonly to: number | null;
   readonly impossible: boolean;
   readonly kind: 'operation' | 'lost';
@@ -46,7 +46,7 @@ export function rowsOf({ operations, lost, impossible }: Finding): {
   });
   const lostRow = (each: LostHold): Row => ({
     client: each.client,
-    text: `gave up token ${each.token} at its deadline`,
+    text: `lost token ${each.token} at its deadline`,
     from: each.heldUntil - start,
     to: each.heldUntil - start,
     impossible: false,

@@ -1,6 +1,6 @@
 /**
- * Things that only some runs have, since each costs time: clients that do what the usual clients do not, an upgrade of
- * all servers, or a power cut at the end.
+ * Optional workloads and scenarios. Each costs time, so a run gets only one: a specialized client, a rolling upgrade,
+ * or a final power cut.
  */
 
 import type { Client } from '../core/client/client.ts';
@@ -48,7 +48,7 @@ export class Extras {
   readonly #backups: BackupKeeper | null;
   #watcher: Watcher | null = null;
   #crowd: Crowd | null = null;
-  /** The process that ends when the usual clients have finished. Null if there is none. */
+  /** The extra client process, which is killed once the regular clients finish. Null if there is none. */
   #life: Life | null = null;
 
   constructor(options: ExtrasOptions) {
@@ -114,10 +114,7 @@ export class Extras {
     }
   }
 
-  /**
-   * Runs `work` in a process of its own, on a host that no fault cuts off. Set `dead` on the life that it returns to
-   * end the process.
-   */
+  /** Runs `work` in its own process, on a host that is never partitioned. Set `dead` on the result to kill it. */
   #startProcess(work: (life: Life, host: string) => Promise<void>): Life {
     const { events, fail } = this.#options;
     const life = new Life(this.name);
@@ -134,7 +131,7 @@ export class Extras {
     events.after(forMs, null, () => events.resume(life));
   }
 
-  /** Ends the extra process. Only the crowd's client stays until nothing of the crowd is pending. */
+  /** Stops the extra process. The shared client keeps running until it has no pending work. */
   end(): void {
     if (this.#crowd !== null) this.#crowd.stop();
     else this.leave();
@@ -144,15 +141,15 @@ export class Extras {
     if (this.#life !== null) this.#life.dead = true;
   }
 
-  /** Returns what has yet to end now that the faults are over, or null. */
+  /** Describes what is still pending after the faults have healed, or returns null. */
   pending(leader: ServerProcess | null): string | null {
     if (this.#upgrade?.isOver(leader) === false) return 'the cluster version is not raised';
     const machine = leader?.server?.inside.machine;
     const left = machine === undefined ? 'no leader' : (this.#crowd?.leaves(machine) ?? null);
-    return this.#crowd === null || left === null ? null : `the crowd has left ${left}`;
+    return this.#crowd === null || left === null ? null : `the shared client has leaked ${left}`;
   }
 
-  /** Returns what the watcher has yet to see of a state, or null. */
+  /** Describes the state that the watcher has not observed yet, or returns null. */
   lacks(machine: Machine): string | null {
     return this.#watcher?.lacks(machine) ?? null;
   }

@@ -1,4 +1,4 @@
-/** The package entry `bramble/sim`: the tools that make work, record it and judge it from outside. */
+/** The package entry `bramble/sim`: tools to generate a workload, record its history and check it. */
 
 export * from '../checker/index.ts';
 export { Prng } from '../core/base/prng.ts';

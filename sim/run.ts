@@ -9,48 +9,48 @@ import type { Network } from './world/network.ts';
 import type { ServerProcess } from './world/server-process.ts';
 
 /**
- * A part of a run that lets time pass. If the caller gave a `settle`, it runs to its end at once. If not, it stops after
- * each event, so that the caller's engine can run all microtasks.
+ * A phase of a run that advances simulated time. With a `settle` callback it runs to completion synchronously. Without
+ * one it yields after each event, so that the caller's engine can drain the microtask queue.
  */
 export type Steps<T = void> = Generator<void, T, void>;
 
 export interface RunOptions {
   readonly seed: number;
   /**
-   * Runs all waiting microtasks. The caller supplies it, since the simulator may not use Node's modules; null: the
-   * caller takes the run event by event (`Simulation.run`).
+   * Drains the microtask queue. The caller supplies it because the simulator cannot use Node's modules. If null, the
+   * caller steps through the run event by event (`Simulation.run`).
    */
   readonly settle: (() => void) | null;
-  /** The indices of the faults in the seed's schedule that strike; null: all strike. */
+  /** The indexes of the scheduled faults to inject; null injects all. */
   readonly faults?: readonly number[] | null;
-  /** The kinds of faults that the schedule is drawn from; null: the seed chooses them. */
+  /** The fault kinds to draw the schedule from; null lets the seed choose. */
   readonly kinds?: readonly Fault['kind'][] | null;
-  /** True: the run has no other work and no other faults than those of lost-release.ts, and is many times as quick. */
+  /** Run only the scenario in lost-release.ts, which is many times faster than a full run. */
   readonly releasesOnly?: boolean;
-  /** Receives what the servers log and which faults strike. It helps to find out why a run failed. */
+  /** Receives server logs and injected faults, for debugging a failed run. */
   readonly log?: (line: string) => void;
 }
 
-/** What the scenarios may use that run after the faults are over. */
+/** The context for scenarios that run after all faults have healed. */
 export interface QuietTime {
   readonly events: Events;
   readonly network: Network;
   readonly servers: readonly ServerProcess[];
   readonly snapshotAfterEntries: number;
-  /** The client process through which a scenario connects clients of its own. */
+  /** The client process through which a scenario connects its own clients. */
   readonly people: ClientProcess;
-  /** Runs `work` as an administrator, with a client of its own. If `work` fails, the run goes on. */
+  /** Runs `work` with a dedicated admin client. A failure of `work` does not fail the run. */
   readonly administer: (work: (client: Client) => Promise<void>) => void;
   /** Null while there is no leader. */
   readonly leader: () => ServerProcess | null;
-  /** Lets time pass until `done` returns true, for at most `forMs`. Returns what `done` returned last. */
+  /** Advances time until `done` returns true, for at most `forMs`. Returns the last result of `done`. */
   readonly pass: (forMs: number, done: () => boolean) => Steps<boolean>;
   readonly fail: (problem: string) => void;
 }
 
 export interface Run {
   readonly seed: number;
-  /** The first thing that was wrong; null: nothing was. */
+  /** The first violation, or null. */
   readonly failure: string | null;
   readonly verdict: Verdict | null;
   readonly trace: string;
@@ -60,7 +60,7 @@ export interface Run {
   readonly entries: number;
   readonly operations: number;
   readonly unknown: number;
-  /** How often each kind of fault struck. */
+  /** The number of injected faults, by kind. */
   readonly faults: ReadonlyMap<FaultKind, number>;
   readonly schedule: readonly Fault[];
   readonly history: readonly string[];

@@ -1,9 +1,9 @@
 /**
- * One simulated run: a cluster of servers, clients that work on it, a schedule of faults, and the checks at the end.
+ * One simulated run: a cluster, its clients, a fault schedule and the final checks.
  *
- * All chance comes from the seed, and all time from one queue. After the faults are over, the clients finish their
- * work, and all servers must agree. Then the simulation compares the servers' state machines and files, and the checker
- * judges the history.
+ * All randomness comes from the seed, and all time from one event queue. After the faults heal, the clients finish and
+ * all servers must converge. The simulation then compares the servers' state machines and files, and checks the history
+ * for linearizability.
  */
 
 import { checkHistory, readHistory, type Verdict } from '../checker/index.ts';
@@ -32,7 +32,7 @@ import { Network } from './world/network.ts';
 import { ServerProcess, type World } from './world/server-process.ts';
 import { watchDisk, watchEndpoint } from './world/watch.ts';
 
-/** Every run must reach these numbers, or it proves too little. */
+/** The minimum coverage that every run must reach. */
 export const LEADERS_MIN = 2;
 export const ENTRIES_MIN = 100;
 export const FAULT_KINDS_MIN = 3;
@@ -41,8 +41,8 @@ const WORK_MS = 6_000;
 const WORK_MS_MAX = 60_000;
 const HEALING_MS_MAX = 60_000;
 /**
- * A watcher must see the last change within this time. It may ask two servers in vain, but must not wait until its next
- * question is due.
+ * A watcher must observe the last change within this time. It allows for two unresponsive servers, but not for waiting
+ * until the next poll.
  */
 const NEWS_MS_MAX = 6_500;
 
@@ -117,7 +117,7 @@ export class Simulation {
     });
   }
 
-  /** What an observer of the run may look at, and must not change. */
+  /** Internal state for observers, which must not modify it. */
   get inside(): {
     readonly events: Events;
     readonly network: Network;
@@ -130,7 +130,7 @@ export class Simulation {
     this.#failure ??= `at ${this.#events.now.toFixed(3)} ms: ${problem}`;
   }
 
-  /** A clock rate that stays within the drift that the service allows between two clocks. */
+  /** Draws a clock rate within the drift that the service tolerates between two clocks. */
   #rate(): number {
     return this.#drifts ? 1 + (this.#prng.fraction() - 0.5) * 0.005 : 1;
   }
@@ -145,7 +145,7 @@ export class Simulation {
       id: `n${index + 1}`,
       address: `10.0.0.${index + 1}:7700`,
     }));
-    // One more server, which joins when an administrator adds it.
+    // One extra server joins when an administrator adds it.
     for (let number = 1; number <= peers.length + 1; number++) {
       const founds = number <= peers.length;
       const server: ServerProcess = new ServerProcess({
@@ -158,7 +158,7 @@ export class Simulation {
         rate: this.#rate(),
         onRecovered: (storage) =>
           watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.saves(server)),
-        onDamage: (error) => this.#fail(`${server.node} refuses its disk: ${error.message}`),
+        onDamage: (error) => this.#fail(`${server.node} reports a corrupt disk: ${error.message}`),
         afterEvent: () => this.#look(server),
         onEndpoint: (endpoint) => {
           watchEndpoint(endpoint, (message) => {
@@ -274,7 +274,7 @@ export class Simulation {
     return met;
   }
 
-  /** Lets time pass until `done` returns true, for at most `forMs`. A violation ends the run at once. */
+  /** Advances time until `done` returns true, for at most `forMs`. A violation aborts the run immediately. */
   *#pass(forMs: number, done: () => boolean = () => false): Steps<boolean> {
     const until = this.#events.now + forMs;
     while (!done()) {
@@ -291,7 +291,7 @@ export class Simulation {
     return true;
   }
 
-  /** All servers but the last found the cluster. Then an administrator creates the logs. */
+  /** Bootstraps the cluster with all servers but the last, then creates the logs. */
   *#found(): Steps {
     for (const server of this.#servers.slice(0, this.#founders)) server.start();
     const missing = ['ledger', 'open'];
@@ -309,17 +309,17 @@ export class Simulation {
       make();
       yield* this.#pass(3_000, () => missing.length === 0);
     }
-    if (missing.length > 0) throw new Stop(`no cluster was founded within 30 s: ${positions(this.#servers)}`);
+    if (missing.length > 0) throw new Stop(`the cluster did not bootstrap within 30 s: ${positions(this.#servers)}`);
   }
 
-  /** Runs `work` as an administrator, with a client of its own. */
+  /** Runs `work` with a dedicated admin client. */
   #administer(work: (client: Client) => Promise<void>, done: () => void = () => {}): void {
     const one = this.#clients[0] as ClientProcess;
     const life = new Life('administrator');
     this.#events.soon(life, () => {
       const { client } = one.connect(life);
       work(client)
-        // An administrator's request may fail. The checks look only at what the cluster made of it.
+        // An admin request may fail. The checks cover only its effect on the cluster.
         .catch(() => {})
         .finally(() => {
           life.dead = true;
@@ -345,11 +345,11 @@ export class Simulation {
     );
   }
 
-  /** Lets the clients work until the faults are over and there is enough to judge. */
+  /** Runs the workload until the faults have ended and the minimum coverage is reached. */
   *#work(startedAt: number): Steps {
     const nemesis = this.#nemesis as Nemesis;
     yield* this.#pass(startedAt + WORK_MS - this.#events.now);
-    // If the schedule's faults found too few victims, the spare ones strike.
+    // Inject the fallback faults if too few scheduled faults found a target.
     for (const fault of this.#options.faults?.length === 0 ? [] : SPARE_FAULTS) {
       if (nemesis.met.size >= FAULT_KINDS_MIN) break;
       yield* this.#pass(WORK_MS_MAX, () => nemesis.leader !== null);
@@ -370,14 +370,14 @@ export class Simulation {
     for (const client of this.#clients) client.stop();
     this.#extras.end();
     if (!(yield* this.#pass(HEALING_MS_MAX, () => this.#clients.every((client) => !client.isWorking))))
-      throw new Stop('clients were still busy a minute after all was mended');
+      throw new Stop('clients were still busy a minute after all faults healed');
     const pending = (): string | null => this.#extras.pending(this.#nemesis?.leader ?? null);
     if (!(yield* this.#pass(HEALING_MS_MAX, () => pending() === null)))
-      throw new Stop(`a minute after all was mended ${pending()}`);
+      throw new Stop(`a minute after all faults healed, ${pending()}`);
     this.#extras.leave();
   }
 
-  /** A client that connects after the faults are over must be served. */
+  /** Liveness: a new client must be served after the faults have healed. */
   *#serveOneMore(): Steps {
     let isServed = false;
     const ask = (): void =>
@@ -392,10 +392,9 @@ export class Simulation {
       );
     ask();
     if (!(yield* this.#pass(HEALING_MS_MAX, () => isServed)))
-      throw new Stop(`a minute after all was mended no client is served: ${positions(this.#servers)}`);
+      throw new Stop(`a minute after all faults healed, a new client is still not served: ${positions(this.#servers)}`);
   }
 
-  /** What the scenarios may use that run after the faults are over. */
   get #quiet(): QuietTime {
     return {
       events: this.#events,
@@ -414,18 +413,18 @@ export class Simulation {
   *#agree(): Steps<readonly ServerProcess[]> {
     const found = () => agreed(this.#servers, this.#nemesis?.leader ?? null);
     if (!(yield* this.#pass(HEALING_MS_MAX, () => found() !== null)))
-      throw new Stop(`the servers did not agree a minute after all was mended: ${positions(this.#servers)}`);
+      throw new Stop(`the servers had not converged a minute after all faults healed: ${positions(this.#servers)}`);
     const members = found() as readonly ServerProcess[];
     yield* this.#compare(members);
     return members;
   }
 
-  /** What only some runs try, once the servers have agreed. */
+  /** Runs the optional checks and scenarios that require a converged cluster. */
   *#tryMore(members: readonly ServerProcess[]): Steps {
     const { machine } = this.#nemesis!.leader!.server!.inside;
     const lacks = (): string | null => this.#extras.lacks(machine);
     if (!(yield* this.#pass(NEWS_MS_MAX, () => lacks() === null)))
-      throw new Stop(`a watcher still lacks ${lacks()}`);
+      throw new Stop(`a watcher has still not observed ${lacks()}`);
     const { seed } = this.#options;
     if (yield* atTheEnd({ seed, extra: this.#extras.name, members }, this.#quiet)) yield* this.#agree();
   }

@@ -20,7 +20,7 @@ import { noteExpiry } from './operations/writes.ts';
 import type { User } from './user.ts';
 import type { Workload } from './workload.ts';
 
-/** The simulated time of day at the beginning of a run, in microseconds. */
+/** The simulated wall-clock time at the start of a run, in microseconds. */
 const EPOCH_US = 1_800_000_000_000_000;
 
 export interface Backup {
@@ -54,7 +54,7 @@ async function copy(client: Client): Promise<Backup> {
   return { index, term, version: configuration.value.version, image: image.value, records };
 }
 
-/** A backup must show all keys and logs as of one moment. Returns null if the call fails. */
+/** Takes a backup and checks that it is a consistent snapshot of all keys and logs. Returns null if the call fails. */
 export async function takeBackup(user: User): Promise<Backup | null> {
   const { isCalm } = user.workload;
   let taken: Backup | null = null;
@@ -84,7 +84,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
       if (count !== log.records.length || start < log.startMin || start > latestStart(log, call.toMs))
         return `log ${name} cannot have the offsets ${start} to ${count}`;
       if (records[at]!.some((data, from) => utf8Text(data) !== log.records[start + from]?.text))
-        return `log ${name} has other records`;
+        return `log ${name} has unexpected records`;
     }
     return null;
   });

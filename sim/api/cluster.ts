@@ -1,4 +1,6 @@
-/** The servers of one life of a simulated cluster, and connections to them. A restore begins another life. */
+/**
+ * One incarnation of a simulated cluster: its servers and the connections to them. A restore starts a new incarnation.
+ */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { CLIENT_BOOTS_MAX, RESERVE_BYTES_MAX, SEGMENT_BYTES } from '../../core/base/limits.ts';
@@ -14,9 +16,9 @@ import { Network } from '../world/network.ts';
 import { ServerProcess, type World } from '../world/server-process.ts';
 import type { Plan } from './plan.ts';
 
-/** Lets a test see what a run reaches. An observer must not change the run. */
+/** Hooks that let a test measure a run's coverage. An observer must not influence the run. */
 export interface Observer {
-  /** Called with each client and each connection of the coursework's calls, before it is used. */
+  /** Called with each client and each coursework RPC connection before its first use. */
   readonly onApi?: (name: 'client' | 'rpc', api: object) => void;
   readonly onClientEndpoint?: (endpoint: Endpoint) => void;
 }
@@ -39,7 +41,7 @@ export interface Ports {
 
 export class Cluster {
   readonly network: Network;
-  /** The founders, and then a server that asks to join if the plan changes members. */
+  /** The initial members, followed by a joining server if the plan has membership changes. */
   readonly servers: readonly ServerProcess[];
   /** The clock of the simulation itself, which no fault affects. */
   readonly clock: DriftingClock;
@@ -72,7 +74,7 @@ export class Cluster {
       ...(plan.disks === 'ample' ? {} : { reserveBytes: RESERVE_BYTES_MAX }),
       log: (who, message) => {
         log?.(`${who} ${message}`);
-        // The client may never see the response, so the server's own report counts.
+        // The client may never receive the response, so check the server's log.
         if (message.startsWith('internal error')) fail(`${who} reports an ${message}`);
       },
     };
@@ -92,7 +94,7 @@ export class Cluster {
         join: at < plan.servers ? [] : peers.map((peer) => peer.address),
         prng: prng.fork(),
         rate: 1,
-        onDamage: (error) => fail(`${id} refuses its disk: ${error.message}`),
+        onDamage: (error) => fail(`${id} reports a corrupt disk: ${error.message}`),
         onFailure: (error) => fail(`${id} failed: ${(error as Error).stack ?? String(error)}`),
         onRecovered: ignore,
         afterEvent: () => {
@@ -126,7 +128,7 @@ export class Cluster {
     return this.#version;
   }
 
-  /** A process that ends with this life of the cluster. Its name is also that of its host. */
+  /** Creates a process that is killed with this cluster. Its name is also its host name. */
   newLife(name: string): Life {
     const life = new Life(name);
     this.#lives.push(life);
@@ -163,7 +165,7 @@ export class Cluster {
     return true;
   }
 
-  /** Ends all servers and clients. */
+  /** Kills all servers and clients. */
   end(): void {
     for (const server of this.servers) server.kill();
     for (const life of this.#lives) life.dead = true;

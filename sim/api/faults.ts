@@ -1,4 +1,4 @@
-/** The faults of the API simulation. Each strikes while a call is in flight, and reverts itself. */
+/** The faults of the API simulation. Each is injected while a call is in flight, and reverts itself. */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
@@ -122,7 +122,7 @@ export class Faults {
     server.start();
   }
 
-  /** Installs the newest program on one server after the other. */
+  /** Performs a rolling upgrade to the latest version. */
   async upgrade(): Promise<void> {
     const { cluster, plan } = this.#workload;
     for (const server of cluster.servers) {

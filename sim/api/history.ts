@@ -10,7 +10,7 @@ import type { Model } from './model.ts';
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
-/** The search gives up after trying this many steps. A correct history of the generator needs a few hundred. */
+/** The search stops after trying this many steps. A valid generated history needs a few hundred. */
 const TRIES_MAX = 300_000;
 
 export interface Step {
@@ -19,7 +19,7 @@ export interface Step {
   toMs: number;
   /** True if `apply` never changes the model. */
   readonly isRead: boolean;
-  /** Optional steps with the same group are interchangeable, so the search tries only the first one that is left. */
+  /** Optional steps of one group are interchangeable, so the search tries only the first remaining one. */
   readonly group?: unknown;
   /** The fencing token that the step grants. Tokens grow, so the search tries no step ahead of a lower one. */
   readonly token?: number | undefined;
@@ -30,7 +30,7 @@ export interface Step {
 /** Returns null if the model explains all steps, or else the step at which the longest explanation ends. */
 export function judge(initial: Model, steps: readonly Step[]): string | null {
   const numbers = new Map(steps.map((step, number) => [step, number]));
-  /** The states from which no order succeeds, by the steps that are left. */
+  /** The states from which no order succeeds, keyed by the remaining steps. */
   const deadEnds = new Map<string, Set<string>>();
   let tries = 0;
   let furthest = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
@@ -66,7 +66,7 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
   return `the model ${verdict}: ${furthest.problem}`;
 }
 
-/** Takes every read that is possible now. A read changes nothing, so that never prevents an order. */
+/** Applies every read that is valid now. A read changes nothing, so this never excludes an order. */
 function withoutReads(model: Model, steps: readonly Step[]): Step[] {
   const left: Step[] = [];
   for (const step of steps) {
@@ -82,7 +82,7 @@ export function differs(expected: unknown, actual: unknown): string | null {
   return `expected ${shown(expected)}, got ${shown(actual)}`;
 }
 
-/** JSON in which long strings are cut short. */
+/** Formats a value as JSON with long strings truncated. */
 export function shown(value: unknown): string {
   const short = (_: string, part: unknown): unknown => {
     if (part instanceof Uint8Array) return `${part.length} bytes`;

@@ -1,4 +1,4 @@
-/** What must become possible once the faults are over: the model says only what must never happen. */
+/** Liveness checks for the time after the faults have healed. The model checks only safety. */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
@@ -34,7 +34,7 @@ export async function eventually<T>(
   }
 }
 
-/** Reads all keys and logs, so that the model judges the final state. */
+/** Reads all keys and logs, so that the model checks the final state. */
 export async function readAll(user: User): Promise<void> {
   await eventually(user, () => list(user, '', {}));
   const logs = await eventually(user, () => listLogs(user, {}));
@@ -43,7 +43,7 @@ export async function readAll(user: User): Promise<void> {
     if (start < count) await eventually(user, () => read(user, name));
 }
 
-/** Whatever became of a lease, it can take a free lock again. */
+/** Checks that a lease can acquire a free lock again, regardless of its history. */
 export async function reuseLease(user: User): Promise<void> {
   const { workload } = user;
   const leases = workload
@@ -79,7 +79,7 @@ export async function freeDisks(user: User): Promise<void> {
   for (const { disk, bytes } of disks) disk.capacityBytes = bytes;
 }
 
-/** A follower comes back to a log that does not fit its disk. It must catch up once that log is deleted. */
+/** A follower restarts while a log is too large for its disk. It must catch up once that log is deleted. */
 export async function outgrowFollower(user: User): Promise<void> {
   const { workload } = user;
   const { cluster } = workload;
@@ -92,7 +92,7 @@ export async function outgrowFollower(user: User): Promise<void> {
   await user.clock.pause(1_000);
 }
 
-/** A log that keeps 70 % of the free space never fills the disk, however much is appended. */
+/** Checks that a log whose retention limit is 70% of the free space never fills the disk. */
 export async function streamRecords(user: User): Promise<void> {
   const { workload, prng } = user;
   const roomBytes = 8 * RESERVE_BYTES_MAX;
@@ -115,7 +115,7 @@ export async function converge(user: User): Promise<void> {
   for (let isSettled = false; !isSettled; ) {
     if (!(await cluster.until(() => members() !== null, RECOVERY_MS)))
       throw new Error(
-        `after a minute without faults the servers do not agree: ${positions(cluster.servers)}`,
+        `after a minute without faults the servers have not converged: ${positions(cluster.servers)}`,
       );
     const applied = positions(cluster.servers);
     let writing = 0;
@@ -155,6 +155,6 @@ export async function restartAfterTrims(user: User): Promise<void> {
   const after = server.storage?.counters.bytesWritten ?? 0;
   if (after > before + 2 * rounds * recordBytes)
     throw new Error(
-      `${server.node} wrote ${after} bytes at its restart, and ${before} in its whole life before`,
+      `${server.node} wrote ${after} bytes at its restart, and ${before} in total before it`,
     );
 }

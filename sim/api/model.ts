@@ -17,7 +17,7 @@ import type { Fence, KvChange } from '../../core/state-machine/commands.ts';
 export interface Entry {
   readonly value: string;
   readonly revision: number;
-  /** The fencing token of the grant that the key is bound to, or 0. */
+  /** The fencing token of the grant that owns this ephemeral key, or 0. */
   readonly token: number;
   /** The key's TTL does not end before this time. Absent if it has none. */
   readonly expiresMs?: number;
@@ -41,7 +41,7 @@ export interface Grant {
 /** The numbers that a write returns, or the reason why it is refused. */
 export type Result = readonly number[] | Reason;
 
-/** Refusals that concern the caller and not the request, so an idempotency key does not keep them. */
+/** Rejections that depend on the caller rather than the request, and are not cached for an idempotency key. */
 export const FENCE_REASONS: readonly Result[] = [
   'token-required',
   'token-not-current',
@@ -56,7 +56,7 @@ export class Model {
   logs = new Map<string, Log>();
   grants = new Map<number, Grant>();
   answers = new Map<string, { readonly request: number; readonly result: Result }>();
-  /** The highest sequence number whose response is kept, by client id. */
+  /** The highest sequence number with a cached result, by client id. */
   sequences = new Map<string, number>();
   changes: readonly KvChange[] = [];
 
@@ -228,7 +228,7 @@ export class Model {
     return null;
   }
 
-  /** Ends a grant, and deletes the keys that are bound to it. */
+  /** Ends a grant and deletes its ephemeral keys. */
   end(token: number): void {
     this.grants.delete(token);
     const bound = [...this.keys].flatMap(([key, entry]) => (entry.token === token ? key : []));

@@ -6,7 +6,7 @@
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import type { Prng } from '../../core/base/prng.ts';
 
-/** Groups of operations, each with the share of the seeds that have it. */
+/** Groups of operations, each with the fraction of seeds that enable it. */
 const FEATURES = {
   keys: 0.6,
   transactions: 0.45,
@@ -50,11 +50,11 @@ export type Size = (typeof SIZES)[number] | 'small';
 
 export interface Plan {
   readonly servers: number;
-  /** The cluster version at which the cluster is founded. */
+  /** The initial cluster version. */
   readonly version: number;
   /**
-   * For an earlier version. `done`: all servers run the newest program. `rolling`: they get it one at a time during the
-   * workload. `none`: they keep the earlier one.
+   * Applies to an earlier cluster version. `done`: all servers run the latest binary. `rolling`: they are upgraded one
+   * at a time during the workload. `none`: they keep the old binary.
    */
   readonly upgrade: 'done' | 'rolling' | 'none';
   /** Whether an operator raises the cluster version during the workload. */
@@ -107,7 +107,7 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
   };
 }
 
-/** Whether nothing disturbs the cluster. Every call must then get a definite response from the state. */
+/** Whether the plan is free of faults. Every call must then get a definite result from the state machine. */
 export function isCalm({ faults, disks, upgrade, features }: Plan): boolean {
   const isOperated = features.includes('members') || features.includes('injected-faults');
   return faults.length === 0 && disks === 'ample' && upgrade !== 'rolling' && !isOperated;

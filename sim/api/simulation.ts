@@ -1,9 +1,9 @@
 /**
- * The API simulation: random calls of the whole library against simulated servers, judged by a reference model.
+ * The API simulation: random library calls against simulated servers, checked against a reference model.
  *
- * A run draws a plan (plan.ts). Users then make the plan's operations (operations/table.ts) while faults strike
- * (faults.ts). After the faults, the cluster must recover (liveness.ts), and the model (model.ts) must explain every
- * response (history.ts). Some runs then restore a backup, once or twice, and do the same on the restored cluster.
+ * A run draws a plan (plan.ts). Users execute its operations (operations/table.ts) under injected faults (faults.ts).
+ * Afterwards the cluster must recover (liveness.ts), and the model (model.ts) must explain every response (history.ts).
+ * Some runs then restore a backup, once or twice, and repeat this on the restored cluster.
  */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
@@ -43,7 +43,7 @@ const UNKNOWN_MAX = 6;
 
 export interface ApiOptions {
   readonly seed: number;
-  /** Runs all waiting microtasks. */
+  /** Drains the microtask queue. */
   readonly settle: () => void;
   /** Whether this code was loaded with scaled-down limits. */
   readonly isSmall: boolean;
@@ -52,13 +52,13 @@ export interface ApiOptions {
   readonly observer?: Observer | undefined;
 }
 
-/** How much a run has tested. */
+/** The coverage of a run. */
 interface Counts {
   leaders: number;
   entries: number;
   operations: number;
   unknown: number;
-  /** How often each kind of fault struck. */
+  /** The number of injected faults, by kind. */
   readonly faults: Record<string, number>;
 }
 
@@ -106,7 +106,7 @@ export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOp
   };
 }
 
-/** Runs the first life of the cluster, and one for each restore. */
+/** Runs the original cluster, and then one restored cluster for each restore. */
 async function liveAll(environment: Environment, first: Plan, counts: Counts): Promise<void> {
   const held: Held = { tokens: [], revision: 0, clientIds: [], cursors: [] };
   let backup: Backup | null = null;
@@ -185,7 +185,7 @@ async function prepare(workload: Workload): Promise<User> {
   for (const server of cluster.servers.slice(0, plan.servers)) server.start();
   const isReady = (): boolean => agreed(cluster.servers, cluster.leader) !== null;
   if (workload.has('observers')) {
-    // A client that comes before the cluster is founded must be served as soon as that is possible.
+    // A client that connects before the cluster has bootstrapped must be served as soon as possible.
     const { isCalm } = workload;
     workload.isCalm = false;
     const early = new User(workload, 'early');
@@ -193,7 +193,7 @@ async function prepare(workload: Workload): Promise<User> {
     await early.client.close();
     workload.isCalm = isCalm;
   }
-  if (!(await cluster.until(isReady, 30_000))) throw new Error('no cluster is founded');
+  if (!(await cluster.until(isReady, 30_000))) throw new Error('the cluster did not bootstrap');
   if (prng.chance(plan.servers === 1 ? 0.5 : 1)) cluster.servers[plan.servers]?.start();
   const user = new User(workload, 'user-1');
   if (workload.has('logs')) await Promise.all(LOGS.map((name) => perform(user, drawCreateLog(user, name))));

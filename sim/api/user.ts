@@ -1,6 +1,6 @@
 /**
- * One client process of the API simulation. It makes calls of the library, classifies their outcomes, and fails the run
- * if the circumstances do not justify an error. Whether a response fits the state is left to the model.
+ * One client process of the API simulation. It calls the library, classifies each outcome, and fails the run on an
+ * error that the plan does not justify. The model checks whether a response is consistent with the state.
  */
 
 import { CODES, type Reason } from '../../core/base/codes.ts';
@@ -45,7 +45,7 @@ export class User {
   client: Client;
   /** The locks that this user has acquired and not released. */
   handles: LockHandle[] = [];
-  /** Called when a call begins, so that a fault can strike while it is in flight. */
+  /** Called when a call starts, so that a fault can be injected while it is in flight. */
   onCall: (isFencedRetry: boolean) => void = () => {};
 
   constructor(workload: Workload, name: string) {
@@ -138,13 +138,15 @@ export class User {
     return failedIf(error instanceof LockLostError || !workload.isCalm);
   }
 
-  /** Notes that `check` must hold at some moment of the call. A stale read may show any earlier moment, too. */
+  /**
+   * Records that `check` must hold at some instant during the call. A stale read may also reflect any earlier instant.
+   */
   observe(call: Call<unknown>, check: (model: Model) => string | null, isStale = false): void {
     const { label, fromMs, toMs } = call;
     this.workload.steps.push({ label, fromMs: isStale ? 0 : fromMs, toMs, isRead: true, apply: check });
   }
 
-  /** Notes a step that changes the model. */
+  /** Records a step that changes the model. */
   change(step: Omit<Step, 'isRead'>): Step {
     const { label, fromMs, toMs, group, token, apply } = step;
     const noted = { label, fromMs, toMs, group, token, apply, isRead: false };

@@ -1,4 +1,4 @@
-/** What the users of one life of a cluster share: the history, and what they have learned from responses. */
+/** The state shared by all users of one cluster: the history, and the values learned from responses. */
 
 import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Fence } from '../../core/state-machine/commands.ts';
@@ -18,11 +18,11 @@ export interface Held {
   readonly clientIds: {
     readonly clientId: string;
     readonly sender: string | undefined;
-    /** The last one that was used. */
+    /** The last sequence number used. */
     sequence: number;
     readonly workload: Workload;
   }[];
-  /** Each with the record that it follows, and the workload that read it. */
+  /** Each cursor with the record before it and the workload that read it. */
   readonly cursors: {
     readonly log: string;
     readonly cursor: string;
@@ -63,7 +63,7 @@ export class Workload {
     return this.plan.features.includes(feature);
   }
 
-  /** The one instance of a class in which a group of operations keeps its state. */
+  /** Returns this workload's singleton of a class that holds the state of a group of operations. */
   part<T>(type: new (workload: Workload) => T): T {
     if (!this.#parts.has(type)) this.#parts.set(type, new type(this));
     return this.#parts.get(type) as T;
@@ -82,7 +82,7 @@ export class Workload {
 
   key(): string {
     const { prng } = this.environment;
-    // The longest key that there can be, in characters of four bytes.
+    // The longest allowed key, in four-byte characters.
     return this.plan.sizes.includes('limit') && prng.chance(0.1) ? '🫐'.repeat(128) : prng.pick(KEYS);
   }
 

@@ -9,10 +9,7 @@ import { findMember } from '../../core/raft/configuration.ts';
 import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
 
-/**
- * Returns the leader's members once the leader serves and all of them have applied its whole log. Returns null before
- * that.
- */
+/** Returns the members once the leader is serving and all of them have applied its entire log, or null until then. */
 export function agreed(
   servers: readonly ServerProcess[],
   leader: ServerProcess | null,
@@ -25,7 +22,7 @@ export function agreed(
   return agree && log.configurationIndex <= commitIndex ? members : null;
 }
 
-/** Returns how two of the servers differ, or null. The servers must have written all their files. */
+/** Describes a divergence between two servers, or returns null. All servers must have flushed their files. */
 export function difference(servers: readonly ServerProcess[]): string | null {
   const states = servers.map(({ server }) => encodeMachine(server!.inside.machine.image()));
   const [first] = servers as [ServerProcess];
@@ -41,7 +38,7 @@ export function difference(servers: readonly ServerProcess[]): string | null {
     for (const { id, name, start } of logs) {
       const path = `${DATA}/files/${name}`;
       const [here, there] = [first.disk.read(path), other.disk.read(path)];
-      // Each server decides where its segments begin, and files/ has the last one. Only the ends are compared then.
+      // Segment boundaries differ between servers and files/ has only the last segment, so compare suffixes.
       const isWhole = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
       const size = isWhole ? undefined : Math.min(here?.length ?? 0, there?.length ?? 0);
       if (here === null || there === null || !equalBytes(last(here, size), last(there, size)))
@@ -59,7 +56,7 @@ function last(bytes: Uint8Array, size = bytes.length): Uint8Array {
   return bytes.subarray(bytes.length - size);
 }
 
-/** Says how far each server is, for an error message. */
+/** Describes each server's progress, for error messages. */
 export function positions(servers: readonly ServerProcess[]): string {
   const each = servers.map(({ node, server }) => {
     if (server === null) return `${node} is down`;

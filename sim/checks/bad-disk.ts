@@ -1,11 +1,11 @@
 /**
- * Checks what a server owes the others when its disk is stalled or full.
- * - A leader hands over to a voter whose disk is well, if it hears one.
- * - A leader with a full disk takes no request that adds data, such as an append.
- * - A server does not stand for election while its disk is stalled.
- * - A server does not keep an answer for each heartbeat that comes while its disk is stalled.
+ * Checks how a server behaves when its disk is stalled or full:
+ * - A leader transfers leadership to a reachable voter with a healthy disk.
+ * - A leader with a full disk rejects requests that add data, such as appends.
+ * - A server does not campaign while its disk is stalled.
+ * - A server does not queue one response per heartbeat while its disk is stalled.
  *
- * No history shows a violation, since the service merely stands still until the disk is well again.
+ * A violation does not appear in the history, because it only makes the service unavailable until the disk recovers.
  */
 
 import { ELECTION_TIMEOUT_CEILING_MS, STALL_LIMIT_MS } from '../../core/base/limits.ts';
@@ -14,14 +14,14 @@ import type { Raft } from '../../core/raft/raft.ts';
 import type { Operation } from '../../core/state-machine/commands.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
 
-/** Time for a leader to notice, even on a slow disk where each entry takes several syncs. */
+/** The time allowed for a leader to detect the problem, even on a slow disk with several fsyncs per entry. */
 const NOTICED_MS = 800;
-/** A leader tries a hand-over that failed again only after five seconds. */
+/** A leader retries a failed leadership transfer after five seconds. */
 const AGAIN_MS = 5_000 + NOTICED_MS;
-/** If a leader looks around less often than this, it was paused. */
+/** A longer gap between two `ready` calls means that the process was paused. */
 const LOOK_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
 
-/** How many answers to heartbeats may wait for one write. */
+/** The maximum number of heartbeat responses that may wait for one write. */
 const HELD_ANSWERS_MAX = 10;
 
 /** The operations that a leader refuses while its disk has no room for them. */
@@ -30,7 +30,7 @@ const GROWING: ReadonlySet<string> = new Set<Operation['type']>(['acquire', 'app
 export interface BadDiskOptions {
   readonly node: string;
   readonly isFull: () => boolean;
-  /** Whether no sync returns at present. Many slow syncs are no stall, however long they take together. */
+  /** Whether fsync is currently blocked. A series of slow fsyncs is not a stall, whatever their total duration. */
   readonly hangs: () => boolean;
   readonly fail: (problem: string) => void;
 }
@@ -42,8 +42,8 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
   const persisted = raft.persisted.bind(raft);
   let lookedAt = Number.NEGATIVE_INFINITY;
   /**
-   * `waitsSince`: since when a write is awaited and none has ended. `fullSince`: since when the disk has been full.
-   * `badSince`: since when the leader should have handed over.
+   * `waitsSince`: start of the wait for a write, with none completed since. `fullSince`: when the disk filled up.
+   * `badSince`: when a leadership transfer became due.
    */
   let waitsSince = 0;
   let fullSince = 0;
@@ -53,9 +53,9 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
   let handedOverAt = Number.NEGATIVE_INFINITY;
   raft.transferTo = (to, now, options) => {
     handedOverAt = now;
-    // A leader hands over in such a hurry only if its own disk is stalled.
+    // A leader transfers immediately only if its own disk is stalled.
     if (options.atOnce && (raft.progress(to)?.disk.stalledMs ?? 0) >= STALL_LIMIT_MS)
-      fail(`${node} hands over to ${to}, whose disk is stalled as well`);
+      fail(`${node} transfers leadership to ${to}, whose disk is stalled as well`);
     return transferTo(to, now, options);
   };
   raft.persisted = (news, now) => {
@@ -64,9 +64,9 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
     persisted(news, now);
   };
   raft.propose = (type, data) => {
-    // The disk may have got room since the last look.
+    // Space may have been freed since the last sample.
     if (isFull() && lookedAt - fullSince > NOTICED_MS && type === 'command' && isGrowing(data))
-      fail(`${node} takes what makes its log grow, and its disk is full`);
+      fail(`${node} accepts a write that adds data although its disk is full`);
     return propose(type, data);
   };
   raft.ready = (now) => {
@@ -75,7 +75,7 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
       if (followsWrite && message.body.type === 'heartbeat-reply') heldAnswers += 1;
     if (heldAnswers > HELD_ANSWERS_MAX)
       fail(
-        `${node} keeps ${heldAnswers} answers to heartbeats until its disk goes on, and each heartbeat adds one`,
+        `${node} has queued ${heldAnswers} heartbeat responses behind a stalled write, and each heartbeat adds one`,
       );
     const goesOn = now - lookedAt <= LOOK_MS_MAX;
     const leadsOn = raft.role === 'leader' && goesOn;
@@ -83,14 +83,14 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
     if (!goesOn || raft.durableIndex === raft.log.lastIndex) waitsSince = now;
     const stands = raft.role === 'pre-candidate' || raft.role === 'candidate';
     if (stands && !stood && hangs() && !isFull() && now - waitsSince > STALL_LIMIT_MS + NOTICED_MS)
-      fail(`${node} stands for election, and its disk is stalled`);
+      fail(`${node} campaigns although its disk is stalled`);
     stood = stands;
     if (!leadsOn || !isFull()) fullSince = now;
     const isStalled = now - waitsSince > STALL_LIMIT_MS;
     if (!leadsOn || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) badSince = now;
     if (now - badSince > NOTICED_MS && now - handedOverAt > AGAIN_MS)
       fail(
-        `${node} leads on, its disk is ${isStalled ? 'stalled' : 'full'}, and it hands over to no other server`,
+`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`,
       );
     return result;
   };
@@ -101,7 +101,7 @@ function isGrowing(data: Uint8Array): boolean {
   return decoded.ok && decoded.value.type === 'request' && GROWING.has(decoded.value.operation.type);
 }
 
-/** Whether the leader hears a voter whose disk is certainly well. */
+/** Whether the leader is in contact with a voter whose disk is known to be healthy. */
 function hasSuccessor(raft: Raft, now: number): boolean {
   return votersOf(raft.configuration).some(({ node }) => {
     const progress = raft.progress(node);

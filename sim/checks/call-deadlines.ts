@@ -1,6 +1,6 @@
 /**
- * Checks that calls end. Each call must end in its time, however bad the state of the cluster is. All calls of a client
- * must have ended when the client is closed.
+ * Checks that every client call settles by its deadline, regardless of the cluster's state, and that closing a client
+ * settles all of its calls.
  */
 
 import { CLOSE_TIMEOUT_MS } from '../../core/base/limits.ts';
@@ -9,8 +9,8 @@ import type { Client } from '../../core/client/client.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
 /**
- * Timers that are due at the same time ring in the order in which they were made, even in a process that was paused
- * meanwhile. This extra time lets the timers of the call itself ring first.
+ * Timers with equal due times fire in creation order, even after a pause. This margin lets the call's own timers fire
+ * first.
  */
 const TURN_MS = 1;
 
@@ -18,24 +18,24 @@ export interface Connected {
   readonly client: Client;
   readonly clock: DriftingClock;
   readonly entropy: Prng;
-  /** How long the client waits for each answer. */
+  /** The client's request timeout. */
   readonly timeoutMs: number;
 }
 
 export class Punctuality {
-  /** The calls that are under way, by client. */
+  /** The calls in flight, by client. */
   readonly #underWay = new Map<Client, Set<{ readonly name: string }>>();
   #suspensions = 0;
 
   /**
-   * Notes that the whole process stood still. A call that is under way then gets its time once more, since it may have
+   * Records that the whole process was paused. Calls in flight get one more timeout period, because they may have
    * several steps.
    */
   suspended(): void {
     this.#suspensions += 1;
   }
 
-  /** Runs a call, which must end within `withinMs` and before its client is closed. */
+  /** Runs a call that must settle within `withinMs` and before its client is closed. */
   async inTime<T>(
     { client, clock }: Connected,
     { what, withinMs }: { readonly what: string; readonly withinMs: number },
@@ -65,7 +65,7 @@ export class Punctuality {
     }
   }
 
-  /** Closes a client while others still use it. All their calls must have ended then. */
+  /** Closes a client that is still in use, and checks that all of its calls have settled. */
   async close(connected: Connected): Promise<void> {
     const { client, clock, timeoutMs } = connected;
     const withinMs = timeoutMs + 2 * CLOSE_TIMEOUT_MS;
@@ -73,6 +73,6 @@ export class Punctuality {
     await clock.pause(TURN_MS);
     const [left] = this.#underWay.get(client) ?? [];
     this.#underWay.delete(client);
-    if (left !== undefined) throw new Error(`a client is closed, and ${left.name} has not ended`);
+    if (left !== undefined) throw new Error(`the client is closed, but ${left.name} is still pending`);
   }
 }

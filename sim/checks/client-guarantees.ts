@@ -1,20 +1,18 @@
 /**
- * What leaders promise to clients. Each promise is checked where a server gives it, or where a client relies on it.
+ * Checks the guarantees that leaders give to clients, at the point where a server gives one or a client relies on it.
  *
- * - Reads: a confirmed read sees everything that was committed on any server when the client asked for it (ReadIndex,
- *   Raft dissertation §6.4).
- * - Renewals: a leader does not renew a lease if another server already led a later term when the client asked. Nor
- *   does it renew a lease whose end is in its log.
- * - Deadlines: a holder counts its deadline from a moment at which the lease had not begun yet.
- * - Members: when a server confirms a change of members, the change is committed.
- * - Patience: when a server says that a request is under way, it is.
- * - Refusals: a server that does not lead still answers stale reads. A full disk keeps no client from freeing
- *   something.
- * - Turns: a lock goes to the client that came first. If a client waits, the leader takes the lock from a holder whose
- *   lease is over.
- * - Bound keys: a leader ends a lease that is over if keys are bound to it, though no client waits.
- * - Time: the time with leaders, as entries tell it, is never ahead of the real one.
- * - Ends: when a server says that a session or a grant is over, no server that has applied more entries still knows it.
+ * - Reads: a confirmed read reflects everything committed on any server at the time of the request (ReadIndex, Raft
+ *   dissertation §6.4).
+ * - Renewals: a leader does not renew a lease if a later term had a leader at the time of the request, or if its log
+ *   contains the end of the lease.
+ * - Deadlines: a holder measures its deadline from a time no later than the start of the lease.
+ * - Membership: a confirmed membership change is committed.
+ * - Acknowledgements: a request that a server reports as in progress is in its log or state machine.
+ * - Rejections: a follower still serves stale reads, and a full disk never blocks an operation that frees resources.
+ * - Fairness: locks are granted in FIFO order. If a client is waiting, the leader revokes an expired lease.
+ * - Ephemeral keys: the leader revokes an expired lease that has keys, even if no client is waiting.
+ * - Time: the cluster time recorded in entries never runs ahead of real time.
+ * - Expiry: if a server reports a session or grant as ended, no server with a higher applied index still has it.
  */
 
 import type { Reason } from '../../core/base/codes.ts';
@@ -34,21 +32,18 @@ import type { Events } from '../world/events.ts';
 import { falseDenial } from './denials.ts';
 import type { Invariants } from './invariants.ts';
 
-/** How much rounding may change a time. */
+/** The tolerance for floating-point rounding. */
 const ROUNDING_MS = 0.001;
 
-/** If a client waits, a lease that is over must be ended within this time. */
+/** If a client is waiting, an expired lease must be revoked within this time. */
 const OVERDUE_MS = 1_000;
-/**
- * How often a leader's locks are checked. If more than LOOK_MS_MAX has passed since the last check, the server was
- * paused.
- */
+/** The interval between checks of a leader's locks. A gap above SAMPLE_GAP_MS_MAX means that the server was paused. */
 const LOOK_EVERY_MS = 50;
 const LOOK_MS_MAX = 250;
 
 const SMALL_BYTES = 500;
 
-/** Operations that make room, or that let other clients go on. */
+/** Operations that free space or unblock other clients. */
 const FREEING: ReadonlySet<string> = new Set<Operation['type']>([
   ...(['release', 'force-release', 'cancel', 'take-back', 'close-session'] as const),
   ...(['delete-log', 'trim-log', 'kv-delete'] as const),
@@ -56,20 +51,20 @@ const FREEING: ReadonlySet<string> = new Set<Operation['type']>([
 
 interface Asked {
   readonly session: number;
-  /** 0: the request has no number. */
+  /** 0 if the request has no sequence number. */
   readonly sequence: number;
   readonly slot: number | undefined;
-  /** The token of the grant that the client wants to renew; null: the request is no renewal. */
+  /** The fencing token to renew, or null if the request is not a renewal. */
   readonly token: number | null;
   /** The latest term that had a leader when the request arrived. */
   readonly term: number;
   /** The reasons for which the server must not refuse the request. */
   readonly never: readonly Reason[];
-  /** The node that is to be a member, or is to be none; null: the request asks for no such change. */
+  /** The requested membership change, or null for any other request. */
   readonly change: { readonly node: string; readonly isMember: boolean } | null;
   /**
-   * How far the log was committed when the request arrived. For a numbered change it is when the first copy arrived, since
-   * the leader repeats its first answer to a late one.
+   * The commit index when the request arrived. For a membership change with a sequence number, this refers to the first
+   * transmission, because the leader replies to a retry with the cached result.
    */
   readonly committed: number;
 }
@@ -87,21 +82,20 @@ interface Queues {
 
 interface Reign {
   readonly term: number;
-  /** When the server began to serve as leader, or went on after a pause. */
+  /** When the server started serving as leader, or resumed after a pause. */
   readonly since: number;
   lookedAt: number;
   /**
-   * `entered`: when a client last entered each grant, by token. This begins the grant's lease anew.
-   *
-   * `appliedIndex`: the entry up to which `entered` is known.
+   * The last entry reflected in `entered`, which maps each token to the time of its last re-entry. A re-entry restarts
+   * the lease.
    */
   appliedIndex: number;
   readonly entered: Map<number, number>;
-  /** By lock: since when there has been a waiting client that the server hears. */
+  /** By lock: since when a responsive client has been waiting. */
   readonly awaited: Map<string, number>;
-  /** By token: since when keys have been bound to it. A client may bind a key after its lease is over. */
+  /** By token: since when it has had ephemeral keys. A client may attach a key after its lease has expired. */
   bound: Map<number, number>;
-  /** By token: when the log last held a release or an end of it that was not applied yet. */
+  /** By token: when the log last contained an unapplied release or expiry. */
   readonly leaving: Map<number, number>;
 }
 
@@ -111,17 +105,14 @@ export class PromisesToClients {
   readonly #events: Events;
   readonly #invariants: Invariants;
   readonly #fail: (problem: string) => void;
-  /** By token: the earliest time at which the lease may have begun, or may have been renewed last. */
+  /** By token: the earliest possible time of the lease's start or last renewal. */
   readonly #leases = new Map<number, number>();
   #tokens = 0;
-  /**
-   * What the last check of each server's queues found: how far the server had applied its log, the client that waited
-   * first for each lock, and the lock's newest token.
-   */
+  /** By server, as of the last check: its applied index, and each lock's first waiter and latest token. */
   readonly #queues = new Map<string, Queues>();
   /** By server, while it serves as leader. */
   readonly #reigns = new Map<string, Reign>();
-  /** When a client's request for a lock last came to a server, by server, session and the request's number. */
+  /** When each acquire request last reached a server, keyed by server, session and sequence number. */
   readonly #waiters = new Map<string, number>();
 
   constructor(events: Events, invariants: Invariants, fail: (problem: string) => void) {
@@ -130,7 +121,7 @@ export class PromisesToClients {
     this.#fail = fail;
   }
 
-  /** Called with the number of tokens that some server has given out so far. */
+  /** Records the number of fencing tokens that a server has issued so far. */
   issued(tokens: number): void {
     while (this.#tokens < tokens) {
       this.#tokens += 1;
@@ -138,13 +129,13 @@ export class PromisesToClients {
     }
   }
 
-  /** First come, first served: no client gets a lock before the client that waits first. */
+  /** Checks FIFO order: no client is granted a lock ahead of the first waiter. */
   served(node: string, machine: Machine): void {
     const before = this.#queues.get(node);
     const { index, timeMs } = machine;
     if (before?.index === index) return;
     if (timeMs > this.#events.now * (1 + CLOCK_DRIFT_MAX) + 1)
-      this.#fail(`${node} counts ${timeMs} ms with leaders, and only ${this.#events.now} ms have passed`);
+      this.#fail(`${node} has a cluster time of ${timeMs} ms, but only ${this.#events.now} ms have elapsed`);
     const first = new Map<string, First>();
     for (const lock of Object.keys(GUARDED)) {
       const [waiter] = machine.waiters(lock);
@@ -157,21 +148,18 @@ export class PromisesToClients {
         isShared &&= grant.mode === 'shared';
       }
       if (isShared && mode === 'shared')
-        this.#fail(`session ${session} waits first for lock ${lock} on ${node}, and could share it`);
+        this.#fail(`session ${session} is the first waiter for lock ${lock} on ${node}, although it could share the lock`);
       first.set(lock, { session, sequence, token });
       const then = before?.first.get(lock);
       const stays = then?.session === session && then.sequence === sequence;
-      // A server that has restarted goes through the same entries once more.
+      // A restarted server replays the same entries.
       if (stays && token > then.token && index > (before?.index ?? 0))
-        this.#fail(`token ${token} of lock ${lock} is granted past session ${session}, which waits first`);
+        this.#fail(`token ${token} of lock ${lock} is granted ahead of the first waiter, session ${session}`);
     }
     this.#queues.set(node, { index, first });
   }
 
-  /**
-   * A serving leader does not forget a client that waits and is heard. It takes the lock from a holder that has not
-   * renewed its lease.
-   */
+  /** Checks that a serving leader revokes expired leases that have a responsive waiter or ephemeral keys. */
   passedOn(node: string, inside: Inside): void {
     const { raft, machine, appliedIndex } = inside;
     const { now } = this.#events;
@@ -202,7 +190,7 @@ export class PromisesToClients {
     );
     for (const [token, boundSince] of reign.bound) {
       if (this.#isOverdue(reign, inside, token, boundSince))
-        this.#fail(`${node} leaves the keys of token ${token}, whose lease is over`);
+        this.#fail(`${node} has not deleted the keys of token ${token}, whose lease has expired`);
     }
     for (const lock of Object.keys(GUARDED)) {
       const isAwaited = [...machine.waiters(lock)].some(
@@ -218,25 +206,25 @@ export class PromisesToClients {
       for (const { token } of machine.grants(lock)) {
         if (this.#isOverdue(reign, inside, token, awaitedSince))
           this.#fail(
-            `${node} leaves lock ${lock} to token ${token}, whose lease is over, and a client waits`,
+            `${node} has not revoked token ${token} of lock ${lock}, although its lease has expired and a client is waiting`,
           );
       }
     }
   }
 
-  /** Whether the leader should have ended a grant by now. It has had a reason to do so since `wantedSince`. */
+  /** Whether the leader should have revoked a grant by now, given a reason to do so since `wantedSince`. */
   #isOverdue(reign: Reign, inside: Inside, token: number, wantedSince: number): boolean {
     const { now } = this.#events;
     const grant = inside.machine.grant(token);
     const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
     const overAt = began + (grant?.ttlMs ?? 0) * (1 + 2 * CLOCK_DRIFT_MAX);
     if (now < overAt) return false;
-    // The leader first applies a release that is in its log, even if the holder has entered the lock twice.
+    // The leader first applies a release that is in its log, even if the holder acquired the lock twice.
     if (endInLog(inside, token, 1) !== null) reign.leaving.set(token, now);
     return now - Math.max(overAt, wantedSince, reign.leaving.get(token) ?? 0) >= OVERDUE_MS;
   }
 
-  /** Called when a client believes that it holds a lock until `deadline`, on its own clock. */
+  /** Checks a client's assumption that it holds a lock until `deadline`, on its own clock. */
   believed(
     { token, ttlMs, deadline }: { readonly token: number; readonly ttlMs: number; readonly deadline: number },
     clock: DriftingClock,
@@ -264,7 +252,7 @@ export class PromisesToClients {
         asked.delete(id);
         if (index < needed)
           this.#fail(
-            `${node} confirms a read at entry ${index}, and ${needed} was committed when it was asked for`,
+            `${node} confirms a read at entry ${index}, but ${needed} was committed when the read was requested`,
           );
       }
       return result;
@@ -302,7 +290,7 @@ export class PromisesToClients {
           const transmission = `${from.boot} ${id} ${attempt}`;
           // A large request may come twice, in the parts of two messages.
           if (requests.has(transmission) && message.length < SMALL_BYTES)
-            this.#fail(`${node} takes attempt ${attempt} of a request twice, as an eavesdropper recorded it`);
+            this.#fail(`${node} accepts a replay of attempt ${attempt} of a request`);
           requests.set(transmission, asked);
           if (body.type === 'operation' && body.operation.type === 'acquire')
             this.#waiters.set(`${node} ${session} ${sequence}`, this.#events.now);
@@ -327,7 +315,7 @@ export class PromisesToClients {
         } else if (body.type === 'refused') {
           const asked = requests.get(`${to.boot} ${id} ${attempt}`);
           if (asked?.never.includes(body.reason) === true)
-            this.#fail(`${node} refuses with ${body.reason} what it must do all the same`);
+            this.#fail(`${node} rejects a request with ${body.reason}, which is not a valid reason for that request`);
           const problem = asked && falseDenial(asked, body.reason, { inside: inside(), servers: servers() });
           if (problem) this.#fail(`${node} ${problem}`);
         }
@@ -343,17 +331,17 @@ export class PromisesToClients {
     const { term } = inside.raft;
     if (renewal.term > term)
       this.#fail(
-        `${node} renews token ${token} in term ${term}, and was asked when term ${renewal.term} had a leader`,
+        `${node} renews token ${token} in term ${term}, but term ${renewal.term} had a leader when the request arrived`,
       );
     const end = endInLog(inside, token);
-    if (end !== null) this.#fail(`${node} renews token ${token}, and entry ${end} of its log ends it`);
+    if (end !== null) this.#fail(`${node} renews token ${token}, but entry ${end} of its log ends it`);
   }
 
   #underWay(node: string, inside: Inside | null, asked: Asked | undefined): void {
     if (inside === null || asked === undefined || asked.sequence === 0) return;
     const { session, sequence, slot } = asked;
     const { raft, machine, appliedIndex } = inside;
-    // The state machine applies a request for a change of members before the leader carries out the change.
+    // The state machine applies a membership request before the leader carries out the change.
     if (['pending', 'answered'].includes(machine.requestState(session, sequence, 0, slot).type)) return;
     const isThere = raft.log.slice(appliedIndex + 1, raft.log.lastIndex + 1).some(({ type, data }) => {
       const decoded = type === 'command' ? decodeCommand(data) : null;
@@ -361,22 +349,22 @@ export class PromisesToClients {
       return decoded.value.session === session && decoded.value.sequence === sequence;
     });
     if (!isThere)
-      this.#fail(`${node} calls request ${sequence} of session ${session} under way, and does not have it`);
+      this.#fail(`${node} reports request ${sequence} of session ${session} as in progress, but does not have it`);
   }
 
   #changed(node: string, inside: Inside | null, asked: Asked | undefined): void {
     if (inside === null || asked === undefined || asked.change === null) return;
     const { change, committed } = asked;
     if (this.#invariants.wasCommitted(change, committed)) return;
-    // The server may have committed the change within this very event, which the invariants have not checked yet.
+    // The server may have committed the change during this event, before the invariant checker has seen it.
     const { log, commitIndex } = inside.raft;
     if ((findMember(log.configurationAt(commitIndex), change.node) !== null) === change.isMember) return;
     const what = `${change.isMember ? 'a' : 'no'} member now`;
-    this.#fail(`${node} says that ${change.node} is ${what}, and that is not committed`);
+    this.#fail(`${node} reports that ${change.node} is ${what}, but that change is not committed`);
   }
 }
 
-/** Looks into the log, since a client that entered a lock once more may have left it again by now. */
+/** Scans the log for re-entries, because the matching release may already have been applied. */
 function noteEntered(reign: Reign, { raft: { log }, machine, appliedIndex }: Inside): void {
   const first = Math.max(reign.appliedIndex, log.snapshotIndex) + 1;
   reign.appliedIndex = appliedIndex;
@@ -405,8 +393,8 @@ function neverRefused(body: RequestBody): readonly Reason[] {
 }
 
 /**
- * Returns the entry that will end a grant whatever else happens. It is in the log, but not applied yet. Returns null if
- * there is none. `entered` says how many releases that takes, if not the grant's depth.
+ * Returns the index of the unapplied entry that is certain to end a grant, or null. `entered` overrides the number of
+ * releases required, which defaults to the grant's depth.
  */
 function endInLog({ raft, machine, appliedIndex }: Inside, token: number, entered?: number): number | null {
   const { log } = raft;
@@ -420,7 +408,7 @@ function endInLog({ raft, machine, appliedIndex }: Inside, token: number, entere
   return null;
 }
 
-/** Returns how many times a command leaves a lock. Infinite if it ends the whole grant. */
+/** Returns how many levels of a re-entrant grant a command releases: infinite if it ends the grant. */
 function stepsBack(command: Command, token: number, grant: Grant | null): number {
   if (command.type === 'expire')
     return command.grants.some((one) => one.token === token) ? Number.POSITIVE_INFINITY : 0;

@@ -1,6 +1,6 @@
 /**
- * Checks refusals that rest on what a server remembers: the server says that a session or a grant is over, or that a
- * request's number is too high. Such a refusal is false if a server that has applied more entries knows otherwise.
+ * Checks rejections based on a server's local state: an unknown session, a stale fencing token, or a sequence number
+ * above the window. Such a rejection is wrong if a server with a higher applied index contradicts it.
  */
 
 import type { Reason } from '../../core/base/codes.ts';
@@ -12,11 +12,11 @@ interface Asked {
   readonly session: number;
   readonly sequence: number;
   readonly slot: number | undefined;
-  /** The token of the grant that the client wants to renew; null: the request is no renewal. */
+  /** The fencing token to renew, or null if the request is not a renewal. */
   readonly token: number | null;
 }
 
-/** Returns what is wrong with a refusal by the server of `inside`, or null. `servers`: all running servers. */
+/** Describes why a rejection by the server `inside` is wrong, or returns null. `servers` lists all running servers. */
 export function falseDenial(
   { session, sequence, slot, token }: Asked,
   reason: Reason,
@@ -31,14 +31,14 @@ export function falseDenial(
         machine.hasSession(session) && (token === null || machine.grant(token)?.session === session),
     );
     const what = token === null ? `session ${session}` : `token ${token} of session ${session}`;
-    const problem = `calls ${what} over at entry ${appliedIndex}, and a server that applied more knows it`;
+    const problem = `reports ${what} as ended at entry ${appliedIndex}, but a server with a higher applied index still has it`;
     return isAlive ? problem : null;
   }
   if (reason !== 'above-window') return null;
   for (const { machine } of others) {
     const { type } = machine.requestState(session, sequence, 0, slot);
     if (type === 'unseen' || type === 'answered')
-      return `denies request ${sequence} of session ${session}, which is ${type} where more was applied`;
+      return `rejects request ${sequence} of session ${session}, which is ${type} on a server with a higher applied index`;
   }
   return null;
 }

@@ -1,5 +1,5 @@
 /**
- * Raft's invariants (Raft figure 3), and what a server may never take back. They are checked after every event of every
+ * Raft's invariants (Raft figure 3), and the durability of what a server sends. They are checked after every event of every
  * server.
  *
  * - Election safety: a term has at most one leader.
@@ -7,7 +7,7 @@
  * - Leader completeness: a new leader has every entry that was committed in an earlier term.
  * - State machine safety: no index is committed with two different entries.
  * - Terms and commit indexes only grow.
- * - Promises: a server that comes back still has the term, the vote and the entries that it told others of.
+ * - Persistence: a restarted server still has the term, vote and entries that it reported to its peers.
  * - Durability: a leader commits only entries of its own term that a majority of the voters has on disk.
  * - Membership: a leader changes one member at a time, after an entry of its own term is committed. A snapshot has the
  *   configuration that was committed last.
@@ -29,7 +29,7 @@ import type { NewSnapshot, Recovered } from '../../core/storage/interface.ts';
  */
 const ROUND_MS_MAX = ELECTION_TIMEOUT_CEILING_MS * 1.1;
 
-/** One run of a server's program, as the last check found it. */
+/** The state of one server incarnation at the last check. */
 interface View {
   raft: Raft | null;
   term: number;
@@ -39,11 +39,11 @@ interface View {
   ledTerm: number;
   /** The terms of the log's entries, by index. */
   terms: number[];
-  /** The times at which the end of the log changed, and the last index from then on. */
+  /** The history of the log's last index, with the time of each change. */
   lengths: { readonly at: number; readonly lastIndex: number }[];
 }
 
-/** What a server has told others that its disk holds. */
+/** The state that a server has reported to its peers as durable. */
 interface Promises {
   term: number;
   /** The candidate that got the server's vote, by term. */
@@ -57,10 +57,7 @@ interface Change {
   readonly entries?: readonly LogEntry[];
 }
 
-/**
- * The part of the log that a disk certainly holds: what the server read at its start, and the writes whose sync has
- * returned since.
- */
+/** The state that is definitely on disk: what the server recovered at startup, plus all writes synced since. */
 interface Durable {
   hardState: HardState;
   readonly terms: number[];
@@ -81,7 +78,7 @@ export class Invariants {
   readonly #promises = new Map<string, Promises>();
   /** By storage id. */
   readonly #disks = new Map<string, Durable>();
-  /** What each candidate says about its log, by term and name. */
+  /** The last log position that each candidate advertised, by term and node. */
   readonly #candidates = new Map<string, { readonly lastIndex: number; readonly lastTerm: number }>();
   /** The leader of each term. */
   readonly #leaders = new Map<number, string>();
@@ -96,12 +93,12 @@ export class Invariants {
     this.#fail = fail;
   }
 
-  /** How many terms had a leader. */
+  /** The number of terms that had a leader. */
   get leaders(): number {
     return this.#leaders.size;
   }
 
-  /** How far the log is committed. */
+  /** The highest commit index on any server. */
   get committed(): number {
     return Math.max(0, this.#committed.length - 1);
   }
@@ -112,8 +109,8 @@ export class Invariants {
   }
 
   /**
-   * Whether some committed configuration has this node as a member (`isMember`), or does not have it (not `isMember`).
-   * Only configurations count that were in force at entry `index` or later.
+   * Whether the node's membership equals `isMember` in some committed configuration that was in effect at entry `index`
+   * or later.
    */
   wasCommitted(
     { node, isMember }: { readonly node: string; readonly isMember: boolean },
@@ -135,7 +132,7 @@ export class Invariants {
     return promises;
   }
 
-  /** Called when a server starts, with what its disk holds. */
+  /** Checks the state that a server recovered at startup. */
   recovered(node: string, recovered: Recovered): void {
     this.#views.delete(node);
     const { hardState, entries, snapshot, storageId } = recovered;
@@ -144,21 +141,21 @@ export class Invariants {
     this.#disks.set(storageId, { hardState, terms, snapshotIndex: snapshot?.index ?? 0, writes: [] });
     const promises = this.#promisesOf(storageId);
     if (hardState.term < promises.term)
-      this.#fail(`${node} has told others of term ${promises.term} and comes back in term ${hardState.term}`);
+      this.#fail(`${node} sent messages in term ${promises.term} but restarts in term ${hardState.term}`);
     const vote = promises.votes.get(hardState.term);
     if (vote !== undefined && hardState.votedFor?.split('/')[0] !== vote) {
       const now = hardState.votedFor?.split('/')[0] ?? 'no server';
-      this.#fail(`${node} voted for ${vote} in term ${hardState.term} and comes back with a vote for ${now}`);
+      this.#fail(`${node} voted for ${vote} in term ${hardState.term} but restarts with a vote for ${now}`);
     }
     const last = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
     if (last.index < promises.ackedIndex && last.term <= promises.ackedTerm) {
       this.#fail(
-        `${node} has acknowledged entry ${promises.ackedIndex} and comes back with a log that ends at ${last.index}`,
+        `${node} has acknowledged entry ${promises.ackedIndex} but restarts with a log that ends at ${last.index}`,
       );
     }
   }
 
-  /** Called when a server gives its disk something to write. */
+  /** Records a write that a server has submitted to its disk. */
   wrote(storageId: string, write: number, change: Change): void {
     this.#disks.get(storageId)?.writes.push({ ...change, write });
   }
@@ -187,7 +184,7 @@ export class Invariants {
       this.#fail(`a snapshot at ${index} has another configuration than entry ${committed.index}`);
   }
 
-  /** Called when a server sends a message to another server. What the message tells must be on the sender's disk. */
+  /** Checks an outgoing Raft message: the state that it reports must be durable on the sender. */
   sent(raft: Raft, message: RaftMessage): void {
     const { body, from, to, term } = message;
     // A pre-vote request and a granted reply have a term that no server is in yet.
@@ -196,7 +193,7 @@ export class Invariants {
     promises.term = Math.max(promises.term, term);
     const stored = this.#disks.get(from.storageId)?.hardState;
     if (stored !== undefined && stored.term < term)
-      this.#fail(`${from.node} tells others of term ${term}, and its disk has term ${stored.term}`);
+      this.#fail(`${from.node} sends a message in term ${term}, but its disk has term ${stored.term}`);
     if (body.type === 'vote') {
       this.#candidates.set(`${term} ${from.node}`, body);
       this.#voted(message, from.node, stored);
@@ -213,14 +210,13 @@ export class Invariants {
       this.#fail(`${from.node} votes for ${candidate} in term ${term}, after a vote for ${known}`);
     votes.set(term, candidate);
     if (stored?.term === term && stored.votedFor?.split('/')[0] !== candidate)
-      this.#fail(`${from.node} votes for ${candidate} in term ${term}, and its disk does not have that vote`);
+      this.#fail(`${from.node} votes for ${candidate} in term ${term}, but the vote is not durable`);
   }
 
-  /** Raft §5.4.1: a server does not vote for a candidate whose log ends before its own. */
+  /** Raft §5.4.1: a server does not vote for a candidate whose log is less up to date than its own. */
   #checkVote({ term, log }: Raft, { from, to, term: voteTerm }: RaftMessage): void {
     const candidate = this.#candidates.get(`${voteTerm} ${to}`);
-    // The vote waits for the server's disk. If the term has a leader by then, the server's log may have grown since it
-    // voted.
+    // The vote is sent after an fsync. If the term has a leader by then, the voter's log may have grown.
     if (candidate === undefined || term !== voteTerm || this.#leaders.has(term)) return;
     const { lastTerm, lastIndex } = candidate;
     if (lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex)) return;
@@ -231,7 +227,7 @@ export class Invariants {
 
   #acknowledged(raft: Raft, { from, term }: RaftMessage, index: number): void {
     const promises = this.#promisesOf(from.storageId);
-    // A reply from an earlier term may speak of entries that have been replaced since.
+    // A reply from an earlier term may refer to entries that have since been overwritten.
     if (raft.term !== term || index <= promises.ackedIndex) return;
     promises.ackedIndex = index;
     promises.ackedTerm = raft.log.term(index) ?? promises.ackedTerm;
@@ -260,7 +256,7 @@ export class Invariants {
       !this.#holds(raft.self.storageId, durableIndex, log.term(durableIndex))
     )
       this.#fail(
-        `${node} takes entry ${durableIndex} of term ${log.term(durableIndex)} for durable, and its disk has not`,
+        `${node} considers entry ${durableIndex} of term ${log.term(durableIndex)} durable, but it is not on disk`,
       );
     if (raft.role === 'leader' && view.ledTerm !== term) {
       view.ledTerm = term;
@@ -288,12 +284,12 @@ export class Invariants {
       const known = this.#entries.get(key);
       if (known === undefined) this.#entries.set(key, content);
       else if (known !== content)
-        this.#fail(`entry ${index} of term ${term} is not the same on ${node} as it was elsewhere`);
+        this.#fail(`entry ${index} of term ${term} differs between ${node} and another server`);
     }
     const { configurationIndex: at } = log;
     const [source] = at > log.snapshotIndex && at <= log.lastIndex ? log.slice(at, at + 1) : [];
     if (at > log.snapshotIndex && source?.type !== 'configuration')
-      this.#fail(`${node} goes by the configuration of entry ${at}, which is not in its log`);
+      this.#fail(`${node} uses the configuration of entry ${at}, which is not in its log`);
     const promises = this.#promisesOf(self.storageId);
     // Entries of a later leader have replaced acknowledged ones, so the acknowledgement no longer counts.
     if (index < view.lastIndex && index < promises.ackedIndex) promises.ackedIndex = index;
@@ -315,17 +311,17 @@ export class Invariants {
       this.#fail(`${node} changes the members before an entry of its term ${term} is committed`);
     const between = log.slice(commitIndex + 1, index).find((entry) => entry.type === 'configuration');
     if (between !== undefined)
-      this.#fail(`${node} changes the members by entry ${index} while entry ${between.index} is under way`);
+      this.#fail(`${node} proposes a membership change at entry ${index} while entry ${between.index} is uncommitted`);
     const before = log.configurationAt(index - 1);
     for (const { node: member, storageId } of votersOf(log.configurationAt(index))) {
       const isPromoted = findMember(before, member)?.voter === false;
       const disk = raft.progress(member)?.disk;
       if (isPromoted && (disk?.roomy === false || (disk?.stalledMs ?? 0) >= STALL_LIMIT_MS))
-        this.#fail(`${node} makes ${member} a voter, which says that its disk is full or stalled`);
+        this.#fail(`${node} promotes ${member}, which reports a full or stalled disk`);
       const needed = Math.min(earlier?.lastIndex ?? 0, commitIndex);
       if (!isPromoted || needed <= log.snapshotIndex || this.#holds(storageId, needed, log.term(needed)))
         continue;
-      this.#fail(`${node} makes ${member} a voter, which lacks entry ${needed} of long ago`);
+      this.#fail(`${node} promotes ${member}, which has not caught up to entry ${needed}`);
     }
   }
 
@@ -334,15 +330,15 @@ export class Invariants {
     return disk !== undefined && (disk.snapshotIndex >= index || disk.terms[index] === term);
   }
 
-  /** Checks a commit index that a leader has moved by counting acknowledgements. */
+  /** Checks a commit index that a leader advanced by counting replicas. */
   #checkMajority(node: string, raft: Raft): void {
     const { commitIndex, log, term } = raft;
     if (log.term(commitIndex) !== term)
       this.#fail(
         `${node} commits entry ${commitIndex} of term ${log.term(commitIndex)} by counting, in term ${term}`,
       );
-    // The newest configuration counts as soon as it is in the log. But it may have come right after this entry was
-    // committed, so a majority of the one before is enough as well.
+    // The latest configuration takes effect as soon as it is appended. It may have been appended right after this entry
+    // was committed, so a majority of the previous configuration also suffices.
     const held = [log.configuration, log.configurationAt(commitIndex)].some((configuration) => {
       const voters = votersOf(configuration);
       const holding = voters.filter(({ storageId }) => this.#holds(storageId, commitIndex, term));
@@ -352,7 +348,7 @@ export class Invariants {
       this.#fail(`${node} commits entry ${commitIndex}, which no majority of the voters has on disk`);
   }
 
-  /** Notes an entry that no server had committed before. */
+  /** Records an entry that is committed for the first time. */
   #noteCommitted({ log, term: byTerm }: Raft, index: number, term: number): void {
     this.#committed[index] = { term, byTerm };
     const [entry] = index > log.snapshotIndex ? log.slice(index, index + 1) : [];
@@ -371,12 +367,12 @@ export class Invariants {
       if (known === undefined) this.#noteCommitted(raft, index, found);
       else if (known.term !== found)
         this.#fail(
-          `entry ${index} is committed as one of term ${known.term}, and on ${node} as one of term ${found}`,
+          `entry ${index} is committed with term ${known.term}, but with term ${found} on ${node}`,
         );
       else if (term < known.byTerm) this.#committed[index] = { term: found, byTerm: term };
     }
-    // Another server may have told the leader that an entry of an older term is committed. The leader did not count
-    // then.
+    // The leader may have learned from another server that an entry of an older term is committed, without counting
+    // replicas.
     const isTold = wasCommitted && log.term(commitIndex) !== term;
     if (raft.role === 'leader' && view.commitIndex !== 0 && !isTold) this.#checkMajority(node, raft);
     if (
@@ -384,7 +380,7 @@ export class Invariants {
       log.configurationIndex <= commitIndex &&
       !isVoter(log.configuration, raft.self)
     )
-      this.#fail(`${node} leads on, and entry ${log.configurationIndex} has removed it`);
+      this.#fail(`${node} is still the leader, although entry ${log.configurationIndex} removed it`);
     view.commitIndex = commitIndex;
   }
 

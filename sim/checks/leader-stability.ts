@@ -1,10 +1,11 @@
 /**
- * Checks what servers owe a healthy leader, and what a leader owes its followers (Raft dissertation, §4.2.3 and §6.2).
- * - No server helps to elect another leader within T, the election timeout, of hearing the present one. An exception is
- *   an election that the present leader asked for and still wants.
- * - A leader steps down when no majority answers it.
+ * Checks leader stickiness and CheckQuorum (Raft dissertation, §4.2.3 and §6.2):
+ * - No server votes for another candidate within one election timeout of hearing from the current leader, except during
+ *   a leadership transfer that is still active.
+ * - A leader steps down when it loses contact with a majority.
  *
- * Safety needs neither rule, so no history shows a violation. Its only sign would be leaders that change without need.
+ * Safety depends on neither rule, so a violation does not appear in the history. It only causes needless leader
+ * changes.
  */
 
 import { ELECTION_TIMEOUT_CEILING_MS, ELECTION_TIMEOUT_FLOOR_MS } from '../../core/base/limits.ts';
@@ -13,17 +14,18 @@ import { majority } from '../../core/raft/quorum.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import { type BadDiskOptions, watchBadDisk } from './bad-disk.ts';
 
-/** A leader checks its followers with every heartbeat, at a third of T. After a pause it must get the time to do so. */
+/**
+ * A leader checks its quorum on every heartbeat, a third of the election timeout. It needs time for that after a pause.
+ */
 const LOOK_EVERY_MS = 50;
 const ALONE_MS_MAX = 3 * ELECTION_TIMEOUT_CEILING_MS;
 
 export class Loyalty {
   readonly #fail: (problem: string) => void;
   /**
-   * `#transfers`: the number of the leader's newest request to campaign, by term.
+   * By term: the number of the leader's latest transfer request.
    *
-   * `#over`: up to which number all these requests were over when a heartbeat was sent, by term and the heartbeat's
-   * round.
+   * `#endedTransfers`, by term and heartbeat round: the highest transfer number that had ended when the heartbeat was sent.
    */
   readonly #transfers = new Map<number, number>();
   readonly #over = new Map<string, number>();
@@ -32,7 +34,7 @@ export class Loyalty {
     this.#fail = fail;
   }
 
-  /** `disk`: what is wrong with the server's disk at present. */
+  /** `disk` reports the current faults of the server's disk. */
   watch(node: string, raft: Raft, disk: Pick<BadDiskOptions, 'isFull' | 'hangs'>): void {
     this.#watchMessages(node, raft);
     this.#watchLeader(node, raft);
@@ -44,8 +46,8 @@ export class Loyalty {
     const ready = raft.ready.bind(raft);
     const heard = { term: 0, at: Number.NEGATIVE_INFINITY, over: 0 };
     /**
-     * For each pre-vote request, in order: whether the server was hearing a leader when the request came. The server
-     * answers each request.
+     * For each pre-vote request, in order: whether the server had a live leader when it arrived. Every request gets a
+     * reply.
      */
     const asked: boolean[] = [];
     raft.step = (message, now) => {
@@ -56,7 +58,7 @@ export class Loyalty {
       if (body.type === 'pre-vote') asked.push(isLed);
       step(message, now);
       if (body.type === 'vote' && isLed && raft.term > term && body.transfer <= (follows ? heard.over : 0))
-        this.#fail(`${node} lets ${from.node} depose the leader of term ${term}, which it has just heard`);
+        this.#fail(`${node} lets ${from.node} depose the leader of term ${term}, despite recent contact with it`);
       if ((body.type !== 'append' && body.type !== 'heartbeat') || message.term !== raft.term) return;
       if (heard.term !== raft.term) heard.over = 0;
       heard.term = raft.term;
@@ -72,7 +74,7 @@ export class Loyalty {
         else if (body.type === 'heartbeat' && !raft.transferring)
           this.#over.set(`${term} ${body.round}`, this.#transfers.get(term) ?? 0);
         else if (body.type === 'pre-vote-reply' && asked.shift() === true && body.granted)
-          this.#fail(`${node} would vote for ${to}, and has just heard the leader of term ${raft.term}`);
+          this.#fail(`${node} grants a pre-vote to ${to} despite recent contact with the leader of term ${raft.term}`);
       }
       return result;
     };
@@ -89,7 +91,7 @@ export class Loyalty {
       lookedAt = now;
       if (raft.role !== 'leader' || stoodStill || hearsMajority(raft, now)) heardMajorityAt = now;
       if (now - heardMajorityAt > ALONE_MS_MAX)
-        this.#fail(`${node} leads term ${raft.term}, and no majority has answered it for ${ALONE_MS_MAX} ms`);
+        this.#fail(`${node} leads term ${raft.term}, but has had no response from a majority for ${ALONE_MS_MAX} ms`);
       return result;
     };
   }

@@ -1,6 +1,6 @@
 /**
- * `npm run sim` runs the shipped servers and clients through simulated faults, seed by seed. It is for people who
- * change the code. So it is a program of its own and no command of bramble, and the released binary does not have it.
+ * `npm run sim` runs the production servers and clients under simulated faults, one seed at a time. It is a development
+ * tool, so it is a separate program and not part of the released binary.
  */
 
 import { spawn } from 'node:child_process';
@@ -19,22 +19,22 @@ import { shrink } from './shrink.ts';
 
 const HELP = `Usage: npm run sim -- [--seeds N | --for 3m] [--seed S] [--jobs J] [--json] [--no-shrink] [--api]
 
-Runs four or six servers and a handful of clients on a simulated network, disk and clock through faults that the seed
-chooses, and checks Raft's invariants at every step and the clients' history at the end.
+Runs four or six servers and several clients on a simulated network, disk and clock, and injects faults drawn from the
+seed. Checks Raft's invariants after every event and the linearizability of the clients' history at the end.
 
-  --seeds N      how many seeds, one after the other (1 if --seed is given, else 100)
-  --for TIME     as many seeds as fit
-  --seed S       the first one; by default it follows from the commit, so that each commit tries others
-  --faults 2,5   only these faults of the seed's schedule: what a shrunk failure prints
-  --releases     only leaders that are killed, paused and cut off before they write a release that they acknowledged
-  --api          instead: random calls of the whole library with all options, sizes and cluster versions, on full disks
-                 and across restores, judged by a reference model
-  --jobs J       processes that work side by side (1)
-  --json         one object a seed
-  --log          say on stderr what the servers log and which faults strike
-  --no-shrink    do not look for the faults that a failure needs
+  --seeds N      number of consecutive seeds (default: 1 with --seed, otherwise 100)
+  --for TIME     run seeds until this time has elapsed
+  --seed S       first seed (default: derived from the commit, so that each commit tests different seeds)
+  --faults 2,5   inject only these faults of the seed's schedule, as printed for a shrunk failure
+  --releases     only kill, pause and partition leaders that have acknowledged a release but not yet written it
+  --api          run the API simulation: random library calls with all options, sizes and cluster versions, on full
+                 disks and across restores, checked against a reference model
+  --jobs J       number of parallel processes (default: 1)
+  --json         print one JSON object per seed
+  --log          print server logs and injected faults to stderr
+  --no-shrink    do not minimize the fault schedule of a failing seed
 
-Exit code: 0 if something was run and nothing violated, else 1.
+Exit code: 0 if at least one seed ran and none found a violation, otherwise 1.
 `;
 
 interface Plan {
@@ -76,7 +76,7 @@ function replayOf(seed: number, faults: readonly number[] | null): string {
   return `npm run sim -- --seed ${seed}${faults === null ? '' : ` --faults ${faults.join(',') || 'none'}`}`;
 }
 
-/** Runs seeds in another process, which prints one report a line. */
+/** Runs seeds in a child process, which prints one report per line. */
 async function* workElsewhere(args: readonly string[]): AsyncGenerator<SeedReport> {
   const child = spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -84,7 +84,7 @@ async function* workElsewhere(args: readonly string[]): AsyncGenerator<SeedRepor
   const closed = once(child, 'close');
   for await (const line of createInterface({ input: child.stdout })) yield JSON.parse(line) as SeedReport;
   const [code] = (await closed) as [number | null];
-  if (code !== 0 && code !== 1) throw new Error(`a process of the simulator ended with ${code}`);
+  if (code !== 0 && code !== 1) throw new Error(`a simulator process exited with code ${code}`);
 }
 
 /** Returns the first seed for this commit, from the commit's first 32 bits. Each commit has a thousand seeds. */
@@ -187,7 +187,7 @@ async function main(): Promise<number> {
   return summary.passed ? 0 : 1;
 }
 
-/** Says where to watch a failing run, event by event. */
+/** Formats the playground URL that replays a failing run event by event. */
 function watchLine({ seed, replay }: SeedReport): string {
   if (/ --(releases|api)$/.test(replay ?? '')) return '';
   const faults = / --faults (\S+)$/.exec(replay ?? '')?.[1] ?? null;

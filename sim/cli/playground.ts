@@ -1,6 +1,6 @@
 /**
- * The address of a web page that shows a run event by event. The page is made from the same checkout as the run, so it
- * shows what has failed here, whatever was changed since the last commit.
+ * Builds the playground URL that replays a run event by event. The page is built from the same checkout as the run, so
+ * it reproduces the failure even with uncommitted changes.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -9,10 +9,10 @@ import process from 'node:process';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'web', 'playground', 'main.ts');
 
-/** The address of the page alone. Undefined: it was not made yet; null: it cannot be made. */
+/** The page's base URL: undefined until it is built, null if the build failed. */
 let page: string | null | undefined;
 
-/** `faults`: as `--faults` takes them; null: all of the seed's schedule. Returns null if the page cannot be made. */
+/** `faults` has the format of `--faults`; null selects all. Returns null if the page cannot be built. */
 export function addressOf(seed: number, faults: string | null): string | null {
   if (page === undefined) {
     const made = spawnSync(process.execPath, [MAIN, '--no-open'], { encoding: 'utf8' });

@@ -1,15 +1,12 @@
-/**
- * What the simulator prints: one object for each run, and a summary with figures that show how much the runs have
- * tested.
- */
+/** The simulator's output: one report per run, and a summary with coverage figures. */
 
 import type { ApiRun } from '../api/simulation.ts';
 import type { Run } from '../run.ts';
 import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '../simulation.ts';
 
-/** A run without its history and schedule. A process sends it to the one that started it, and --json prints it. */
+/** A run without its history and schedule. Child processes send it to their parent, and --json prints it. */
 export interface SeedReport extends Omit<Run, 'verdict' | 'faults' | 'schedule' | 'history'> {
-  /** What the checker said; null if the run failed before the checker was asked. */
+  /** The checker's verdict; null if the run failed before the history was checked. */
   readonly verdict: string | null;
   readonly faults: Readonly<Record<string, number>>;
   /** The command that replays a failure. */
@@ -58,7 +55,7 @@ export class Summary {
 
   readonly #hasMinimums: boolean;
 
-  /** `hasMinimums`: each run had a schedule of faults, and must reach some numbers to prove anything. */
+  /** `hasMinimums`: the runs have fault schedules and must reach the minimum coverage. */
   constructor({ hasMinimums } = { hasMinimums: true }) {
     this.#hasMinimums = hasMinimums;
   }
@@ -91,7 +88,7 @@ export class Summary {
     const hours = this.#simulatedMs / 3_600_000;
     const faults = [...this.#faults].sort((a, b) => b[1] - a[1]).map(([kind, count]) => `${kind} ${count}`);
     const least = (value: number, needed: number): string =>
-      `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} a seed, wanted ${needed}`;
+      `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} per seed, required ${needed}`;
     const reached = [
       `${this.#leaders} leaders (${least(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${least(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
       `faults by kind (${least(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
@@ -104,7 +101,7 @@ export class Summary {
             `${this.#leaders} leaders, ${this.#entries} entries committed, ${this.#operations} operations`,
             ...(faults.length > 0 ? [`faults by kind: ${faults.join(', ')}`] : []),
           ]),
-      ...(this.#unjudged > 0 ? [`${this.#unjudged} histories were too tangled for the checker to tell`] : []),
+      ...(this.#unjudged > 0 ? [`${this.#unjudged} histories exceeded the checker's limits`] : []),
       seeds === 0
         ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'
         : failures === 0

@@ -1,10 +1,10 @@
-/** Runs one seed of the API simulation in this process, with the limits that the seed asks for. */
+/** Runs one seed of the API simulation in this process. The seed selects real or scaled-down limits. */
 
 import type * as Simulation from '../api/simulation.ts';
 import { inCallback, settle } from './run-seed.ts';
 import { withSmallLimits } from './small-limits.ts';
 
-/** Every so many seeds, one has the real limits. */
+/** One seed in this many uses the real limits. */
 const REAL_LIMITS_EVERY = 5;
 
 const load = (): Promise<typeof Simulation> => import('../api/simulation.ts');

@@ -1,7 +1,6 @@
 /**
- * Runs the simulator once in this process. The simulator is pure, but needs two things from Node. All microtasks must
- * run between two events, so that no order depends on chance. And if a promise fails and no code handles it, the run
- * must fail.
+ * Runs the simulator once in this process. The simulator is pure but needs two things from Node: the microtask queue
+ * must be drained between events to keep the order deterministic, and an unhandled rejection must fail the run.
  */
 
 import process from 'node:process';
@@ -19,16 +18,16 @@ process.on('unhandledRejection', (reason) => {
   unheard ??= { reason };
 });
 
-/** Runs all waiting microtasks. Call it from a callback of Node's own, not from a microtask. */
+/** Drains the microtask queue. Must be called from a macrotask. */
 export function settle(): void {
   runMicrotasks();
   if (unheard === null) return;
   const { reason } = unheard;
   unheard = null;
-  throw new Error(`a promise failed and no code handles it: ${(reason as Error)?.stack ?? String(reason)}`);
+  throw new Error(`unhandled promise rejection: ${(reason as Error)?.stack ?? String(reason)}`);
 }
 
-/** Runs a simulation in a callback of its own, since `settle` cannot run microtasks from within a microtask. */
+/** Runs a simulation in a new macrotask, because `settle` does not work inside a microtask. */
 export function inCallback<T>(run: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {

@@ -1,4 +1,4 @@
-/** Finds out which faults a failing run does not need, and leaves them out. */
+/** Minimizes the fault schedule of a failing run. */
 
 import type { Run } from '../run.ts';
 
@@ -6,13 +6,13 @@ const RUNS_MAX = 80;
 
 export interface Shrunk {
   readonly run: Run;
-  /** The faults that are left, by their numbers in the seed's schedule. */
+  /** The remaining faults, as indexes into the seed's schedule. */
   readonly faults: readonly number[];
 }
 
 /**
- * Leaves out halves first, and then single faults, as long as the run still fails. It may fail in another way than
- * before, since one mistake can show in many ways.
+ * Removes chunks of decreasing size, down to single faults, as long as the run still fails. Any failure counts, because
+ * one bug can have many symptoms.
  */
 export async function shrink(
   failed: Run,

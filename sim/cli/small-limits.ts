@@ -21,7 +21,7 @@ export const SMALL_LIMITS: Readonly<Record<string, number>> = {
   FAULTS_MAX: 2,
   PARKED_READS_MAX: 1,
   GRANTS_PER_SESSION_MAX: 8,
-  // This would shrink with the limit above, to less than a client has in flight.
+  // Scaled with the limit above, this would be less than the number of requests that a client has in flight.
   SESSION_SLOTS_MAX: 1_000,
   WAITERS_PER_LOCK_MAX: 6,
   FIRST_ANSWERS_BYTES_MAX: 6_000,

@@ -1,6 +1,6 @@
 /**
- * What other users do with a client that they share with a crowd. They follow a log, watch keys, count, ask for the
- * state of the cluster, and stop in the middle of it.
+ * The background workload on a shared client (shared-client.ts): following a log, watching keys, incrementing a counter
+ * and querying the cluster, with cancellation at random times.
  */
 
 import { UsageError } from '../../core/base/errors.ts';
@@ -17,7 +17,7 @@ type Leaving = 'aborted' | 'left';
 export class Bystanders {
   readonly #recorder: Recorder;
   readonly #punctuality: Punctuality;
-  /** The records and the changes that any user was shown. The client must show the same to all users. */
+  /** The records and changes that any user has observed. All users must observe the same ones. */
   readonly #texts: (string | null)[] = [];
   readonly #changes = new Map<number, KvChange>();
 
@@ -26,7 +26,7 @@ export class Bystanders {
     this.#punctuality = punctuality;
   }
 
-  /** Does one thing. Throws an error that says what was wrong. */
+  /** Runs one random operation. Throws on a violation. */
   async act(connected: Connected): Promise<void> {
     const { client, entropy, timeoutMs } = connected;
     const things: readonly (readonly [string, () => Promise<unknown>, number])[] = [
@@ -34,7 +34,7 @@ export class Bystanders {
       ['watching keys', () => this.#watch(connected), STAY_MS_MAX + timeoutMs],
       ['counting', () => this.#count(connected), 2 * timeoutMs],
       ['reading', () => this.#read(connected), 2 * timeoutMs],
-      ['asking for the status', () => client.status({ everyMember: entropy.chance(0.5) }), 2 * timeoutMs],
+      ['requesting the status', () => client.status({ everyMember: entropy.chance(0.5) }), 2 * timeoutMs],
       ['listing locks', () => client.locks.list(entropy.between(0, 3)), timeoutMs],
       ['listing logs', () => client.logs.list({ stale: entropy.chance(0.5) }), timeoutMs],
     ];
@@ -42,7 +42,7 @@ export class Bystanders {
     await this.#punctuality.inTime(connected, { what, withinMs }, run);
   }
 
-  /** Iterates for a while and then tells the iterator to end, which it must do at once. */
+  /** Iterates for a random time, then cancels the iterator, which must stop immediately. */
   async #iterate<T>(
     { clock, entropy }: Connected,
     begin: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,
@@ -50,7 +50,7 @@ export class Bystanders {
   ): Promise<void> {
     const controller = new AbortController();
     const how: Leaving = entropy.pick(['aborted', 'left']);
-    const reason = new UsageError('the reader has seen enough');
+    const reason = new UsageError('cancelled by the reader');
     const items = begin(controller.signal);
     let endedAt = Number.POSITIVE_INFINITY;
     const timer = clock.after(entropy.fraction() * STAY_MS_MAX, () => {
@@ -60,11 +60,11 @@ export class Bystanders {
     });
     try {
       for await (const item of items) {
-        if (clock.now() > endedAt) throw new Error(`an iterator that was ${how} goes on`);
+        if (clock.now() > endedAt) throw new Error(`an iterator that was ${how} still yields items`);
         take(item);
       }
       if (endedAt === Number.POSITIVE_INFINITY || how === 'aborted')
-        throw new Error('what waits for news ends by itself');
+        throw new Error('a following iterator ended without being cancelled');
     } catch (error) {
       if (error !== reason) throw error;
     } finally {
@@ -82,7 +82,7 @@ export class Bystanders {
       (signal) => client.tail(LOG, { from: next, follow: true, signal }),
       ({ offset, text }) => {
         if (offset !== next)
-          throw new Error(`the reader that follows log ${LOG} gets ${offset} in place of ${next}`);
+          throw new Error(`the reader that follows log ${LOG} receives offset ${offset} instead of ${next}`);
         this.#show(offset, text);
         next += 1;
       },
@@ -92,7 +92,7 @@ export class Bystanders {
   #show(offset: number, text: string | null): void {
     const shown = this.#texts[offset];
     if (shown !== undefined && shown !== text)
-      throw new Error(`record ${offset} of log ${LOG} is ${text} for one and ${shown} for another`);
+      throw new Error(`record ${offset} of log ${LOG} is ${text} for one user and ${shown} for another`);
     this.#texts[offset] = text;
   }
 
@@ -100,13 +100,13 @@ export class Bystanders {
     const known = this.#texts.length;
     const from = entropy.between(0, known);
     const { records, next, count } = await client.read(LOG, { from, limit: entropy.pick([0, 1, 7, 4_096]) });
-    if (count < known) throw new Error(`log ${LOG} had ${known} records, and has ${count}`);
+    if (count < known) throw new Error(`log ${LOG} had ${known} records, but now has ${count}`);
     if (next !== from + records.length)
-      throw new Error(`${records.length} records from ${from} lead to ${next}`);
+      throw new Error(`a read of ${records.length} records from offset ${from} returns ${next} as the next offset`);
     for (const { offset, text } of records) this.#show(offset, text);
   }
 
-  /** Every revision is one change of one key. So a client that watches all keys must be told of every revision. */
+  /** Each revision changes exactly one key, so a watch on all keys must report every revision. */
   async #watch(connected: Connected): Promise<void> {
     const { client, entropy } = connected;
     let last: number | null = null;
@@ -118,19 +118,19 @@ export class Bystanders {
       (change) => {
         const { key, value, revision } = change;
         if (last !== null && revision !== last + 1)
-          throw new Error(`the client that watches all keys is told of revision ${revision} after ${last}`);
+          throw new Error(`a watch on all keys reports revision ${revision} after ${last}`);
         last = revision;
         const shown = this.#changes.get(revision) ?? change;
         if (shown.key !== key || shown.value !== value)
           throw new Error(
-            `revision ${revision} is ${key}=${value} for one and ${shown.key}=${shown.value} for another`,
+            `revision ${revision} is ${key}=${value} for one user and ${shown.key}=${shown.value} for another`,
           );
         this.#changes.set(revision, change);
       },
     );
   }
 
-  /** Adds one to a counter that all users share. The history shows whether an addition was lost. */
+  /** Increments a shared counter. A lost update shows up in the history. */
   async #count({ client }: Connected): Promise<void> {
     const recorder = this.#recorder;
     const asked = { client: recorder.newClient(), key: COUNTER };

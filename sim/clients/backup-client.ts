@@ -1,7 +1,6 @@
 /**
- * A client that takes one backup after another, while other clients work and faults strike. Each backup must show the
- * cluster as of one entry of its log. It must have exactly the state and the records that follow from all committed
- * entries up to that one.
+ * A client that takes backups continuously under load and faults. Each backup must be a consistent snapshot: exactly
+ * the state and records produced by the committed entries up to its index.
  */
 
 import { equalBytes } from '../../core/base/bytes.ts';
@@ -17,7 +16,7 @@ import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
 const PAUSE_MS = 400;
-/** The pause between two requests for records. It makes a copy take a while, as a large one does. */
+/** The pause between two pages of records, to make the backup as slow as a large one. */
 const COPIES_MS = 15;
 
 export class BackupKeeper {
@@ -34,14 +33,14 @@ export class BackupKeeper {
     };
   }
 
-  /** Takes backups until the process ends. Throws an error that says what was wrong. */
+  /** Takes backups until the process is killed. Throws on a violation. */
   async work({ client, clock }: { readonly client: Client; readonly clock: DriftingClock }): Promise<void> {
     for (;;) {
       await clock.pause(PAUSE_MS);
       try {
         await this.#copy(client, clock);
       } catch (error) {
-        // Another server leads by now, so the client begins a new copy.
+        // The leader has changed, so start a new backup.
         if (!(error instanceof BrambleError)) throw error;
       }
     }
@@ -52,7 +51,7 @@ export class BackupKeeper {
     if (!decoded.ok) throw new Error(`a backup cannot be read: ${decoded.problem}`);
     const { index, machine, logs } = decoded.value;
     const { state, records } = this.#replay(index);
-    if (!equalBytes(machine, state)) throw new Error(`a backup as of entry ${index} has another state`);
+    if (!equalBytes(machine, state)) throw new Error(`a backup as of entry ${index} differs from the committed state`);
     for (const log of logs) {
       const copied: Uint8Array[] = [];
       while (log.start + copied.length < log.count) {
@@ -67,8 +66,8 @@ export class BackupKeeper {
   }
 
   /**
-   * Returns the state that follows from the first `upTo` entries. Also returns the records of each log by its id,
-   * including those that were trimmed.
+   * Replays the first `upTo` entries. Returns the resulting state and each log's records by log id, including trimmed
+   * records.
    */
   #replay(upTo: number): { readonly state: Uint8Array; readonly records: Map<number, Uint8Array[]> } {
     const machine = new Machine();
@@ -95,6 +94,6 @@ function compare(
     copied.every((record, at) => equalBytes(record, all[start + at] ?? new Uint8Array()));
   if (!isSame)
     throw new Error(
-      `a backup has ${copied.length} records of log ${name} from ${start}, not those of ${count}`,
+      `a backup has ${copied.length} records of log ${name} from ${start}, which differ from the committed records up to ${count}`,
     );
 }

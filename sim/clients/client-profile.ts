@@ -1,14 +1,14 @@
-/** How the simulated clients like to work, drawn for each run. */
+/** The workload parameters of the simulated clients, drawn for each run. */
 
 import type { Prng } from '../../core/base/prng.ts';
 import type { Mix } from './worker.ts';
 
 export interface Habits extends Mix {
-  /** The share of lock requests that ask for a shared lock, from 0 to 1. */
+  /** The fraction of acquires that request a shared lock. */
   readonly shared: number;
-  /** The longest pause between two things that a client does. */
+  /** The maximum pause between two operations. */
   readonly pauseMs: number;
-  /** The longest time that a client holds a lock without need. */
+  /** The maximum time that a client holds a lock while idle. */
   readonly holdMs: number;
   readonly timeoutMs: number;
 }

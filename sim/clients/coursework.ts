@@ -1,7 +1,6 @@
 /**
- * A client that uses the coursework's own calls and times: it resends every 2 s, and never renews its lease of 2 s. It
- * keeps no deadline of its own, and often takes longer than its lease lasts. So only the servers' answers tell it that
- * the lock is gone.
+ * A client that uses the coursework RPC API and its timing: it retransmits every 2 s and never renews its 2 s lease. It
+ * tracks no deadline and often outlives its lease, so it learns of a lost lock only from a server's response.
  */
 
 import { CODES, type Code } from '../../core/base/codes.ts';
@@ -15,7 +14,7 @@ import type { ServerProcess } from '../world/server-process.ts';
 import type { Recorder } from './recorder.ts';
 import { GUARDED } from './simulated-client.ts';
 
-/** The pauses between two calls. Now and then one is longer than the lease. */
+/** The pauses between two calls. The longest exceeds the lease. */
 const PAUSES_MS = [10, 100, 400, 2_400];
 const ROUNDS_MAX = 4;
 
@@ -45,7 +44,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
     { clock, entropy, open: async () => ({ endpoint, servers: [address] }) },
     'coursework',
   );
-  /** The calls return only a code. This returns the token or offset that came with it, which the history needs. */
+  /** The RPCs return only a code. This also returns the token or offset from the response, for the history. */
   const call = async (result: Promise<Code>): Promise<number> => {
     const code = await result;
     if (code !== CODES.done) throw new RefusedError(calls.message, code, 'none');
@@ -69,7 +68,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
         () => call(calls.acquire()),
         (given) => ({ token: given }),
       );
-      // The client never knows how long it holds the lock.
+      // The client has no deadline, so it never relies on holding the lock.
       recorder.lost({ client, key: FILES_LOCK, token, heldUntilMs: 0 });
       try {
         for (let left = entropy.between(1, 3); left > 0; left--) {
@@ -82,7 +81,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
           () => null,
         );
       } catch (error) {
-        // The lock is gone, so the client acquires it again.
+        // The lock was lost; the next round reacquires it.
         if (!(error instanceof BrambleError && error.code === CODES.notHolder)) throw error;
       }
       await pause();
@@ -92,7 +91,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
   }
 }
 
-/** The value that came with the newest answer: a token or an offset. Only one call is under way at a time. */
+/** Tracks the token or offset in the latest response. Only one call is in flight at a time. */
 function newestAnswer(endpoint: Endpoint): { readonly value: number } {
   const newest = { value: 0 };
   const onMessage = endpoint.onMessage.bind(endpoint);

@@ -1,6 +1,6 @@
 /**
- * A request that comes twice under one idempotency key, as from a client that had no answer, or through a proxy. The
- * copies come from two clients, at once or one after the other, and must have one effect and one answer.
+ * Sends a request twice with the same idempotency key, as a retrying client or a proxy does. The duplicates come from
+ * two clients, concurrently or in sequence, and must take effect once and return the same result.
  */
 
 import { CODES, type Reason } from '../../core/base/codes.ts';
@@ -19,7 +19,7 @@ export interface Repeating {
 
 export type Ask<T> = (client: Client) => Promise<T>;
 
-/** Returns the answer that both copies got. Throws what is known of the request if neither was done. */
+/** Returns the common result. If neither attempt succeeded, throws the most informative error. */
 export async function askTwice<T>({ clients, clock, prng }: Repeating, ask: Ask<T>): Promise<T> {
   const [one, other] = clients;
   const first = settled(ask(one));
@@ -27,21 +27,21 @@ export async function askTwice<T>({ clients, clock, prng }: Repeating, ask: Ask<
   if (prng.chance(0.3)) await clock.pause(prng.fraction() * PAUSE_MS_MAX);
   const outcomes = [await settled(ask(other)), await first];
   const done = outcomes.flatMap((outcome) => ('value' in outcome ? [JSON.stringify(outcome.value)] : []));
-  if (done[0] !== done.at(-1)) throw new Error(`one request is done twice: ${done.join(' and ')}`);
+  if (done[0] !== done.at(-1)) throw new Error(`a duplicate request returned different results: ${done.join(' and ')}`);
   const errors = outcomes.flatMap((outcome) => ('error' in outcome ? [outcome.error] : []));
   const denial = errors.find(
     ({ code, reason }) => code !== null && !PASSING.includes(code) && reason !== OLD,
   );
   if (done.length > 0 && denial !== undefined)
-    throw new Error(`one request is done and refused: ${done[0]} and ${denial.message}`);
+    throw new Error(`a duplicate request both succeeded and was rejected: ${done[0]} and ${denial.message}`);
   const [success] = outcomes.filter((outcome) => 'value' in outcome);
   if (success !== undefined) return success.value;
   throw denial ?? errors.find(({ definite }) => !definite) ?? errors[0];
 }
 
-/** With these codes a copy was not begun, so the other one may be done. */
+/** These codes mean that an attempt was not executed, so the other attempt may succeed. */
 const PASSING: readonly number[] = [CODES.unavailable, CODES.sessionEnded];
-/** The same before the cluster version is raised. */
+/** Also transient: the cluster version may be raised between the attempts. */
 const OLD: Reason = 'version-too-low';
 
 type Settled<T> = { readonly value: T } | { readonly error: BrambleError };
@@ -56,7 +56,7 @@ function settled<T>(asking: Promise<T>): Promise<Settled<T>> {
   );
 }
 
-/** Another request must not get the answer that belongs to this key. */
+/** Asserts that a different request that reuses an idempotency key is rejected. */
 export async function mustBeRefused(asking: Promise<unknown>): Promise<void> {
   try {
     await asking;
@@ -64,5 +64,5 @@ export async function mustBeRefused(asking: Promise<unknown>): Promise<void> {
     if (error instanceof BrambleError && error.definite) return;
     throw error;
   }
-  throw new Error('a request got the answer of another one, which had the same idempotency key');
+  throw new Error('a request received the cached result of a different request with the same idempotency key');
 }

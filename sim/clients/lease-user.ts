@@ -1,6 +1,6 @@
 /**
- * A user who holds a lock by a lease and keeps no connection. Each step may go through another client: the wait, the
- * renewals, the writes and the release.
+ * A user that holds a lock through a named lease instead of a session. The acquire, renewals, writes and release may
+ * each go through a different client.
  */
 
 import { hex } from '../../core/base/bytes.ts';
@@ -26,7 +26,7 @@ export interface LeaseUserOptions {
   readonly lock: string;
   /** One of the logs that the lock guards. */
   readonly log: string;
-  /** Called when the user learns until when the lock is held. */
+  /** Called with each new lease deadline. */
   readonly onDeadline: (held: {
     readonly token: number;
     readonly ttlMs: number;
@@ -37,10 +37,10 @@ export interface LeaseUserOptions {
 export async function useLease(options: LeaseUserOptions): Promise<void> {
   const { either, clock, prng, recorder, number: client, lock, log } = options;
   const name = hex(prng.bytes(16));
-  /** On the user's clock. Null until an answer comes in time. */
+  /** The lease deadline on the user's clock. Null until a response arrives before the lease expires. */
   let deadline: number | null = null;
   const note = ({ token, ttlMs, remainingMs }: Lease): number => {
-    // An answer that comes too late gives nothing to rely on.
+    // A response that arrives after the lease has expired guarantees nothing.
     if (remainingMs > 0) {
       deadline = clock.now() + remainingMs;
       options.onDeadline({ token: token as number, ttlMs, deadline });
@@ -61,7 +61,7 @@ export async function useLease(options: LeaseUserOptions): Promise<void> {
       clock.countedToWorld(deadline, deadline - TTL_MS * (1 - CLOCK_DRIFT_MAX)),
     );
   };
-  /** Nothing may be refused for the lock's end before the user's deadline. */
+  /** Asserts that no request is rejected for a lost lock before the deadline. */
   const mustHold = <T>(asking: Promise<T>): Promise<T> =>
     asking.catch((error: unknown) => {
       const isOver = error instanceof RefusedError && error.code === CODES.notHolder;
@@ -71,7 +71,7 @@ export async function useLease(options: LeaseUserOptions): Promise<void> {
     });
   let inDoubt = false;
   try {
-    // Now and then the lease is held for longer than it lasts without a renewal.
+    // Sometimes hold the lease for longer than its TTL, which requires renewals.
     const isLong = prng.chance(0.4);
     for (let step = isLong ? 12 : prng.between(0, 4); step > 0 && isHeld(); step--) {
       const data = `${client}.${step} by lease`;
@@ -87,13 +87,13 @@ export async function useLease(options: LeaseUserOptions): Promise<void> {
     inDoubt = !(error instanceof BrambleError && error.definite);
     throw error;
   } finally {
-    // Now and then the user dies, and its lease ends by itself.
+    // Sometimes the user crashes and lets the lease expire.
     recorder.lost({ client, key: lock, token, heldUntilMs: relied() });
     if (prng.chance(0.8)) await leave(either(), name, inDoubt);
   }
 }
 
-/** Asks again and again, as long as the lock is not obtained. */
+/** Retries the acquire up to TRIES_MAX times. */
 async function obtain({ either, prng, lock }: LeaseUserOptions, lease: string): Promise<Lease> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const held = await either().leases.acquire(lock, {
@@ -107,7 +107,7 @@ async function obtain({ either, prng, lock }: LeaseUserOptions, lease: string): 
   if (held.token !== null) return held;
   await either().leases.release(lease);
   // The lock may have been obtained at the last moment.
-  throw new UnknownOutcomeError('the user gave up');
+  throw new UnknownOutcomeError('the user stopped waiting for the lock');
 }
 
 async function leave(client: Client, lease: string, inDoubt: boolean): Promise<void> {

@@ -1,8 +1,8 @@
 /**
- * A publisher deletes a log and creates it anew, again and again, while a subscriber follows it.
+ * A publisher repeatedly deletes and recreates a log while a subscriber follows it.
  *
- * Each edition of the log numbers its records from 0. The subscriber must get the records of an edition in order and
- * without a gap. It must learn that the log is gone before it gets the next edition, which begins at record 0.
+ * Each generation of the log numbers its records from 0. The subscriber must receive a generation's records in order
+ * and without gaps. It must learn of the deletion before it receives the next generation, starting at record 0.
  */
 
 import { BrambleError, RefusedError } from '../../core/base/errors.ts';
@@ -12,7 +12,7 @@ const LOG = 'serial';
 const PAUSE_MS_MAX = 120;
 const RECORDS_MAX = 8;
 
-/** Publishes one edition after another until the process ends. */
+/** Publishes one generation after another until the process is killed. */
 export async function publish({ client, clock, entropy }: Connected): Promise<void> {
   for (let edition = 1; ; edition++) {
     try {
@@ -25,7 +25,7 @@ export async function publish({ client, clock, entropy }: Connected): Promise<vo
         if (entropy.chance(0.5)) await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
       }
     } catch (error) {
-      // If the outcome of an append is unknown, its record may be there twice, but only in this edition.
+      // An append with unknown outcome may duplicate its record, but only within this generation.
       if (!(error instanceof BrambleError)) throw error;
     }
     await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
@@ -33,8 +33,8 @@ export async function publish({ client, clock, entropy }: Connected): Promise<vo
 }
 
 /**
- * Follows the log, and is at times busy with a record. After a break it goes on from the last record's cursor. Throws
- * an error that says what was wrong.
+ * Follows the log with random processing delays. After an interruption, resumes from the last record's cursor. Throws
+ * on a violation.
  */
 export async function subscribe({ client, clock, entropy }: Connected): Promise<void> {
   let cursor: string | undefined;
@@ -47,10 +47,10 @@ export async function subscribe({ client, clock, entropy }: Connected): Promise<
         const isNew = of !== edition;
         if (isNew && cursor !== undefined)
           throw new Error(
-            `the reader that follows edition ${edition} of a log gets record ${number} of edition ${of}`,
+            `a reader of log generation ${edition} receives record ${number} of generation ${of}`,
           );
         if (record.offset !== (isNew ? 0 : next))
-          throw new Error(`edition ${of} of a log goes on with record ${record.offset} after ${next - 1}`);
+          throw new Error(`log generation ${of} continues with record ${record.offset} after ${next - 1}`);
         edition = of;
         next = record.offset + 1;
         cursor = record.cursor;
@@ -59,7 +59,7 @@ export async function subscribe({ client, clock, entropy }: Connected): Promise<
       }
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
-      // The log is gone, so the subscriber reads the next edition from its beginning.
+      // The log was deleted, so read the next generation from its start.
       if (error.reason === 'no-such-log') cursor = undefined;
       await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
     }

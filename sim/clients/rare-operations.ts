@@ -1,8 +1,8 @@
 /**
- * A client that does what clients do seldom. It creates a log, trims it, copies the cluster's state, ends a grant by
- * force, deletes the log, and creates it anew.
+ * A client that exercises rare operations: it creates a log, trims it, takes a backup, force-releases a lock, deletes
+ * the log and recreates it.
  *
- * No other client uses that log and its lock. So each step has one right outcome, and the checks need no history.
+ * No other client uses that log or its lock, so each step has one correct outcome and the checks need no history.
  */
 
 import { BrambleError } from '../../core/base/errors.ts';
@@ -21,15 +21,15 @@ interface Connected {
   readonly clock: DriftingClock;
 }
 
-/** This log keeps only its newest record. A server that was away gets a log that begins later than its own. */
+/** This log is trimmed to its last record, so a server that was down receives a log that starts beyond its own. */
 const DIARY = 'diary';
 
-/** Runs one errand after another until the process ends. Throws an error that says what was wrong. */
+/** Runs rounds of rare operations until the process is killed. Throws on a violation. */
 export async function runErrands({ client, clock }: Connected): Promise<void> {
   for (let number = 1; ; number++) {
     try {
       await keepDiary(client, number);
-      // Each errand has a new name: after an unknown outcome, the old one may still be created or deleted.
+      // Use a new name each round: after an unknown outcome, the previous log may still be created or deleted.
       await runErrand({ client, clock }, `errand_${number}`);
       await keepNewest({ client, clock }, `kept_${number}`);
     } catch (error) {
@@ -45,7 +45,7 @@ async function keepDiary(client: Client, number: number): Promise<void> {
   await client.logs.trim(DIARY, offset);
 }
 
-/** A log that trims itself keeps its newest record, whatever its size, until that is older than the log keeps. */
+/** Checks that retention keeps a log's last record, regardless of its size, until it reaches `keep.ageMs`. */
 async function keepNewest({ client, clock }: Connected, name: string): Promise<void> {
   await client.logs.create(name, { keep: { bytes: KEPT_BYTES, ageMs: KEPT_MS } });
   for (let number = 0; number < 4; number++) {
@@ -56,7 +56,7 @@ async function keepNewest({ client, clock }: Connected, name: string): Promise<v
     const { records } = await read.catch((error: unknown) => {
       const isTrimmed = error instanceof BrambleError && error.reason === 'trimmed-away';
       if (!isTrimmed || clock.now() - beganAt > KEPT_MS * (1 - CLOCK_DRIFT_MAX)) throw error;
-      throw new Error(`log ${name} lets its newest record go after ${clock.now() - beganAt} ms`);
+      throw new Error(`log ${name} dropped its last record after only ${clock.now() - beganAt} ms`);
     });
     if (records.length === 0) throw new Error(`log ${name} has lost record ${offset}`);
   }
@@ -75,27 +75,27 @@ async function runErrand({ client, clock }: Connected, name: string): Promise<vo
   };
   await Promise.all(['one', 'two', 'three'].map(append));
   await logs.trim(name, 1);
-  await mustFail(`log ${name} gives a record that is trimmed away`, () => client.read(name, { from: 0 }));
+  await mustFail(`log ${name} returns a trimmed record`, () => client.read(name, { from: 0 }));
   await mustRead(client, name, { from: 1, texts: texts.slice(1) });
   await mustCopy(client, name, { start: 1, count: texts.length });
-  // Just before the holder renews its lease. The renewal then arrives when the forced end is in the log, but not
-  // applied yet.
+  // Force the release just before the holder renews, so that the renewal arrives while the forced release is in the log
+  // but not yet applied.
   const renewalInMs = first.remainingMs - first.ttlMs * (1 - CLOCK_DRIFT_MAX - RENEW_FRACTION);
   await clock.pause(renewalInMs - 0.5);
   await locks.forceRelease(name);
-  await mustFail(`log ${name} takes a token whose grant was ended by force`, () => append('late'));
+  await mustFail(`log ${name} accepts a token that was force-released`, () => append('late'));
   const second = await client.lock(name, { ttlMs: TTL_MS, try: true });
   if (second.token <= first.token) throw new Error(`token ${second.token} comes after ${first.token}`);
   await second.release();
   await logs.delete(name);
-  await mustFail(`log ${name} is deleted, and can be read`, () => client.read(name));
+  await mustFail(`log ${name} is still readable after its deletion`, () => client.read(name));
   await logs.create(name);
   await client.append(name, 'anew');
   await mustRead(client, name, { from: 0, texts: ['anew'] });
   await logs.delete(name);
 }
 
-/** Accepts every definite refusal, whatever its reason, since the client's session may have ended. */
+/** Accepts any definite error, because the client's session may have expired. */
 async function mustFail(problem: string, work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
@@ -106,7 +106,7 @@ async function mustFail(problem: string, work: () => Promise<unknown>): Promise<
   throw new Error(problem);
 }
 
-/** `texts`: all records from `from` on. */
+/** Asserts that the records starting at `from` are exactly `texts`. */
 async function mustRead(
   client: Client,
   name: string,
@@ -114,11 +114,11 @@ async function mustRead(
 ): Promise<void> {
   const { records } = await client.read(name, { from }).catch((error: unknown) => {
     if (error instanceof BrambleError && error.reason !== 'trimmed-away') throw error;
-    throw new Error(`log ${name} is trimmed below ${from}, and that record is gone`);
+    throw new Error(`log ${name} was trimmed only below ${from}, but that record is missing`);
   });
   const shown = records.map((record) => record.text).join();
   if (shown !== texts.join())
-    throw new Error(`log ${name} has the records ${texts.join()} from ${from} on, and shows ${shown}`);
+    throw new Error(`log ${name} should have the records ${texts.join()} from offset ${from}, but returns ${shown}`);
 }
 
 async function mustCopy(
@@ -129,5 +129,5 @@ async function mustCopy(
   const decoded = decodeSnapshotPayload(await client.state());
   const log = decoded.ok ? decoded.value.logs.find((one) => one.name === name) : undefined;
   if (log?.start !== start || log.count !== count)
-    throw new Error(`a copy has log ${name} from ${log?.start} to ${log?.count}, not ${start} to ${count}`);
+    throw new Error(`a backup has log ${name} from ${log?.start} to ${log?.count}, not ${start} to ${count}`);
 }

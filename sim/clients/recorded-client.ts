@@ -1,8 +1,8 @@
 /**
- * A client of the library that writes each call into a history. This file alone knows how those calls look in the
- * history.
+ * A client wrapper that records each call in a history. It defines how library calls map to history lines.
  *
- * Invariant: one RecordedClient is one client number. After an unknown outcome, its user must go on with `renumbered()`.
+ * Invariant: one RecordedClient has one client number. After an unknown outcome, the caller must continue with
+ * `renumbered()`.
  */
 
 import type { Asked, HistoryRecorder } from '../../checker/recording.ts';
@@ -12,13 +12,13 @@ import type { ReadResult } from '../../core/client/data/append-log.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { LockOptions } from '../../core/client/lock/locks.ts';
 
-/** What an append shows to a guarded log: a handle, or a bare token that may be stale. */
+/** The credential for an append to a guarded log: a lock handle, or a bare fencing token that may be stale. */
 type Fence =
   | { readonly lock: LockHandle }
   | { readonly token: { readonly lock: string; readonly token: number } }
   | Record<string, never>;
 
-/** Whether an error says for certain that the operation did not happen. */
+/** Whether an error guarantees that the operation had no effect. */
 export function isDefinite(error: unknown): boolean {
   return error instanceof BrambleError && error.definite;
 }
@@ -35,22 +35,22 @@ export class RecordedClient {
     this.number = recorder.newClient();
   }
 
-  /** The same client of the library under a new client number. */
+  /** Returns a wrapper for the same client with a new client number. */
   renumbered(): RecordedClient {
     return new RecordedClient(this.#client, this.#recorder);
   }
 
-  /** Counts 1, 2, 3 and so on. */
+  /** Returns 1, 2, 3 and so on. */
   nextSerial(): number {
     return ++this.#serial;
   }
 
-  /** A text that no other call in the history has, such as "7.12". */
+  /** Returns a string that is unique in the history, such as "7.12". */
   unique(): string {
     return `${this.number}.${this.nextSerial()}`;
   }
 
-  /** Records a call that has no method here. */
+  /** Records a call that has no dedicated method. */
   record<T>(
     asked: Omit<Asked, 'client'>,
     run: () => Promise<T>,
@@ -68,8 +68,8 @@ export class RecordedClient {
   }
 
   /**
-   * Runs `work` and then releases the lock. If the lock is lost meanwhile, `heldUntilMs` says until when the holder
-   * relied on it.
+   * Runs `work`, then releases the lock. If the lock is lost in between, `heldUntilMs` supplies the time until which
+   * the holder relied on it.
    */
   async hold(handle: LockHandle, heldUntilMs: () => number, work: () => Promise<void>): Promise<void> {
     const lost = (): void => this.lost(handle, heldUntilMs());

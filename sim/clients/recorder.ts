@@ -1,9 +1,8 @@
 /**
- * The history of the simulated clients, as lines (check/recording.ts).
+ * Records the simulated clients' history in memory (see checker/recording.ts).
  *
- * Invariants: Times are simulated times. Each beginning and each end of an operation gets a later time than the one
- * before, so that the history keeps the order of things that took no time. If a client dies during an operation, its
- * outcome stays unknown.
+ * Timestamps are simulated time and strictly increasing, so the history preserves the order of events at the same
+ * instant. If a client dies during an operation, the outcome stays unknown.
  */
 
 import { HistoryRecorder, type LostLine, type OperationLine } from '../../checker/recording.ts';

@@ -1,6 +1,4 @@
-/**
- * A lock with slots, as its simulated holders see it: at no time may more of them rely on it than any of them allows.
- */
+/** Checks a semaphore (a lock with `slots`): the number of concurrent holders never exceeds any holder's limit. */
 
 import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
 import type { Prng } from '../../core/base/prng.ts';
@@ -28,7 +26,7 @@ export class Pool {
       throw new Error(`${this.#holders.size} clients hold a lock with ${allowed} slots`);
   }
 
-  /** Holds a slot for a while, and writes under it. */
+  /** Holds a slot for a random time and writes under it. */
   async use({ client, clock, prng }: { client: Client; clock: DriftingClock; prng: Prng }): Promise<void> {
     const slots = prng.pick([1, 2, 3, 3]);
     const handle = await client.lock(LOCK, { slots, ttlMs: TTL_MS, waitMs: prng.between(200, 3_000) });
@@ -47,7 +45,7 @@ export class Pool {
   }
 }
 
-/** The simulated time until which a holder can be certain of its lock. */
+/** The simulated time until which a holder's lock is guaranteed. */
 export function surelyUntil({ deadline, ttlMs }: LockHandle, clock: DriftingClock): number {
   return clock.countedToWorld(deadline, deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
 }

@@ -1,9 +1,10 @@
 /**
- * Many users who share one client. They wait for the same locks side by side, give up waiting, and release a lock while
- * their appends are still on their way. Now and then one of them closes the client while the others use it, and all go
- * on with a new one.
+ * Many concurrent users of one client. They contend for the same locks, cancel their waits, and release locks while
+ * their appends are still in flight. Occasionally one user closes the client while it is in use, and all continue with
+ * a new one.
  *
- * When all users have finished and their last client is still connected, no queue may hold anything of theirs.
+ * Once all users have finished, no lock may have a leftover grant or waiter, although their last client is still
+ * connected.
  */
 
 import { CODES } from '../../core/base/codes.ts';
@@ -16,7 +17,7 @@ import { Bystanders } from './background-workload.ts';
 import type { Recorder } from './recorder.ts';
 import { GUARDED } from './simulated-client.ts';
 
-/** More users than one session has room for. */
+/** More users than one session's request window holds. */
 const PEOPLE = 14;
 const PAUSE_MS_MAX = 1_500;
 const WAIT_MS_MAX = 4_000;
@@ -30,7 +31,7 @@ export class Crowd {
   readonly #recorder: Recorder;
   readonly #punctuality = new Punctuality();
   readonly #bystanders: Bystanders;
-  /** Stops the process for a while, as Ctrl-Z does. */
+  /** Pauses the process, as Ctrl-Z does. */
   readonly #suspend: (forMs: number) => void;
   #connected: Connected;
   #stopping = false;
@@ -48,7 +49,7 @@ export class Crowd {
     this.#stopping = true;
   }
 
-  /** Works until it is stopped. Throws an error that says what was wrong. */
+  /** Runs until `stop` is called. Throws on a violation. */
   async work(): Promise<void> {
     await Promise.all(Array.from({ length: PEOPLE }, () => this.#person()));
   }
@@ -84,14 +85,14 @@ export class Crowd {
     const controller = new AbortController();
     const patienceMs = entropy.fraction() * WAIT_MS_MAX;
     const impatient = clock.after(patienceMs, () =>
-      controller.abort(new UnknownOutcomeError('the client gave up waiting')),
+      controller.abort(new UnknownOutcomeError('the user cancelled the wait')),
     );
     const isAbortable = entropy.chance(0.5);
     const wait: LockOptions = isAbortable
       ? { signal: controller.signal }
       : { waitMs: entropy.between(1, WAIT_MS_MAX) };
-    // A user who aborts the wait must get an answer at once. Otherwise the place in the queue, the end of the wait and
-    // a confirmation may each take as long as an answer may.
+    // An aborted wait must return immediately. Otherwise, joining the queue, cancelling the wait and the confirmation
+    // may each take one request timeout.
     const withinMs = isAbortable ? patienceMs : WAIT_MS_MAX + 3 * connected.timeoutMs;
     const call = { what: `waiting for lock ${name}`, withinMs };
     const lock = (): Promise<LockHandle> => client.lock(name, { ...wait, shared: arg.shared, ttlMs: TTL_MS });
@@ -125,17 +126,16 @@ export class Crowd {
     } catch (error) {
       const isTooEarly = (error as BrambleError).code === CODES.notHolder && clock.now() < handle.deadline;
       if (!isTooEarly || client !== this.#connected.client) throw error;
-      throw new Error(`lock ${name} is called lost before its deadline: ${(error as Error).message}`);
+      throw new Error(`lock ${name} is reported lost before its deadline: ${(error as Error).message}`);
     } finally {
       handle.signal.removeEventListener('abort', lost);
     }
     const results = await settled;
-    // If another user has closed the client, it has released its locks. It does not report then that one had been lost
-    // before.
+    // Closing the client releases its locks without reporting that one of them had already been lost.
     if (client !== this.#connected.client) return;
     for (const append of results)
       if (append.status === 'rejected' && (append.reason as BrambleError).code === CODES.notHolder)
-        throw new Error(`an append is refused, and its lock ${name} was held until it was released`);
+        throw new Error(`an append is rejected, although lock ${name} was held until its release`);
   }
 
   async #leave(handle: LockHandle, connected: Connected): Promise<void> {
@@ -145,25 +145,25 @@ export class Crowd {
   }
 
   /**
-   * Has the time of four answers. The client first waits for the answers to its appends, and it may also have to leave
-   * the lock for users who entered it again.
+   * Allows four request timeouts: the client first waits for its pending appends, and may also have to release the lock
+   * for users that re-entered it.
    */
   async #release(handle: LockHandle, connected: Connected): Promise<void> {
-    const call = { what: `leaving lock ${handle.name}`, withinMs: 4 * connected.timeoutMs };
+    const call = { what: `releasing lock ${handle.name}`, withinMs: 4 * connected.timeoutMs };
     try {
       await this.#punctuality.inTime(connected, call, () => handle.release());
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
-      throw new Error(`the holder of a lock cannot leave it: ${error.message}`);
+      throw new Error(`the holder of a lock cannot release it: ${error.message}`);
     }
   }
 
   /**
-   * Enters a lock that another user may be about to leave. Once this user is in, the client holds the lock until both
-   * have left.
+   * Re-enters a lock that another user may be about to release. After a successful re-entry, the client holds the lock
+   * until both have released it.
    */
   async #visit(connected: Connected, handle: LockHandle): Promise<void> {
-    const call = { what: `entering lock ${handle.name} again`, withinMs: connected.timeoutMs };
+    const call = { what: `re-entering lock ${handle.name}`, withinMs: connected.timeoutMs };
     try {
       await this.#punctuality.inTime(connected, call, () => handle.reenter());
       await this.#append(connected, handle).finally(() => this.#release(handle, connected));
@@ -189,11 +189,11 @@ export class Crowd {
   }
 
   /**
-   * Returns what the crowd has left behind, or null. All other clients have finished by then, and their sessions end
-   * after some time.
+   * Describes a leaked user, waiter or grant, or returns null. All other clients have finished by now, and their
+   * sessions eventually expire.
    */
   leaves(machine: Machine): string | null {
-    if (this.#working > 0) return `${this.#working} people at work`;
+    if (this.#working > 0) return `${this.#working} running users`;
     for (const lock of Object.keys(GUARDED)) {
       const [waiter] = machine.waiters(lock);
       if (waiter !== undefined) return `session ${waiter.session} waiting for lock ${lock}`;

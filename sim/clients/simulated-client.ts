@@ -1,6 +1,6 @@
 /**
- * A simulated client. It does the ordinary work of worker.ts, and now and then something rare or forbidden: it shares a
- * lock, enters it twice, asks twice, appends with a wrong token, or comes too late on purpose.
+ * A simulated client's workload. It extends worker.ts with rare and invalid operations: shared locks, re-entry,
+ * duplicate requests, and appends with a wrong or stale fencing token.
  */
 
 import type { Prng } from '../../core/base/prng.ts';
@@ -45,7 +45,7 @@ export interface Tools {
 
 export class Person extends Worker {
   readonly #tools: Tools;
-  /** A lock that this client held before. */
+  /** The previous grant of this client, used as a stale token. */
   #former: { readonly lock: string; readonly token: number } | null = null;
 
   constructor(tools: Tools) {
@@ -59,7 +59,7 @@ export class Person extends Worker {
     return prng.chance(0.2) ? this.#appendSideBySide(log, null) : super.appendFreely(log);
   }
 
-  /** Appends a record by two requests with one idempotency key. */
+  /** Appends a record with two requests that share an idempotency key. */
   async #appendOnce(log: string): Promise<void> {
     const { client, another } = this.#tools;
     const data = this.recorded.unique();
@@ -81,7 +81,7 @@ export class Person extends Worker {
   protected override async useLock(chosen: string): Promise<void> {
     const { clock, habits, pool, prng, onGranted, onDeadline } = this.#tools;
     if (prng.chance(0.2)) return pool.use(this.#tools);
-    // Three times in four the clients want the same lock, so that they have to wait for each other.
+    // Three out of four acquires use the same lock, to create contention.
     const lock = prng.chance(0.5) ? 'files' : chosen;
     if (prng.chance(0.1)) return this.#leased(lock);
     const shared = prng.chance(habits.shared);
@@ -91,8 +91,8 @@ export class Person extends Worker {
     const handle = await this.recorded.lock(lock, options, owner);
     const { token } = handle;
     const heldUntilMs = (): number => surelyUntil(handle, clock);
-    // If the machine has slept since the client sent the confirmed attempt, the lock may have passed on. The client
-    // still believes in it, and may die before a server can tell.
+    // If the machine was suspended after the confirmed attempt was sent, another client may hold the lock by now. This
+    // client still considers it held, and may die before a server corrects it.
     const noteSleep = (): void => {
       if (handle.held && heldUntilMs() < clock.toWorld(clock.now()))
         this.recorded.lost(handle, heldUntilMs());
@@ -145,14 +145,14 @@ export class Person extends Worker {
     });
   }
 
-  /** The client has left its lock, so the key that was bound to it must be gone. */
+  /** Checks that the ephemeral key of a released lock has been deleted. */
   async #mustBeGone(token: number): Promise<void> {
     const entry = await this.#tools.client.kv.get(`here/${token}`);
     if (entry !== null)
-      throw new Error(`a key of token ${token} is there after the lock ${entry.value} was left`);
+      throw new Error(`the ephemeral key of token ${token} still exists after lock ${entry.value} was released`);
   }
 
-  /** The client has released the lock, and a server has confirmed it. So no key may be changed under its token. */
+  /** Checks that a write under the token of a confirmed release is rejected. */
   async #writeKeyTooLate(token: { readonly lock: string; readonly token: number }): Promise<void> {
     const { client, prng } = this.#tools;
     try {
@@ -164,7 +164,7 @@ export class Person extends Worker {
     throw new Error(`a key was changed under token ${token.token} of lock ${token.lock}, which was released`);
   }
 
-  /** Enters the lock once more and leaves it once. The client still holds the lock after that. */
+  /** Re-enters the lock and releases it once, so that the client still holds it. */
   async #enterAgain(
     handle: LockHandle,
     arg: { readonly shared: boolean; readonly owner: string },
@@ -178,10 +178,7 @@ export class Person extends Worker {
     await this.recorded.release(handle);
   }
 
-  /**
-   * Appends without the token that the log asks for, with the token of another lock, or with that of a shared lock. No
-   * log may take the record.
-   */
+  /** Appends without a token, with another lock's token, or with a shared token. The append must be rejected. */
   async #trespass({ name: lock, token, mode }: LockHandle): Promise<void> {
     const { client, prng } = this.#tools;
     const other = lock === 'files' ? 'ledger' : 'files';
@@ -196,12 +193,12 @@ export class Person extends Worker {
       if (isDefinite(error)) return;
       throw error;
     }
-    throw new Error(`log ${log} takes a record without the exclusive token of its lock`);
+    throw new Error(`log ${log} accepts a record without the exclusive token of its lock`);
   }
 
   /**
-   * Sends several requests at a time, which may overtake each other in the client's window. In the history, each row of
-   * them is a client of its own.
+   * Sends concurrent appends, which may be reordered within the client's window. Each stream of appends is a separate
+   * client in the history.
    */
   async #appendSideBySide(log: string, handle: LockHandle | null): Promise<void> {
     const { prng } = this.#tools;
@@ -215,10 +212,7 @@ export class Person extends Worker {
     if (failures.length > 0) throw failures.find((error) => !isDefinite(error)) ?? failures[0];
   }
 
-  /**
-   * Now and then appends with the token of a lock that the client has given up. The checker judges whether the log was
-   * right to take or refuse the record.
-   */
+  /** Sometimes appends with a stale token. The checker decides whether the outcome was valid. */
   async #comeLate(now: { readonly lock: string; readonly token: number }): Promise<void> {
     const { prng } = this.#tools;
     const token = this.#former !== null && prng.chance(0.5) ? this.#former : now;
@@ -227,7 +221,7 @@ export class Person extends Worker {
     await this.recorded.append(this.guardedLog(token.lock), `${this.recorded.unique()} late`, { token });
   }
 
-  /** Now and then the record takes several datagrams. */
+  /** Occasionally returns a record that spans several datagrams. */
   protected override nextRecord(): string {
     const text = this.recorded.unique();
     return this.#tools.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
@@ -243,7 +237,7 @@ export class Person extends Worker {
     );
   }
 
-  /** Puts a value by two requests with one idempotency key. */
+  /** Puts a value with two requests that share an idempotency key. */
   async #putOnce(key: string): Promise<void> {
     const value = this.recorded.unique();
     const options = { idempotencyKey: `put ${value}` };

@@ -1,6 +1,6 @@
 /**
- * A client that accepts stale answers. It asks each server by itself, and then the cluster. A server may show only what
- * is committed, so the cluster must then show the same or something newer.
+ * A client that compares a stale read from each server with a subsequent linearizable read. A server may return only
+ * committed data, so the linearizable read must return the same or a newer state.
  */
 
 import { BrambleError } from '../../core/base/errors.ts';
@@ -11,10 +11,7 @@ const LOG = 'open';
 const KEY = 'a';
 const PAUSE_MS = 40;
 
-/**
- * Reads until its process ends. Throws an error that says what was wrong. `servers`: one client for each server, which
- * knows only that server.
- */
+/** Reads until the process is killed. Throws on a violation. `servers` has one client pinned to each server. */
 export async function readStale(
   cluster: { readonly client: Client; readonly clock: DriftingClock },
   servers: readonly Client[],
@@ -45,7 +42,7 @@ async function compareRecords(cluster: Client, server: Client): Promise<void> {
   const { offset, text } = different;
   const now = records[offset]?.text ?? 'nothing';
   throw new Error(
-    `a server shows ${text} at offset ${offset} of log ${LOG}, and the cluster then has ${now}`,
+    `a stale read returns ${text} at offset ${offset} of log ${LOG}, but a later linearizable read returns ${now}`,
   );
 }
 
@@ -55,6 +52,6 @@ async function compareValues(cluster: Client, server: Client): Promise<void> {
   if (old === null || now === null || now.revision > old.revision) return;
   if (now.revision === old.revision && now.value === old.value) return;
   throw new Error(
-    `a server shows key ${KEY} as ${old.value} of revision ${old.revision}, and the cluster then has ${now.value} of revision ${now.revision}`,
+    `a stale read of key ${KEY} returns ${old.value} at revision ${old.revision}, but a later linearizable read returns ${now.value} at revision ${now.revision}`,
   );
 }

@@ -1,4 +1,4 @@
-/** What a simulated client does with batches: it counts, writes two keys at once, and writes only what is unchanged. */
+/** The transaction workload: atomic counters, two-key transactions and conditional writes. */
 
 import type { Asked } from '../../checker/recording.ts';
 import { RefusedError } from '../../core/base/errors.ts';
@@ -9,7 +9,7 @@ import type { DriftingClock } from '../world/clock.ts';
 
 const TALLY = 'tally';
 const PAIR = ['pair/1', 'pair/2'];
-/** Within this time other clients may change a key. */
+/** The maximum delay between a read and its conditional write, during which other clients may change the key. */
 const CHANGED_MS = 300;
 
 interface Writer {
@@ -17,11 +17,11 @@ interface Writer {
   readonly clock: DriftingClock;
   readonly prng: Prng;
   readonly key: string;
-  /** No other write has this value. */
+  /** A value that is unique in the run. */
   readonly value: string;
 }
 
-/** Asks through two clients, which must get one answer. */
+/** Sends a request through two clients, which must get the same result. */
 type Twice = <T>(ask: (client: Client) => Promise<T>) => Promise<T>;
 type Record = <T>(
   asked: Omit<Asked, 'client'>,
@@ -37,8 +37,8 @@ export async function writeAtOnce(writer: Writer, twice: Twice, record: Record):
 }
 
 /**
- * Adds 1 to a number that begins at 0. Each sum is there once, as an offset of a log is: so the history has it as an
- * append.
+ * Increments a counter that starts at 0. Each sum occurs once, like a log offset, so the history records the increment
+ * as an append.
  */
 async function count({ client, prng, value: data }: Writer, twice: Twice, record: Record): Promise<void> {
   const once = { idempotencyKey: `count ${data}` };
@@ -49,10 +49,10 @@ async function count({ client, prng, value: data }: Writer, twice: Twice, record
   );
 }
 
-/** Writes one value to two keys at once. They must have the same value whenever a client looks. */
+/** Writes one value to two keys in a transaction, and checks that a listing returns equal values. */
 async function writePair({ client, prng, value }: Writer): Promise<void> {
   if (prng.chance(0.7)) {
-    // Now and then the write in between fails, so that the others must not happen.
+    // Sometimes include an operation that fails, which must abort the whole transaction.
     const between = prng.chance(0.4) ? [{ delete: 'never there' }] : [];
     const [first, second] = PAIR.map((put) => ({ put, value })) as [Write, Write];
     await client.write([first, ...between, second]).catch((error: unknown) => {
@@ -62,10 +62,10 @@ async function writePair({ client, prng, value }: Writer): Promise<void> {
   const values: string[] = [];
   for await (const entry of client.kv.list('pair/')) values.push(entry.value);
   if (values[0] !== values[1])
-    throw new Error(`two keys are written at once, and have ${values.join(' and ')}`);
+    throw new Error(`two keys written in one transaction differ: ${values.join(' and ')}`);
 }
 
-/** Puts a value only if the key was not changed since the client saw it. */
+/** Puts a value only if the key's revision is unchanged since the client read it. */
 async function putIfUnchanged({ client, clock, prng, key, value }: Writer, record: Record): Promise<void> {
   const entry = await client.kv.get(key);
   await clock.pause(prng.fraction() * CHANGED_MS);

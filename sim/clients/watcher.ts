@@ -1,6 +1,6 @@
 /**
- * A client that only watches. It follows one log and all keys, whatever happens to the cluster. Soon after the faults
- * are over it must have seen everything, in order and nothing twice.
+ * A read-only client that follows one log and watches all keys throughout the run. Soon after the faults heal, it must
+ * have observed every change, in order and exactly once.
  */
 
 import { BrambleError } from '../../core/base/errors.ts';
@@ -10,7 +10,7 @@ import type { Machine } from '../../core/state-machine/machine.ts';
 import type { Connected } from '../checks/call-deadlines.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
-/** The pause before the client follows or watches again. */
+/** The delay before restarting a watch. */
 const PAUSE_MS = 100;
 
 export class Watcher {
@@ -34,7 +34,7 @@ export class Watcher {
     await Promise.all([this.#again(() => this.#follow()), this.#again(() => this.#watchKeys())]);
   }
 
-  /** Calls `look` again and again, since a watch ends when no server answers for long. */
+  /** Restarts `watch` forever, because a watch fails after a long outage. */
   async #again(look: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
@@ -56,7 +56,7 @@ export class Watcher {
     }
   }
 
-  /** Goes on from the last change that the client has seen. */
+  /** Resumes from the last observed revision. */
   async #watchKeys(): Promise<void> {
     const values = this.#values;
     const since = this.#revision;
@@ -69,7 +69,7 @@ export class Watcher {
     }
   }
 
-  /** Returns what the client has yet to see of a state, or null. */
+  /** Describes a part of the state that the client has not observed yet, or returns null. */
   lacks(machine: Machine): string | null {
     const { count = 0 } = machine.log(this.#log) ?? {};
     if (this.#next < count) return `record ${this.#next} of log ${this.#log}, which has ${count}`;

@@ -1,8 +1,9 @@
 /**
- * The ordinary work of one client: it takes a lock and appends under its token, changes keys, and reads logs. The lab and
- * `bramble chaos` do this work with real clients. The simulator's clients add rare and forbidden calls (simulated-client.ts).
+ * The standard workload of one client: acquire a lock and append under its fencing token, change keys, and read logs.
+ * The lab and `bramble chaos` run it with real clients. The simulator adds rare and invalid calls
+ * (simulated-client.ts).
  *
- * Invariant: one Worker is one client number of the history.
+ * Invariant: one Worker has one client number in the history.
  */
 
 import type { HistoryRecorder } from '../../checker/recording.ts';
@@ -12,7 +13,7 @@ import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import { RecordedClient } from './recorded-client.ts';
 
-/** What the clients work on. It must be new, because the history does not say what was there before. */
+/** The locks, logs and keys of a workload. They must start empty, because the history has no initial state. */
 export interface Names {
   /** Each lock and the logs that it guards. */
   readonly locks: Readonly<Record<string, readonly string[]>>;
@@ -21,7 +22,7 @@ export interface Names {
   readonly keys: readonly string[];
 }
 
-/** How often a client does each kind of work, as relative weights. */
+/** The relative weight of each kind of operation. */
 export interface Mix {
   readonly locks: number;
   /** Appends to the logs that need no lock. */
@@ -57,7 +58,9 @@ export class Worker {
     this.recorded = new RecordedClient(options.client, options.recorder);
   }
 
-  /** Does one piece of work. Resolves to false if an outcome is unknown; the client then needs a new Worker. */
+  /**
+   * Runs one random operation. Resolves to false after an unknown outcome, in which case the client needs a new Worker.
+   */
   async act(): Promise<boolean> {
     const { names, mix, prng } = this.#options;
     let dice = prng.fraction() * (mix.locks + mix.appends + mix.keys + mix.reads);

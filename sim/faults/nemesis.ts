@@ -1,9 +1,8 @@
 /**
- * Makes the faults of a schedule strike, each at its time or at the moment that it waits for. Ends each fault when its
- * time is over.
+ * Injects the faults of a schedule, each at its time or on its trigger, and reverts each when its duration has elapsed.
  *
- * No protocol survives the loss of too many disks. So the nemesis takes a disk away only while all other voters' disks
- * are whole.
+ * No protocol survives the loss of too many disks, so the nemesis destroys a disk only while the disks of all other
+ * voters are intact.
  */
 
 import type { Conditions } from '../../core/base/fault-kinds.ts';
@@ -19,26 +18,26 @@ export interface NemesisOptions {
   readonly world: Pick<World, 'events' | 'network' | 'log'>;
   readonly servers: readonly ServerProcess[];
   readonly clients: readonly ClientProcess[];
-  /** Asks the cluster for a change, as an administrator does. The change may fail. */
+  /** Requests a membership change or a leadership transfer as an administrator. The request may fail. */
   readonly administer: (
     change: { readonly type: 'add' | 'remove' | 'transfer'; readonly node: string },
     done: () => void,
   ) => void;
 }
 
-/** Longer than any leader waits for its successor. */
+/** Longer than any leadership transfer timeout. */
 const LATE_MS = 900;
 
 export class Nemesis {
-  /** How often each kind has struck. */
+  /** The number of injected faults, by kind. */
   readonly met = new Map<FaultKind, number>();
   readonly #options: NemesisOptions;
   readonly #waiting = new Set<Fault>();
   readonly #standing = new Set<() => void>();
   readonly #conditions = new Set<Partial<Conditions>>();
-  /** How many changes of members were asked for and not answered yet. */
+  /** The number of membership changes in flight. */
   #changes = 0;
-  /** Whether the next server that a leader asks to campaign has to stand still first. */
+  /** Whether to pause the target of the next leadership transfer. */
   #delaysTransfer = false;
   #over = false;
 
@@ -52,12 +51,12 @@ export class Nemesis {
     }
   }
 
-  /** Called when something happens, at a server or a client, that a fault may wait for. */
+  /** Reports an event at a server or client that may trigger a waiting fault. */
   moment(moment: Exclude<Moment, null>, at: ServerProcess | ClientProcess): void {
     for (const fault of this.#waiting) {
       if (fault.moment !== moment) continue;
       this.#waiting.delete(fault);
-      // Slightly later, so that what was just sent is on its way.
+      // Wait briefly, so that the message just sent is in flight.
       this.#options.world.events.after(0.001, null, () => this.strike(fault, at));
       return;
     }
@@ -79,20 +78,17 @@ export class Nemesis {
       this.moment('configuration', server);
   }
 
-  /**
-   * Pauses the server that a leader asks to campaign. When that server goes on, the leader has long given up its
-   * request.
-   */
+  /** Pauses the target of a leadership transfer until long after the leader has aborted the transfer. */
   #delay(node: string): void {
     this.#delaysTransfer = false;
     const successor = this.#options.servers.find((server) => server.node === node);
-    // Slightly later, so that the request is on its way first.
+    // Wait briefly, so that the transfer request is in flight.
     this.#options.world.events.after(0.001, null, () => {
       if (successor !== undefined && !this.#over) this.#pause(successor, LATE_MS);
     });
   }
 
-  /** Ends all faults, lets no other strike, and starts all servers that are down. */
+  /** Reverts all active faults, cancels the remaining ones, and restarts all servers that are down. */
   heal(): void {
     this.#over = true;
     this.#waiting.clear();
@@ -101,8 +97,8 @@ export class Nemesis {
   }
 
   /**
-   * Makes a fault strike now. `at`: the server or client that has reached the fault's moment; null: the fault's target
-   * is struck.
+   * Injects a fault now. `at` is the server or client that triggered it; if null, the fault's `target` selects the
+   * victim.
    */
   strike(fault: Fault, at: ServerProcess | ClientProcess | null = null): void {
     if (this.#over) return;
@@ -112,7 +108,7 @@ export class Nemesis {
     this.met.set(fault.kind, (this.met.get(fault.kind) ?? 0) + 1);
   }
 
-  /** Calls `undo` once: after `forMs`, or earlier if all faults are ended. */
+  /** Calls `undo` exactly once: after `forMs`, or earlier on `heal`. */
   #until(forMs: number, undo: () => void): true {
     const once = (): void => {
       if (this.#standing.delete(once)) undo();
@@ -151,7 +147,7 @@ export class Nemesis {
       case 'transfer':
       case 'member-removed': {
         const some = servers[fault.target.pick % servers.length] as ServerProcess;
-        // If a voter is removed while another has lost its disk, the cluster may be lost, and no protocol can help it.
+        // Removing a voter while another has lost its disk can destroy the quorum under any protocol.
         if (kind !== 'transfer' && !this.#areDisksWhole()) return false;
         if (kind === 'member-added' && some.starts === 0) some.start();
         const type = kind === 'transfer' ? kind : kind === 'member-added' ? 'add' : 'remove';
@@ -163,7 +159,7 @@ export class Nemesis {
         };
         this.#delaysTransfer ||= kind === 'transfer' && fault.target.role !== 'follower';
         ask({ type, node: some.node });
-        // A second administrator, who does not know of the first one, asks for another change.
+        // A second administrator requests a concurrent change.
         const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
         if (kind !== 'transfer' && fault.target.role !== 'any' && other.starts > 0)
           ask({ type: kind === 'member-added' ? 'remove' : 'add', node: other.node });
@@ -202,7 +198,7 @@ export class Nemesis {
         return startAgain();
       case 'restart':
         victim.stop();
-        // After SIGTERM the server takes some time to end. It starts again after that.
+        // Allow time for the graceful shutdown before the restart.
         return this.#until(forMs + 3_000, () => {
           victim.kill();
           victim.start();
@@ -275,7 +271,7 @@ export class Nemesis {
     const { servers, world } = this.#options;
     const { network } = world;
     const others = servers.filter((server) => server !== victim);
-    // Two of five servers may be cut off together. A majority then never hears what these two tell each other.
+    // Two of five servers may be partitioned together, so that they exchange messages that the majority never sees.
     const isPair = servers.length > 5 && fault.from === 'all' && fault.target.pick % 3 > 0;
     const cutOff = isPair ? [victim, ...others.splice(fault.target.pick % others.length, 1)] : [victim];
     const cutFrom = fault.from === 'all' ? others : others.slice(0, 1);
@@ -287,8 +283,8 @@ export class Nemesis {
         }
     };
     cut(1);
-    // If the others do not hear the victim, its disk hangs as well. The victim then gets its successor's entries while
-    // its own are still being written.
+    // If the victim's outgoing links are cut, stall its disk too. It then receives the next leader's entries while its
+    // own are still being written.
     const { now } = world.events;
     if (fault.way === 'out') victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
     return this.#until(fault.forMs, () => cut(-1));
@@ -302,9 +298,10 @@ export class Nemesis {
   }
 
   /**
-   * Lets every second client reach only this server, while the server is paused and after it has lost the lead.
+   * Restricts every second client to this server, during its pause and after it has lost leadership.
    *
-   * The server hears of its successor a little after it goes on, so that it first handles what the clients have sent.
+   * The server stays partitioned from its peers briefly after it resumes, so that it handles the clients' requests
+   * before it learns of the new leader.
    */
   #strand(server: ServerProcess, forMs: number): void {
     const { clients, servers } = this.#options;
@@ -358,20 +355,17 @@ export class Nemesis {
     });
   }
 
-  /**
-   * Whether the cluster can do without this disk: all other disks are whole, and enough voters are left to elect a
-   * leader and to commit.
-   */
+  /** Whether the cluster can survive the loss of this disk: all other disks are intact, and a quorum remains. */
   #mayLose(victim: ServerProcess): boolean {
     const raft = this.leader?.server?.inside.raft;
     if (raft === undefined || this.#changes > 0 || !this.#areDisksWhole()) return false;
     if (findMember(raft.configuration, victim.node) === null) return true;
-    // A learner counts as well, since the leader may promote it before it hears that the disk is gone.
+    // A learner counts too, because the leader may promote it before it learns of the lost disk.
     const voters = new Set(votersOf(raft.configuration).map((voter) => voter.node));
     return voters.add(victim.node).size >= 3;
   }
 
-  /** Whether every voter has the disk that the cluster knows, and the newest configuration is committed. */
+  /** Whether every voter has the disk recorded in the configuration, and the latest configuration is committed. */
   #areDisksWhole(): boolean {
     const raft = this.leader?.server?.inside.raft;
     if (raft === undefined || raft.log.configurationIndex > raft.commitIndex) return false;

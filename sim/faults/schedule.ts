@@ -1,6 +1,6 @@
 /**
- * The schedule of faults of a run. It is drawn from the seed before the run begins, so that one fault can be left out
- * without changing the others. This makes it possible to shrink a failing run.
+ * The fault schedule of a run. It is drawn from the seed in advance, so that removing one fault leaves the others
+ * unchanged. Shrinking relies on this.
  */
 
 import {
@@ -13,16 +13,16 @@ import {
 import type { Prng } from '../../core/base/prng.ts';
 import type { Remains } from '../world/disk.ts';
 
-/** The server or client that a fault strikes, chosen when it strikes: the leader or one of the others, by number. */
+/** Selects a fault's victim at injection time: the leader, or another server or client by index. */
 interface Target {
   readonly role: 'leader' | 'follower' | 'any';
   readonly pick: number;
 }
 
 /**
- * What a fault waits for once its time has come; null: it strikes at once.
+ * The event that triggers a fault once it is due; null injects it immediately.
  *
- * 'snapshot': a leader begins to save a snapshot of committed entries that its own disk does not have yet.
+ * 'snapshot': a leader starts saving a snapshot of committed entries that are not yet durable on its own disk.
  */
 export type Moment =
   | 'vote'
@@ -41,7 +41,7 @@ interface Common {
   readonly target: Target;
 }
 
-/** The kinds that only change the conditions of the network. The table of kinds says how. */
+/** The kinds that only change network conditions, as defined in FAULT_KINDS. */
 type WeatherKind = KindWith<{ simulator: object }>;
 
 const WEATHER_KINDS = kindsWhere(({ simulator }) => simulator !== undefined) as WeatherKind[];
@@ -55,7 +55,7 @@ export type Fault = Common &
   (
     | { readonly kind: 'partition'; readonly way: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
     | { readonly kind: WeatherKind; readonly conditions: Partial<Conditions> }
-    /** Delays datagrams to one server, but only the longer ones. */
+    /** Delays only the large datagrams to one server. */
     | { readonly kind: 'backlog'; readonly clearedMs: number }
     | { readonly kind: 'kill' }
     | { readonly kind: 'power-cut'; readonly remains: Remains; readonly everybody: boolean }
@@ -73,14 +73,14 @@ export type Fault = Common &
     | { readonly kind: 'client-killed' }
     | { readonly kind: 'client-paused' }
     | { readonly kind: 'client-cut' }
-    /** The client's machine sleeps. If `moves`, it wakes at another address. */
+    /** Suspends the client's machine. If `moves` is set, it resumes with a different address. */
     | { readonly kind: 'client-asleep'; readonly moves: boolean }
     | { readonly kind: 'client-moved' }
   );
 
 export type FaultKind = Fault['kind'] | 'clock-drift';
 
-/** How often each kind is drawn, relative to the other kinds that a run has. */
+/** The relative probability of each kind among those enabled for a run. */
 const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
   partition: 5,
   backlog: 4,
@@ -104,21 +104,21 @@ const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
 };
 
 const SPARE = { atMs: 0, forMs: 400, moment: null, target: { role: 'leader', pick: 0 } } as const;
-/** Strike in a run whose own faults found too few victims. */
+/** Injected when too few of the scheduled faults found a victim. */
 export const SPARE_FAULTS: readonly Fault[] = [
   { ...SPARE, kind: 'partition', way: 'both', from: 'all' },
   { ...SPARE, kind: 'delay', conditions: { delayMs: 50 } },
   { ...SPARE, kind: 'kill' },
 ];
 
-/** The order of the kinds decides what a seed draws. These come first, whatever their order in the tables. */
+/** The order of kinds determines what a seed draws. These come first regardless of their order in the tables. */
 const FIRST_KINDS = ['partition', 'loss', 'duplicate', 'delay'];
 const KINDS = [...new Set([...FIRST_KINDS, ...WEATHER_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
 const MOMENTS: readonly Moment[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
 
 function drawKinds(prng: Prng): Fault['kind'][] {
   const kinds = KINDS.filter(() => prng.chance(0.45));
-  // Every run must have a kind of fault that makes leaders change.
+  // Every run needs a fault kind that causes leader changes.
   if (!kinds.includes('partition') && !kinds.includes('power-cut'))
     kinds.push(prng.chance(0.5) ? 'partition' : 'power-cut');
   if (!kinds.includes('pause') && prng.chance(0.4)) kinds.push('pause');
@@ -127,8 +127,8 @@ function drawKinds(prng: Prng): Fault['kind'][] {
 }
 
 /**
- * Draws faults between `fromMs` and `toMs`, of a few kinds only. Runs that differ find more mistakes than runs that all
- * have every kind.
+ * Draws faults between `fromMs` and `toMs` from a random subset of kinds (swarm testing). Diverse runs find more bugs
+ * than runs that all use every kind.
  */
 export function drawFaults(
   prng: Prng,
@@ -144,7 +144,7 @@ export function drawFaults(
     let dice = prng.fraction() * total;
     const at = weights.findIndex((weight) => (dice -= weight) < 0);
     const kind = kinds[Math.max(0, at)] as Fault['kind'];
-    // The effect of a client's fault shows only when a lease has run out, so the fault must strike early.
+    // A client fault has an effect only once a lease expires, so inject it early.
     const toMs = kind.startsWith('client') ? span.fromMs + (span.toMs - span.fromMs) / 2 : span.toMs;
     const atMs = Math.round(span.fromMs + prng.fraction() * (toMs - span.fromMs));
     faults.push(draw(prng.fork(), kind, atMs));
@@ -166,7 +166,7 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
       const way = prng.pick(['both', 'both', 'in', 'out'] as const);
       const from = prng.pick(['all', 'all', 'one'] as const);
       if (way !== 'out' || prng.chance(0.4)) return { ...common, kind, way, from };
-      // Long enough for another server to lead, and to replace the entries that only this server has.
+      // Long enough for a new leader to be elected and to overwrite the entries that only this server has.
       const forMs = Math.round(1_000 + prng.fraction() * 1_000);
       return { ...common, kind, way, from: 'all', forMs, moment: 'snapshot' };
     }
@@ -179,8 +179,8 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
         clearedMs: prng.pick([0, 80]),
       };
     case 'power-cut': {
-      // The power goes right after the server has told others of a vote or an entry, which must be on its disk by then.
-      // Or it goes in the middle of a write.
+      // Cut the power right after the server has sent a vote or an acknowledgement, which must be durable by then, or
+      // in the middle of a write.
       const remains = prng.pick(['synced', 'synced', 'torn', 'all'] as const);
       const told = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.moment;
       const moment = remains === 'torn' ? 'write' : told;
@@ -188,7 +188,7 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
     }
     case 'pause': {
       if (prng.chance(0.4)) return { ...common, kind, strands: false };
-      // Long enough for another server to lead when this one goes on.
+      // Long enough for a new leader to be elected before this server resumes.
       const forMs = Math.round(600 + prng.fraction() * 1_000);
       return { ...common, kind, forMs, strands: true, moment: null, target: { role: 'leader', pick: 0 } };
     }
@@ -201,7 +201,7 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
     case 'client-paused':
     case 'client-cut':
     case 'client-asleep': {
-      // Strikes when the client has just got a lock, and lasts longer than its lease.
+      // Inject right after the client acquires a lock, for longer than its lease.
       const moment: Moment = prng.chance(0.7) ? 'grant' : null;
       const away = { ...common, moment, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
       return kind === 'client-asleep' ? { ...away, kind, moves: prng.chance(0.5) } : { ...away, kind };

@@ -1,45 +1,45 @@
-// Mutations that bring back bugs where two features meet. The API simulation must find each.
+// Mutations that reintroduce bugs in the interaction of two features. The API simulation must detect each.
 
 import type { Mistake } from './mutation.ts';
 
-const MUTATIONS: readonly Mistake[] = [
+const API_MUTATIONS: readonly Mistake[] = [
   {
-    title: 'a large request that is freed before its refusal is confirmed',
+    title: 'a large request is freed before its rejection is confirmed',
     file: 'core/server/server.ts',
     from: 'this.#service.receive(remote, message));',
     to: '{ this.#service.receive(remote, message); if (message.length > 0 && message.length === message.buffer.byteLength) message.buffer.transfer(0); });',
     within: 1_000,
   },
   {
-    title: 'a full disk that refuses the session of a client that wants to delete',
+    title: 'a full disk blocks the session of a client that wants to delete data',
     file: 'core/server/service/session-opens.ts',
     from: 'propose({ ...open, hasTable: true }, false)',
     to: 'propose({ ...open, hasTable: true }, true)',
     within: 500,
   },
   {
-    title: 'a burst of records that uses up the reserve',
+    title: 'a burst of appends exhausts the disk reserve',
     file: 'core/server/replica/disk-admission.ts',
     from: 'const cost = costOf(dataBytes);',
     to: "if (this.#options.storage.space === 'ok') return true; const cost = costOf(dataBytes);",
     within: 500,
   },
   {
-    title: 'a full follower that waits for a snapshot whose log was deleted',
+    title: 'a follower with a full disk waits for a snapshot of a deleted log',
     file: 'core/server/replica/snapshots.ts',
     from: 'if (bytes <= roomBytes) return true;',
     to: 'return true;',
     within: 1_000,
   },
   {
-    title: 'retention that frees no space, because a log has no segments',
+    title: 'retention frees no space because a log has no segments',
     file: 'core/storage/records/layout.ts',
     from: 'const SEGMENTS_VERSION = 5;',
     to: 'const SEGMENTS_VERSION = Number.POSITIVE_INFINITY;',
     within: 500,
   },
   {
-    title: 'a lease that answers an exclusive acquire with its shared grant',
+    title: 'an exclusive acquire returns the shared grant of its lease',
     file: 'core/server/service/lease-sessions.ts',
     from: "return claim.mode === asked.mode && claim.slots === asked.slots ? null : 'lease-of-another-mode';",
     to: 'return null;',
@@ -53,14 +53,14 @@ const MUTATIONS: readonly Mistake[] = [
     within: 200,
   },
   {
-    title: 'a lease that cannot take its lock again after it has lost it',
+    title: 'a lease cannot reacquire a lock that it lost',
     file: 'core/server/service/lease-sessions.ts',
     from: 'return (machine.session(session)?.requests.length ?? 0) > 0;',
     to: 'return false;',
     within: 200,
   },
   {
-    title: 'leases that use up all sessions',
+    title: 'leases exhaust the session table',
     file: 'core/server/service/session-opens.ts',
     from: "version() >= 5 ? 'named-lease' : 'lease';",
     to: "'lease';",
@@ -74,14 +74,14 @@ const MUTATIONS: readonly Mistake[] = [
     within: 500,
   },
   {
-    title: 'a keyed write that forgets its doubt in a new session',
+    title: 'an idempotent write forgets its indefinite outcome in a new session',
     file: 'core/client/session/sessions.ts',
     from: 'isInDoubt ||= outcome.inDoubt;',
     to: '',
     within: 1_000,
   },
   {
-    title: 'a listing whose pages are of different moments',
+    title: 'the pages of a listing come from different revisions',
     file: 'core/client/data/listing.ts',
     from: '{ listing: number }',
     to: '{}',
@@ -95,7 +95,7 @@ const MUTATIONS: readonly Mistake[] = [
     within: 500,
   },
   {
-    title: 'two restores of one backup that issue the same numbers',
+    title: 'two restores of one backup issue the same tokens and revisions',
     file: 'core/state-machine/restore.ts',
     from: 'const bound = new Set(',
     to: 'floor = highestIssued(image) + 2 ** 32; const bound = new Set(',
@@ -103,4 +103,4 @@ const MUTATIONS: readonly Mistake[] = [
   },
 ];
 
-export const API: readonly Mistake[] = MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));
+export const API: readonly Mistake[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));

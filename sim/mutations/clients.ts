@@ -1,11 +1,11 @@
-// Planted mistakes of the library: in calls that end early, in releases, and when a client goes on after a gap or a sleep.
+// Mutations of the client library: cancellation, releases, and resuming after a gap or a suspension.
 
 import type { Mistake } from './mutation.ts';
 import { CROWD, LOST_RELEASES, TRAVELLER, WATCHER } from './scenario-seeds.ts';
 
 export const CLIENTS: readonly Mistake[] = [
   {
-    title: 'a release that overtakes the appends before it',
+    title: 'a release overtakes earlier appends',
     file: 'core/client/lock/lock.ts',
     from: "if (this.#appends !== null) await Promise.all(this.#appends);\n    if (this.#is('lost'))",
     to: "if (this.#is('lost'))",
@@ -13,7 +13,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...CROWD,
   },
   {
-    title: 'a client that keeps a grant which its caller no longer wants',
+    title: 'a client keeps the grant of a cancelled acquire',
     file: 'core/client/lock/lock.ts',
     from: "this.#end('released');\n    void this.#giveBack();",
     to: "this.#end('released');",
@@ -21,7 +21,7 @@ export const CLIENTS: readonly Mistake[] = [
   },
 
   {
-    title: 'a lock that cannot be left, since its client was closed',
+    title: 'a lock cannot be released after its client is closed',
     file: 'core/client/lock/lock.ts',
     from: "if (this.#is('released')) return;",
     to: '',
@@ -29,35 +29,35 @@ export const CLIENTS: readonly Mistake[] = [
     ...CROWD,
   },
   {
-    title: 'an aborted wait that goes on until a server answers',
+    title: 'an aborted wait blocks until a server responds',
     file: 'core/client/lock/locks.ts',
     from: 'return options.signal ? unlessAborted(acquiring, options.signal) : acquiring;',
     to: 'return acquiring;',
     within: 1_000,
   },
   {
-    title: 'an aborted read that goes on until a server answers',
+    title: 'an aborted read blocks until a server responds',
     file: 'core/client/request/reader.ts',
     from: "signal?.addEventListener('abort', aborted, { once: true });",
     to: '',
     within: 100,
   },
   {
-    title: 'a closed client whose reads never end',
+    title: 'the reads of a closed client never settle',
     file: 'core/client/request/channel.ts',
     from: '    for (const exchange of [...this.#open.values()]) exchange.withdraw();\n    await this.endpoint.close();',
     to: '    await this.endpoint.close();',
     within: 100,
   },
   {
-    title: 'a watch that passes over a change',
+    title: 'a watch skips a change',
     file: 'core/client/data/kv-watch.ts',
     from: '        this.#since = answer.revision;',
     to: '        this.#since = answer.revision + 1;',
     within: 100,
   },
   {
-    title: 'a reader that goes on in another log of the same name',
+    title: 'a reader continues in a recreated log',
     file: 'core/server/service/reads.ts',
     from: " && body.identity !== '' && body.identity !== identity",
     to: ' && false',
@@ -65,7 +65,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...WATCHER,
   },
   {
-    title: 'a cursor that forgets its log',
+    title: 'a cursor omits the id of its log',
     file: 'core/client/data/log-record.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
     from: '@${identity}`;',
@@ -74,7 +74,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...WATCHER,
   },
   {
-    title: 'a record that its cursor passes over',
+    title: 'a cursor skips a record',
     file: 'core/client/data/log-record.ts',
     from: 'cursorAt(this.offset + 1,',
     to: 'cursorAt(this.offset + 2,',
@@ -82,7 +82,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...WATCHER,
   },
   {
-    title: 'a resumed watch that begins one change too late',
+    title: 'a resumed watch starts one change too late',
     file: 'core/client/data/kv-watch.ts',
     from: 'this.#since = options.since ?? 0;',
     to: 'this.#since = (options.since ?? -1) + 1;',
@@ -90,7 +90,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...WATCHER,
   },
   {
-    title: 'a client that does not renew its lock at once after its machine slept',
+    title: 'a client does not renew immediately after a suspension',
     file: 'core/client/lock/suspend-aware-timers.ts',
     from: '- before > SLEPT_MS_MIN;',
     to: '- before > Number.POSITIVE_INFINITY;',
@@ -98,7 +98,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...TRAVELLER,
   },
   {
-    title: 'answers that go to where a client was first heard',
+    title: 'responses go to the first known address of a client',
     file: 'core/transport/channel.ts',
     from: 'if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);',
     to: '',
@@ -106,7 +106,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...TRAVELLER,
   },
   {
-    title: 'an early release that its client does not repeat',
+    title: 'a client does not retry a deferred release',
     file: 'core/client/request/exchange.ts',
     from: 'this.#arm(EARLY_RELEASE_REPEAT_MS);',
     to: 'this.#timer?.cancel();',
@@ -114,7 +114,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...LOST_RELEASES,
   },
   {
-    title: 'a client that asks another leader before it has repeated its release',
+    title: 'a client sends requests to a new leader before it retries its release',
     file: 'core/client/session/session.ts',
     from: 'this.#early.conditionFor(operation) ?? this.#answeredBelow',
     to: 'this.#answeredBelow',
@@ -122,7 +122,7 @@ export const CLIENTS: readonly Mistake[] = [
     ...LOST_RELEASES,
   },
   {
-    title: 'an entry that overtakes an early release',
+    title: 'an entry overtakes a deferred release',
     file: 'core/server/service/deferred-releases.ts',
     from: 'const refused = this.write();\n    if (refused !== null) return { refused };',
     to: '',

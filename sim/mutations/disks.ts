@@ -1,4 +1,4 @@
-// Planted mistakes about disks: what must be durable before a server tells of it, and disks that stall or fill up.
+// Mutations of storage: persisting before sending, and handling stalled or full disks.
 
 import type { Mistake } from './mutation.ts';
 import { POWER_CUT } from './scenario-seeds.ts';
@@ -19,28 +19,28 @@ export const DISKS: readonly Mistake[] = [
     within: 100,
   },
   {
-    title: 'a message of a term that is not durable',
+    title: 'a message is sent before its term is durable',
     file: 'core/raft/raft.ts',
     from: 'FOLLOWS[body.type] || this.#durableTerm < this.#term',
     to: 'FOLLOWS[body.type]',
     within: 100,
   },
   {
-    title: 'a message that leaves one write early',
+    title: 'a message is sent one write too early',
     file: 'core/server/replica/outbox.ts',
     from: 'const after = this.#lastWrite;',
     to: 'const after = this.#lastWrite - 1;',
     within: 100,
   },
   {
-    title: 'the log says durable without an fsync',
+    title: 'the WAL reports a write as durable without an fsync',
     file: 'core/storage/wal/segments.ts',
     from: 'await this.#timed(() => file.writeDurably(record, offset, this.#fileEnd))',
     to: 'await this.#timed(() => file.write(record, offset))',
     within: 100,
   },
   {
-    title: 'an fsync credited after its entry was overwritten',
+    title: 'an fsync is credited to an entry that was overwritten',
     file: 'core/raft/local-log.ts',
     from: 'news.index > this.#durableIndex && this.#log.term(news.index) === news.entryTerm',
     to: 'news.index > this.#durableIndex && news.index <= this.#log.lastIndex',
@@ -64,7 +64,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['power-cut'],
   },
   {
-    title: 'a damaged record taken for a torn end',
+    title: 'a corrupt record is treated as a torn write',
     file: 'core/storage/wal/recovery.ts',
     from: 'if (behind === null) return null;',
     to: 'return null;',
@@ -72,21 +72,21 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['flipped-bit'],
   },
   {
-    title: "a snapshot's name before its bytes",
+    title: 'a snapshot is renamed before its contents are durable',
     file: 'core/storage/fs/file-system.ts',
     from: 'await fill(file);\n      await file.sync();',
     to: 'await fill(file);',
     within: 100,
   },
   {
-    title: 'a snapshot before the records that it stands on',
+    title: 'a snapshot is saved before the records that it depends on',
     file: 'core/storage/records/log-files.ts',
     from: 'if (!isClosing()) await syncSegment(this.#parts.handles, segment);',
     to: '',
     within: 100,
   },
   {
-    title: 'a log that is dropped before the snapshot that replaces it is durable',
+    title: 'the log is discarded before the snapshot that replaces it is durable',
     file: 'core/storage/disk-storage.ts',
     from: 'const isDurable = await work;',
     to: 'await this.#wal.removeCovered(snapshot.index);\n    const isDurable = await work;',
@@ -95,7 +95,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['power-cut', 'backlog'],
   },
   {
-    title: 'a torn end that stays in its segment',
+    title: 'a torn tail is not truncated from its segment',
     file: 'core/storage/wal/repair.ts',
     from: 'if (log.hasTail) await file.truncate(present.size);',
     to: '',
@@ -103,7 +103,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['power-cut'],
   },
   {
-    title: 'a snapshot with a configuration that is not committed',
+    title: 'a snapshot contains an uncommitted configuration',
     file: 'core/server/replica/snapshots.ts',
     from: 'encodeConfiguration(raft.log.configurationAt(index))',
     to: 'encodeConfiguration(raft.log.configuration)',
@@ -111,7 +111,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['member-added', 'member-removed', 'backlog'],
   },
   {
-    title: 'a snapshot that is durable before the news of its entries',
+    title: 'a snapshot is reported durable before its entries are',
     file: 'core/raft/raft.ts',
     from: '    this.#local.saved(index);\n',
     to: '',
@@ -119,7 +119,7 @@ export const DISKS: readonly Mistake[] = [
     ...POWER_CUT,
   },
   {
-    title: 'a leader that keeps the leadership though its disk is full',
+    title: 'a leader with a full disk does not transfer leadership',
     file: 'core/server/replica/policy.ts',
     from: '    this.#handOverBadDisk(clock.now());\n',
     to: '',
@@ -127,7 +127,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['full-disk', 'partition'],
   },
   {
-    title: 'a leader that keeps the leadership though its disk is stalled',
+    title: 'a leader with a stalled disk does not transfer leadership',
     file: 'core/server/replica/policy.ts',
     from: 'const stalled = stalledMs >= this.#stallLimitMs;',
     to: 'const stalled = false;',
@@ -135,7 +135,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['stalled-disk'],
   },
   {
-    title: 'a leadership handed over to another stalled disk',
+    title: 'leadership is transferred to another server with a stalled disk',
     file: 'core/server/replica/policy.ts',
     from: 'if (progress.disk.stalledMs >= this.#stallLimitMs || (options.needsRoom && !progress.disk.roomy))',
     to: 'if (options.needsRoom && !progress.disk.roomy)',
@@ -143,7 +143,7 @@ export const DISKS: readonly Mistake[] = [
     first: 1_374,
   },
   {
-    title: 'an answer kept for each heartbeat while the disk hangs',
+    title: 'a response is queued for each heartbeat during a disk stall',
     file: 'core/raft/raft.ts',
     from: 'this.#leader === null || this.#durableTerm < this.#term) return;',
     to: 'this.#leader === null) return;',
@@ -151,7 +151,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['stalled-disk', 'partition'],
   },
   {
-    title: 'an append taken though the disk is full',
+    title: 'an append is accepted on a full disk',
     file: 'core/server/replica/proposals.ts',
     from: "!growing || policy.majorityHasRoom() ? 'ok' : 'low'",
     to: "'ok'",
@@ -159,7 +159,7 @@ export const DISKS: readonly Mistake[] = [
     kinds: ['full-disk'],
   },
   {
-    title: 'a reserve that is not filled again, so that the disk counts as full for ever',
+    title: 'the reserve file is not refilled, so the disk counts as full forever',
     file: 'core/storage/space.ts',
     from: 'if (this.#waiting === 0) await this.#refill();',
     to: '',

@@ -1,4 +1,4 @@
-// Planted mistakes in elections and in handing over the leadership.
+// Mutations of leader election and leadership transfer.
 
 import type { Mistake } from './mutation.ts';
 import { LAST_SERVER } from './scenario-seeds.ts';
@@ -14,21 +14,21 @@ export const ELECTIONS: readonly Mistake[] = [
     kinds: ['partition', 'delay'],
   },
   {
-    title: 'a vote for a log that is behind',
+    title: 'a vote is granted to a candidate with an outdated log',
     file: 'core/raft/raft.ts',
     from: 'const granted = free && this.#leader === null && this.log.isUpToDate(body.lastIndex, body.lastTerm);',
     to: 'const granted = free && this.#leader === null;',
     within: 1_000,
   },
   {
-    title: 'a majority that is one short',
+    title: 'the quorum is one too small',
     file: 'core/raft/quorum.ts',
     from: 'return Math.floor(voters / 2) + 1;',
     to: 'return Math.max(1, Math.floor(voters / 2));',
     within: 100,
   },
   {
-    title: 'a wiped voter that votes',
+    title: 'a voter with a wiped disk votes',
     file: 'core/raft/configuration.ts',
     from: 'return member?.voter === true && member.storageId === server.storageId;',
     to: 'return member?.voter === true;',
@@ -37,14 +37,14 @@ export const ELECTIONS: readonly Mistake[] = [
     kinds: ['wiped-disk', 'partition'],
   },
   {
-    title: 'a pre-vote granted while the leader is heard',
+    title: 'a pre-vote is granted despite a live leader',
     file: 'core/raft/raft.ts',
     from: '!this.#leaderIsAlive(now) &&\n      this.log.isUpToDate',
     to: 'this.log.isUpToDate',
     within: 1_000,
   },
   {
-    title: 'a pre-vote granted for a log that is behind',
+    title: 'a pre-vote is granted to a candidate with an outdated log',
     file: 'core/raft/raft.ts',
     from: '!this.#leaderIsAlive(now) &&\n      this.log.isUpToDate(body.lastIndex, body.lastTerm);',
     to: '!this.#leaderIsAlive(now);',
@@ -52,14 +52,14 @@ export const ELECTIONS: readonly Mistake[] = [
     kinds: ['pause', 'wiped-disk', 'member-added'],
   },
   {
-    title: 'a leader that stays though no follower answers it',
+    title: 'a leader without a quorum does not step down',
     file: 'core/raft/leadership.ts',
     from: 'if (!this.#hearsMajority(heardUntil)) return this.#resign(now);',
     to: '',
     within: 100,
   },
   {
-    title: 'a request to campaign that was given up and still deposes',
+    title: 'an aborted leadership transfer still deposes the leader',
     file: 'core/raft/transfer.ts',
     from: '    this.present = null;\n    this.#over = this.#number;',
     to: '    this.present = null;',
@@ -67,7 +67,7 @@ export const ELECTIONS: readonly Mistake[] = [
     kinds: ['transfer'],
   },
   {
-    title: 'a leader that waits for its successor without end',
+    title: 'a leadership transfer never times out',
     file: 'core/raft/leadership.ts',
     from: 'if (present !== null && now - present.startedAt > timing().electionTimeoutMs) transfers.cancel();',
     to: '',
@@ -75,7 +75,7 @@ export const ELECTIONS: readonly Mistake[] = [
     kinds: ['transfer', 'stalled-disk'],
   },
   {
-    title: 'a removed voter that does not stand, though no other server can win',
+    title: 'a removed voter does not campaign although no other server can win',
     file: 'core/raft/raft.ts',
     from: 'return isVoter(this.log.configurationAt(configurationIndex - 1), this.self);',
     to: 'return false;',

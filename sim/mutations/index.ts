@@ -1,19 +1,20 @@
-// All planted mistakes. If the simulator misses one, the simulator has a gap.
+// All mutations (injected bugs). A mutation that the simulator does not detect reveals a gap in the simulator.
 //
-// These mistakes are not planted, because no client could see them:
-// - The leader answers a renewal before it has applied an entry of its own term. Both the server and Raft prevent that.
-// - A sender ships the tail of a snapshot's records without comparing the chain value. The files hold only committed
-//   records, so the values differ only after damage.
-// - A follower installs a snapshot whose entries came in the same turn. Both the receiver and Snapshots prevent that.
-// - A voter does not put off its own election. The request that brought the new term has already put it off.
-// - The leader counts a member as heard when the answer arrives, not when the question left. It only steps down a little
-//   later: reads and renewals wait for a round of their own.
-// - An endpoint delivers a large message twice. Senders repeat messages anyway, so every receiver copes with that.
-// - Election timeouts are not random. The network's delays break every tie within the published bound.
+// These mutations are omitted because no client could observe them:
+// - The leader confirms a renewal before it has applied an entry of its own term. Both the server and Raft prevent that.
+// - A sender transfers the tail of a snapshot's records without comparing the checksum chain. The files hold only
+//   committed records, so the checksums differ only after corruption.
+// - A follower installs a snapshot whose entries arrived in the same event loop turn. Both the receiver and Snapshots
+//   prevent that.
+// - A voter does not reset its election timer. The request that carried the new term has already reset it.
+// - The leader dates its contact with a member from the response instead of the request. It only steps down slightly
+//   later, because reads and renewals wait for their own heartbeat round.
+// - An endpoint delivers a large message twice. Senders retransmit anyway, so every receiver tolerates duplicates.
+// - Election timeouts are not randomized. Network jitter breaks every tie within the published bound.
 //
-// Two mistakes take the simulator thousands of seeds, so tests in test/server/service stage them:
-// - A paused leader calls a session or a grant over that began during its pause (client-service.test.ts).
-// - A queue loses its order after the leader stood still (lease-keeper.test.ts).
+// Two mutations would take thousands of seeds, so dedicated tests in test/server/service cover them:
+// - A paused leader reports a session or grant as ended that started during its pause (client-service.test.ts).
+// - A lock queue loses its order after the leader stalls (lease-keeper.test.ts).
 
 import { API } from './api.ts';
 import { CLIENTS } from './clients.ts';

@@ -1,18 +1,18 @@
-// Planted mistakes in reads, renewals and leases, and in how the leader treats silent waiters and sessions.
+// Mutations of reads, renewals and leases, and of the handling of unresponsive waiters and sessions.
 
 import type { Mistake } from './mutation.ts';
 import { LONG, UPGRADE, WATCHER } from './scenario-seeds.ts';
 
 export const LEASES: readonly Mistake[] = [
   {
-    title: 'a stale read that only the leader answers',
+    title: 'only the leader serves stale reads',
     file: 'core/server/service/client-service.ts',
     from: 'if (!leadership.serving && !stale)',
     to: 'if (!leadership.serving)',
     within: 100,
   },
   {
-    title: 'a refused request that the leader still reports as under way',
+    title: 'a rejected request is still reported as in progress',
     file: 'core/server/service/operations.ts',
     from: 'if (refused !== null) memory.withdraw(session, sequence);',
     to: '',
@@ -20,7 +20,7 @@ export const LEASES: readonly Mistake[] = [
     kinds: ['full-disk', 'partition'],
   },
   {
-    title: 'a release refused for a full disk',
+    title: 'a release is rejected on a full disk',
     file: 'core/server/replica/admission.ts',
     from: "    case 'create-log':\n",
     to: "    case 'create-log':\n    case 'release':\n",
@@ -36,7 +36,7 @@ export const LEASES: readonly Mistake[] = [
     kinds: ['pause'],
   },
   {
-    title: 'a read confirmed by an older round',
+    title: 'a read is confirmed by an earlier heartbeat round',
     file: 'core/raft/read-index.ts',
     from: 'this.#waiting.push({ id, index, round: this.#round + 1 });',
     to: 'this.#waiting.push({ id, index, round: this.#round });',
@@ -44,7 +44,7 @@ export const LEASES: readonly Mistake[] = [
     kinds: ['pause'],
   },
   {
-    title: 'a renewal that no majority confirmed',
+    title: 'a renewal is not confirmed by a quorum',
     file: 'core/server/service/client-service.ts',
     from: 'this.#confirmed(caller, () => {\n      const grant',
     to: '((_: Caller, run: () => void) => run())(caller, () => {\n      const grant',
@@ -52,21 +52,21 @@ export const LEASES: readonly Mistake[] = [
     kinds: ['pause'],
   },
   {
-    title: 'a renewal behind the end of its grant',
+    title: 'a renewal succeeds although the log ends its grant',
     file: 'core/server/service/client-service.ts',
     from: 'if (keeper.endsInLog(grant.token) >= grant.depth) return;',
     to: '',
     within: 100,
   },
   {
-    title: 'a new leader that gives leases half their time',
+    title: 'a new leader gives leases half their TTL',
     file: 'core/server/service/leases.ts',
     from: 'this.#inherited.since + grant.ttlMs',
     to: 'this.#inherited.since + grant.ttlMs / 2',
     within: 1_000,
   },
   {
-    title: 'a deadline counted from the last resend',
+    title: 'a deadline is measured from the last retransmission',
     file: 'core/client/lock/locks.ts',
     from: 'handle.confirm(asked.exchange.sentAt(grantAttempt));',
     to: 'handle.confirm(asked.exchange.sentAt(outcome.attempt));',
@@ -74,28 +74,28 @@ export const LEASES: readonly Mistake[] = [
     kinds: ['loss', 'delay'],
   },
   {
-    title: "a deadline counted from the grant's answer",
+    title: 'a deadline is measured from the response to the acquire',
     file: 'core/client/lock/locks.ts',
     from: 'handle.confirm(asked.exchange.sentAt(grantAttempt));',
     to: 'handle.confirm(this.#channel.clock.now());',
     within: 100,
   },
   {
-    title: "a renewal's deadline counted from its answer",
+    title: 'a deadline is measured from the response to the renewal',
     file: 'core/client/lock/lock.ts',
     from: 'const sentAt = exchange.sentAt(outcome.body.confirmedAttempt);',
     to: 'const sentAt = this.#options.channel.clock.now();',
     within: 100,
   },
   {
-    title: 'a deadline without a margin for clocks that drift',
+    title: 'a deadline has no margin for clock drift',
     file: 'core/client/lock/lock.ts',
     from: 'this.#confirmedAt + this.ttlMs * (1 - CLOCK_DRIFT_MAX)',
     to: 'this.#confirmedAt + this.ttlMs',
     within: 100,
   },
   {
-    title: 'a long lease that ends after the usual time',
+    title: 'a long lease expires after the default TTL',
     file: 'core/server/service/leases.ts',
     from: 'set(token, now + ttlMs)',
     to: 'set(token, now + Math.min(ttlMs, 2_000))',
@@ -103,7 +103,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a renewal that does not lengthen the lease',
+    title: 'a renewal does not extend the lease',
     file: 'core/server/service/leases.ts',
     from: 'Math.max(lease.expiresAt, now + grant.ttlMs)',
     to: 'lease.expiresAt',
@@ -111,7 +111,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a lock given to a client that no longer waits',
+    title: 'a lock is granted to an unresponsive waiter',
     file: 'core/server/service/lease-keeper.ts',
     from: 'if (this.isSilent(waiter, patience.now()))',
     to: 'if (false)',
@@ -119,7 +119,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a shared request that waits for an exclusive waiter that is gone',
+    title: 'a shared acquire is blocked by a crashed exclusive waiter',
     file: 'core/server/service/lease-keeper.ts',
     from: 'else joinable.push(lock);',
     to: '',
@@ -127,7 +127,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a lock taken from its readers when another joins them',
+    title: 'shared holders lose the lock when another one joins',
     file: 'core/state-machine/locks.ts',
     from: '      if (lock !== undefined) this.#passOn(lock, silent, draft);',
     to: `      for (const grant of [...(lock?.grants.values() ?? [])]) this.#end(grant, 'expired', draft);
@@ -136,7 +136,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a waiter called silent between two of its resends',
+    title: 'a waiter times out between two retransmissions',
     file: 'core/server/service/lease-keeper.ts',
     from: 'return Math.max(heardAt + WAITER_SILENT_INTERVALS * waiter.resendMs, listensSince + BACK_WITHIN_MS);',
     to: 'return heardAt + 0.5 * waiter.resendMs;',
@@ -144,7 +144,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a standstill of the server itself that counts as silence of its clients',
+    title: 'a server stall counts toward client timeouts',
     file: 'core/server/pause-aware-clock.ts',
     from: 'const stillMs = now - this.#lookedAt - COUNTED_MS_MAX;',
     to: 'const stillMs = 0;',
@@ -152,7 +152,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'waiting locks that each ask for a leader, and keep slow servers from electing one',
+    title: 'pending acquires poll independently and keep slow servers from electing a leader',
     file: 'core/client/request/exchange.ts',
     from: 'if (this.#pace.triesMax !== null || !TRANSIENT.includes(reason))',
     to: "if (this.#pace.triesMax !== null || reason !== 'none')",
@@ -161,7 +161,7 @@ export const LEASES: readonly Mistake[] = [
   },
   {
     title:
-      'waiting locks that each repeat what no server has answered, and keep a slow leader from its heartbeats',
+      'pending acquires poll independently while no server responds',
     file: 'core/client/request/exchange.ts',
     from: 'if (triesMax !== null || this.#silent < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)',
     to: 'if (this.#attempt > 0)',
@@ -169,7 +169,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a lock taken from its holder for a client that no longer waits',
+    title: 'a lock is revoked on behalf of an unresponsive waiter',
     file: 'core/server/service/lease-keeper.ts',
     from: 'else if (isWanted() && expired.length',
     to: 'else if (expired.length',
@@ -177,7 +177,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a lock kept from all clients because the end of its grant never reached the log',
+    title: 'a lock is stuck because its expiry never reached the log',
     file: 'core/server/service/lease-keeper.ts',
     from: '    this.#ending.clear();\n',
     to: '',
@@ -185,7 +185,7 @@ export const LEASES: readonly Mistake[] = [
     ...UPGRADE,
   },
   {
-    title: 'a lock refused to a client that does not wait, though its holder is gone',
+    title: 'a try-lock is rejected although the holder has crashed',
     file: 'core/server/service/operations.ts',
     from: "if (operation.type === 'acquire' && !operation.wait && keeper.mayPassOn",
     to: "if (operation.type === 'acquire' && operation.wait && keeper.mayPassOn",
@@ -193,7 +193,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a session ended before its lease',
+    title: 'a session expires before its lease',
     file: 'core/server/service/lease-keeper.ts',
     from: 'if (this.leases.runsFor(session, now)) return false;',
     to: '',
@@ -201,7 +201,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a session that never ends',
+    title: 'a session never expires',
     file: 'core/server/service/lease-keeper.ts',
     from: 'this.endSession(session, named);',
     to: '',
@@ -209,7 +209,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a session that is not kept alive',
+    title: 'a session is not kept alive',
     file: 'core/client/session/session.ts',
     from: 'if (this.#ended) return;\n      this.#channel.learnMembers();',
     to: 'return;',
@@ -217,7 +217,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title: 'a watcher of keys that is not woken',
+    title: 'a key watcher is not notified',
     file: 'core/server/service/reads.ts',
     from: 'if (effects.kvChanges.length > 0) this.#wake(KEYS_TOPIC);',
     to: '',

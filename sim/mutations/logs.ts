@@ -1,32 +1,32 @@
-// Planted mistakes in the clients' logs: their files, trims and backups.
+// Mutations of user logs: their files, trimming and backups.
 
 import type { Mistake } from './mutation.ts';
 import { ERRANDS } from './scenario-seeds.ts';
 
 export const LOGS: readonly Mistake[] = [
   {
-    title: "a deleted log's id that is given out again after a snapshot",
+    title: 'the id of a deleted log is reused after a snapshot',
     file: 'core/state-machine/logs.ts',
     from: 'this.#nextId = nextId;',
     to: 'this.#nextId = Math.min(nextId, 1 + Math.max(0, ...logs.map(({ id }) => id)));',
     within: 100,
   },
   {
-    title: 'a trim that takes one record too many',
+    title: 'a trim removes one record too many',
     file: 'core/storage/records/store.ts',
     from: 'log.start = effect.before;',
     to: 'log.start = Math.min(log.end.ordinal, effect.before + 1);',
     within: 100,
   },
   {
-    title: 'a deleted log whose file stays',
+    title: 'the file of a deleted log is not removed',
     file: 'core/storage/records/links.ts',
     from: '    await fileSystem.remove(namePath(options.name));\n    return;',
     to: '    return;',
     within: 100,
   },
   {
-    title: 'a snapshot that leaves a log as long as it was',
+    title: 'installing a snapshot leaves the length of a log unchanged',
     file: 'core/server/replica/snapshot-files.ts',
     from: "else if (start < log.start) storage.applyFiles([{ type: 'trim', id, before: log.start }]);",
     to: '',
@@ -34,7 +34,7 @@ export const LOGS: readonly Mistake[] = [
     first: 41,
   },
   {
-    title: 'a backup with records from after its moment',
+    title: 'a backup includes records from after its index',
     file: 'core/server/service/backups.ts',
     from: 'Math.min(log.count, from + PAGE_RECORDS_MAX)',
     to: 'from + PAGE_RECORDS_MAX',

@@ -1,11 +1,11 @@
-// Planted mistakes in changes of the members and of the cluster version.
+// Mutations of membership changes and cluster version raises.
 
 import type { Mistake } from './mutation.ts';
 import { EARLY_CHANGE, UPGRADE } from './scenario-seeds.ts';
 
 export const MEMBERS: readonly Mistake[] = [
   {
-    title: "a configuration proposed before the own term's commit",
+    title: 'a leader changes membership before it commits an entry of its term',
     file: 'core/raft/leadership.ts',
     from: "if (!this.serving) return 'not-serving';",
     to: '',
@@ -13,7 +13,7 @@ export const MEMBERS: readonly Mistake[] = [
     ...EARLY_CHANGE,
   },
   {
-    title: 'two changes of members at once',
+    title: 'two membership changes are in flight at once',
     file: 'core/raft/leadership.ts',
     from: "if (log.configurationIndex > local.commitIndex) return 'change-under-way';",
     to: '',
@@ -21,7 +21,7 @@ export const MEMBERS: readonly Mistake[] = [
     first: 25,
   },
   {
-    title: 'members that stay in force though their entry was replaced',
+    title: 'a configuration stays in effect after its entry is overwritten',
     file: 'core/raft/log.ts',
     from: 'this.#configurations = this.#configurations.filter((one) => one.index < index);',
     to: '',
@@ -30,7 +30,7 @@ export const MEMBERS: readonly Mistake[] = [
     kinds: ['member-added', 'member-removed', 'partition'],
   },
   {
-    title: 'a learner promoted too early',
+    title: 'a learner is promoted too early',
     file: 'core/raft/leadership.ts',
     from: 'if (progress.member.voter || progress.matchIndex < progress.roundTarget) continue;',
     to: 'if (progress.member.voter) continue;',
@@ -38,7 +38,7 @@ export const MEMBERS: readonly Mistake[] = [
     kinds: ['flipped-bit', 'client-cut'],
   },
   {
-    title: 'a learner promoted although its disk is full or stalled',
+    title: 'a learner is promoted although its disk is full or stalled',
     file: 'core/raft/leadership.ts',
     from: 'if (!progress.caughtUp || !heard || !well) continue;',
     to: 'if (!progress.caughtUp || !heard) continue;',
@@ -46,14 +46,14 @@ export const MEMBERS: readonly Mistake[] = [
     kinds: ['wiped-disk', 'full-disk', 'stalled-disk'],
   },
   {
-    title: 'a leader that stays after its own removal',
+    title: 'a leader does not step down after its own removal',
     file: 'core/raft/leadership.ts',
     from: 'if (log.configurationIndex <= index && !isVoter(log.configuration, self)) stepDown(now);',
     to: '',
     within: 1_000,
   },
   {
-    title: 'a command written that the cluster version does not have',
+    title: 'a command is written that the cluster version does not support',
     file: 'core/server/replica/proposals.ts',
     from: 'if (versionOf(command) > this.version)',
     to: 'if (versionOf(command) > this.version + 1)',
@@ -61,14 +61,14 @@ export const MEMBERS: readonly Mistake[] = [
     ...UPGRADE,
   },
   {
-    title: 'a key changed under a token that is over',
+    title: 'a key is changed under a stale fencing token',
     file: 'core/state-machine/writes.ts',
     from: 'return this.#fenced(null, operation.fence, draft) ?? this.#kv',
     to: 'return this.#kv',
     within: 100,
   },
   {
-    title: 'a cluster version raised above what a silent member supports',
+    title: 'the cluster version is raised above what an unresponsive member supports',
     file: 'core/server/replica/membership.ts',
     from: 'reports(node) ? (raft.progress(node)?.versionMax ?? 0) : 0,',
     to: '(raft.progress(node)?.versionMax ?? 0),',
@@ -76,7 +76,7 @@ export const MEMBERS: readonly Mistake[] = [
     ...UPGRADE,
   },
   {
-    title: 'a change of members that is carried out again when its request is repeated',
+    title: 'a retried membership change is executed again',
     file: 'core/server/service/operations.ts',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the source has the placeholder
     from: 'this.#options.administration.repeated(`${session}/${sequence}`, caller)',
@@ -86,7 +86,7 @@ export const MEMBERS: readonly Mistake[] = [
     ...UPGRADE,
   },
   {
-    title: 'a command in the new format before the raise is committed',
+    title: 'a command uses the new format before the version raise is committed',
     file: 'core/server/replica/proposals.ts',
     from: 'log.configurationAt(commitIndex).version',
     to: 'log.configurationAt(Math.max(commitIndex, log.lastIndex)).version',
@@ -95,7 +95,7 @@ export const MEMBERS: readonly Mistake[] = [
     kinds: ['slow-disk', 'delay'],
   },
   {
-    title: 'a change of members answered before it is committed',
+    title: 'a membership change is acknowledged before it is committed',
     file: 'core/server/replica/membership.ts',
     from: 'const ready = this.#waiting.filter((one) => one.index <= raft.commitIndex);',
     to: 'const ready = this.#waiting.filter((one) => one.index <= raft.log.lastIndex);',

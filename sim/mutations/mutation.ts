@@ -1,10 +1,10 @@
-// A planted mistake: one wrong line in the shipped code, and the seeds with which the simulator must find it.
+// A mutation: a bug injected into the production code, and the seeds with which the simulator must detect it.
 
 import type { Fault } from '#sim/faults/schedule.ts';
 
 export interface Edit {
   readonly file: string;
-  /** The right code. It must stand in the file exactly once. */
+  /** The original code. It must occur exactly once in the file. */
   readonly from: string;
   readonly to: string;
 }
@@ -16,14 +16,14 @@ export interface Mistake extends Edit {
   /** True: the seeds are those of the API simulation (`npm run sim -- --api`). */
   readonly isApi?: boolean;
   /**
-   * The simulator must find the mistake within this many seeds. Allow several times what it needs today: each change of
-   * the code changes what a seed does.
+   * The simulator must detect the mutation within this many seeds. Allow a wide margin, because any code change alters
+   * what a seed does.
    */
   readonly within: number;
-  /** The first seed to try, and the distance to the next; 1 by default. scenario-seeds.ts has the values for each scenario. */
+  /** The first seed and the stride, both 1 by default. scenario-seeds.ts has the values for each scenario. */
   readonly first?: number;
   readonly step?: number;
-  /** Only these faults strike, so that the mistake shows sooner. By default the seed chooses the faults. */
+  /** Inject only these fault kinds, to detect the mutation sooner. By default the seed chooses. */
   readonly kinds?: readonly Fault['kind'][];
 }
 

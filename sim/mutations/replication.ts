@@ -1,11 +1,11 @@
-// Planted mistakes in how the leader copies its log and its snapshots to the followers.
+// Mutations of log replication and snapshot transfer.
 
 import type { Mistake } from './mutation.ts';
 import { BROKEN_FETCH, ERRANDS, STUCK_ENTRIES, UNAPPLIED_ENTRIES } from './scenario-seeds.ts';
 
 export const REPLICATION: readonly Mistake[] = [
   {
-    title: "an older term's entry committed by counting",
+    title: 'an entry of an earlier term is committed by counting replicas',
     file: 'core/raft/leadership.ts',
     from: 'if (index <= local.commitIndex || log.term(index) !== term()) return;',
     to: 'if (index <= local.commitIndex) return;',
@@ -20,14 +20,14 @@ export const REPLICATION: readonly Mistake[] = [
     within: 100,
   },
   {
-    title: "a former leader's message is taken",
+    title: 'a message from a former leader is accepted',
     file: 'core/raft/raft.ts',
     from: 'if (message.term < this.#term) return this.#stepOld(message);',
     to: "if (message.term < this.#term && body.type !== 'append') return this.#stepOld(message);",
     within: 1_000,
   },
   {
-    title: "a follower that takes a former leader's entries for the next leader's",
+    title: 'a follower attributes the entries of a former leader to the next leader',
     file: 'core/raft/local-log.ts',
     from: 'this.#receivedIndex = this.#commitIndex;\n    this.#stash.clear();',
     to: 'this.#stash.clear();',
@@ -35,21 +35,21 @@ export const REPLICATION: readonly Mistake[] = [
     kinds: ['partition', 'delay'],
   },
   {
-    title: 'an entry committed that is not known to be the leader’s',
+    title: 'a follower commits an entry that is not known to match the leader',
     file: 'core/raft/local-log.ts',
     from: 'this.commit(Math.min(index, this.#receivedIndex));',
     to: 'this.commit(Math.min(index, this.#log.lastIndex));',
     within: 100,
   },
   {
-    title: 'an acknowledgement of another disk',
+    title: 'an acknowledgement from a different storage id is accepted',
     file: 'core/raft/replication.ts',
     from: 'progress === undefined || progress.member.storageId !== from.storageId ? null : progress',
     to: 'progress === undefined ? null : progress',
     within: 100,
   },
   {
-    title: 'a snapshot that takes back the records of entries that came meanwhile',
+    title: 'a snapshot rolls back the records of entries that arrived during its transfer',
     file: 'core/server/replica/snapshot-receiver.ts',
     from: 'if (this.#isPast(fetching.index)) {',
     to: 'if (false) {',
@@ -58,7 +58,7 @@ export const REPLICATION: readonly Mistake[] = [
     kinds: ['backlog'],
   },
   {
-    title: 'a follower that refuses a snapshot, and keeps to itself what it knows to be committed',
+    title: 'a follower rejects a snapshot without reporting its commit index',
     file: 'core/server/replica/snapshot-receiver.ts',
     from: '        this.#tellCommitted(fetching.from);\n',
     to: '',
@@ -66,7 +66,7 @@ export const REPLICATION: readonly Mistake[] = [
     ...BROKEN_FETCH,
   },
   {
-    title: 'a log compacted in front of a member that has just got its snapshot',
+    title: 'the log is compacted past a member that has just installed a snapshot',
     file: 'core/raft/raft.ts',
     from: 'Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX))',
     to: 'Math.max(neededFrom, index)',
@@ -74,7 +74,7 @@ export const REPLICATION: readonly Mistake[] = [
     ...ERRANDS,
   },
   {
-    title: 'entries applied while a snapshot takes the place of the state',
+    title: 'entries are applied while a snapshot is being installed',
     file: 'core/raft/local-log.ts',
     from: 'if (this.#isInstalling || (',
     to: 'if ((',

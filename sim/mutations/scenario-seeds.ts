@@ -1,4 +1,4 @@
-// The seeds that run each scenario of sim: the first seed, and the distance to the next.
+// The seeds that select each scenario, as a first seed and a stride.
 
 export const ERRANDS = { first: 1, step: 8 };
 export const UNAPPLIED_ENTRIES = { first: 4, step: 8 };

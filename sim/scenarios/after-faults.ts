@@ -1,4 +1,4 @@
-/** Scenarios that take long. Only some runs try them, after the faults are over. */
+/** Selects, by seed, the slow scenarios that run after the faults have healed. */
 
 import type { Extras } from '../extras.ts';
 import type { QuietTime, Steps } from '../run.ts';
@@ -24,7 +24,7 @@ const LONG_EVERY = 35;
 const TRAVEL_EVERY = 9;
 const LOST_RELEASES_EVERY = 11;
 const DENIAL_EVERY = 13;
-/** Ten simulated minutes take some ten seconds. */
+/** Ten simulated minutes take about ten seconds. */
 const TEN_MINUTES_EVERY = 105;
 
 export function* afterwards(seed: number, quiet: QuietTime): Steps {
@@ -41,7 +41,7 @@ interface Agreed {
   readonly members: readonly ServerProcess[];
 }
 
-/** Scenarios that begin with servers that agree. Returns true if the servers must agree once more. */
+/** Runs the scenarios that require a converged cluster. Returns true if the cluster must converge again. */
 export function* atTheEnd({ seed, extra, members }: Agreed, quiet: QuietTime): Steps<boolean> {
   switch (extra) {
     case 'power-cut':

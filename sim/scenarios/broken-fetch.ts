@@ -1,6 +1,6 @@
 /**
- * Scenario: n3 comes back and fetches a snapshot from the leader n1. n1 dies before n3 has all of it. n2 restarts, and
- * does not know yet that the newest entries are committed. n2 and n3 are a majority of three, so they must serve.
+ * Scenario: n3 restarts and fetches a snapshot from the leader n1, which crashes during the transfer. n2 restarts and
+ * does not yet know that the latest entries are committed. n2 and n3 form a majority, so they must serve requests.
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
@@ -32,15 +32,15 @@ export function* breakFetchOff({ servers, leader, administer, pass, fail }: Quie
     isDone = true;
   });
   if (!(yield* pass(WORK_MS_MAX, () => isDone)))
-    return fail('two of three servers do not serve while the third is away');
+    return fail('two of three servers do not serve while the third is down');
   const { id = 0 } = inside.machine.log(FIRST_LOG) ?? {};
   away.start();
   // If the leader still has all entries, it sends them instead of a snapshot. They fill this log as well.
   const hasBegun = (): boolean => away.storage?.fileState(id)?.count === RECORDS;
-  if (!(yield* pass(WORK_MS_MAX, hasBegun))) return fail(`${away.node} comes back, and gets nothing`);
+  if (!(yield* pass(WORK_MS_MAX, hasBegun))) return fail(`${away.node} receives no records after its restart`);
   old.kill();
   other.kill();
   other.start();
   if (!(yield* pass(SERVED_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
-    fail(`${away.node} and ${other.node} are two of three, and do not serve`);
+    fail(`${away.node} and ${other.node} form a majority but do not serve`);
 }

@@ -1,23 +1,23 @@
 /**
- * Scenario: the servers get little processor time, and many clients wait for locks when the leader dies. The waiting
- * clients must leave the servers enough time to elect a new leader, so that writes go on.
+ * Scenario: the leader crashes while the servers are CPU-starved and many clients are waiting for locks. The waiters'
+ * requests must not prevent the election of a new leader.
  */
 
 import type { QuietTime, Steps } from '../run.ts';
 import type { StartClient } from './start-client.ts';
 
-/** How long a server works on one datagram if it gets a hundredth of a core. */
+/** The time to process one datagram with 1% of a core. */
 const DATAGRAM_MS = 8;
 const PEOPLE = 150;
 const LOCKS = 10;
 const QUEUED_MS_MAX = 20_000;
-/** Many times what an election takes while no client waits. */
+/** Many times the duration of an election without waiters. */
 const ELECTED_MS_MAX = 60_000;
 
 export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient): Steps {
   const { servers, leader, pass, fail } = options;
   const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
-  // If the faults have left fewer voters, the others cannot elect a leader while this one is down.
+  // With fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
   let queued = 0;
   const crowd = startClient(async ({ client, clock }) => {
@@ -49,7 +49,7 @@ export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient)
       );
   });
   if (!(yield* pass(ELECTED_MS_MAX, () => isWritten)))
-    fail(`${PEOPLE} people wait for locks, and slow servers write nothing for ${ELECTED_MS_MAX} ms`);
+    fail(`${PEOPLE} lock waiters keep slow servers from committing a write for ${ELECTED_MS_MAX} ms`);
   crowd.dead = true;
   writer.dead = true;
   for (const { life } of servers) if (life !== null) life.datagramMs = 0;

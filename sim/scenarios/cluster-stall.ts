@@ -1,7 +1,7 @@
 /**
- * Scenario: all servers stand still for longer than a session may be silent, as when the machine under them is
- * suspended. What clients send meanwhile is lost, since the sockets' buffers are full. The clients' sessions must live
- * on, and the queue of a lock must keep its order.
+ * Scenario: all servers pause for longer than the session timeout, as when their host is suspended. Their socket
+ * buffers overflow, so the clients' requests are lost. All sessions must survive, and lock queues must keep their
+ * order.
  */
 
 import { BrambleError } from '../../core/base/errors.ts';
@@ -12,14 +12,14 @@ import { FINE } from '../world/network.ts';
 import type { StartClient } from './start-client.ts';
 
 const STANDSTILL_MS = SESSION_TIMEOUT_MS + 3_000;
-/** The holder's lease outlasts the standstill. */
+/** The holder's lease outlasts the stall. */
 const TTL_MS = 2 * SESSION_TIMEOUT_MS;
 const LOCK = 'files';
 const WAITERS = 3;
 const SLACK_MS = 3_000;
-/** Time for all waiting clients to ask again, and for each to have the lock. */
+/** Time for all waiters to retransmit and to acquire the lock in turn. */
 const AFTERWARDS_MS = 15_000;
-/** The other servers go on this much later than the leader, so that it stays the leader. */
+/** The leader resumes this much earlier than the followers, so that it keeps its leadership. */
 const FIRST_MS = 20;
 
 export function* standStill(options: QuietTime, startClient: StartClient): Steps {
@@ -28,7 +28,7 @@ export function* standStill(options: QuietTime, startClient: StartClient): Steps
   let arrived = 0;
   let isReleasing = false;
   let isInDoubt = false;
-  /** If clients give their servers little time, a call may fail here. The order of the queue then proves nothing. */
+  /** A call may fail if the client's timeout is short. The queue order then proves nothing. */
   const inDoubt = (error: unknown): void => {
     if (!(error instanceof BrambleError)) throw error;
     isInDoubt = true;
@@ -76,11 +76,11 @@ export function* standStill(options: QuietTime, startClient: StartClient): Steps
   const order = served.join(', ');
   if (!isServed)
     return fail(
-      `after a standstill of all servers not all who waited got lock ${LOCK}, only: ${order || 'none'}`,
+      `after a cluster-wide stall, not all waiters acquired lock ${LOCK}, only: ${order || 'none'}`,
     );
   if (!isInDoubt && order !== Array.from(served.keys()).join(', '))
-    return fail(`after a standstill of all servers those who waited got lock ${LOCK} in the order ${order}`);
+    return fail(`after a cluster-wide stall, the waiters acquired lock ${LOCK} in the order ${order}`);
   const ended = known.filter((session) => !sessions().includes(session));
-  if (ended.length > 0) fail(`sessions ${ended.join(', ')} are ended for a standstill of the servers`);
+  if (ended.length > 0) fail(`sessions ${ended.join(', ')} expired because of a cluster-wide stall`);
   for (const life of [holder, ...waiters, idle]) life.dead = true;
 }

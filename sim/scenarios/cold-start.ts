@@ -1,4 +1,4 @@
-/** Scenario: all servers lose power at once. They must start from what the run has left on their disks, and serve. */
+/** Scenario: all servers lose power at once. They must recover from their disks and serve requests again. */
 
 import { positions } from '../checks/agreement.ts';
 import type { QuietTime, Steps } from '../run.ts';

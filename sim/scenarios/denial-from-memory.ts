@@ -1,7 +1,8 @@
 /**
- * Scenario: a client waits for a lock when the leader n1 is paused. n2 is elected and grants the lock. The client's next
- * request takes the slot of that acquire, and reaches only n1, which goes on and still believes that it leads. By n1's
- * memory the slot is taken. But n1 must not deny the request, since no majority confirms that (denials.ts).
+ * Scenario: the leader n1 is paused while a client waits for a lock. n2 is elected and grants the lock. The client's
+ * next request reuses the window slot of that acquire and reaches only n1, which resumes and still considers itself the
+ * leader. In n1's stale state the slot is occupied, but n1 must not reject the request without confirming its
+ * leadership (denials.ts).
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';

@@ -1,16 +1,16 @@
 /**
- * Scenario: n3 comes back with an empty disk just as a new leader is elected, and the other voters' disks hang. The
- * leader wants to take n3's vote away. It must wait until an entry of its own term is committed (invariants.ts).
+ * Scenario: n3 restarts with an empty disk just as a new leader is elected, and the other voters' disks stall. The
+ * leader must not demote n3 until it has committed an entry of its own term (invariants.ts).
  */
 
 import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const LED_MS_MAX = 10_000;
-/** Longer than the leader waits for a member before it believes that the member's disk is gone. */
+/** Longer than the leader takes to conclude that a member has lost its disk. */
 const HANGS_MS = 2_500;
 
-/** `members`: the servers of the cluster, which agree. */
+/** `members`: the servers of the converged cluster. */
 export function* changeEarly({ events, leader, pass }: QuietTime, members: readonly ServerProcess[]): Steps {
   const old = leader();
   const raft = old?.server?.inside.raft;

@@ -1,12 +1,12 @@
 /**
- * Scenario: an eavesdropper records the sealed datagrams that clients send to servers. It sends them once more after
- * the clients have left. No server may accept them then; client-guarantees.ts checks this.
+ * Scenario: a replay attack. An eavesdropper records encrypted client datagrams and resends them after the clients have
+ * disconnected. No server may accept them; client-guarantees.ts checks this.
  */
 
 import type { QuietTime, Steps } from '../run.ts';
 import type { Network } from '../world/network.ts';
 
-/** The eavesdropper records the first datagrams of a run, since the servers forget their senders first. */
+/** Only the first datagrams of a run are recorded, because the servers evict their senders first. */
 const RECORDED_MAX = 1_000;
 /** Time for the last of the datagrams to arrive. */
 const WAY_MS = 50;

@@ -1,19 +1,18 @@
 /**
- * Scenario: an administrator removes members until two are left, n1 (the leader) and n2, and then removes n1.
+ * Scenario: an administrator shrinks the cluster to n1 (the leader) and n2, and then removes n1.
  *
- * n2 does not hear of this last change, since the link from n1 to n2 is cut. n1 hears no answer and steps down. n2
- * cannot be elected, since n1's log is longer (Raft dissertation §4.2.2). So n1 must stand for election once more and
- * commit its own removal.
+ * The link from n1 to n2 is cut, so n2 misses this change and n1 steps down. n2 cannot be elected, because n1's log is
+ * longer (Raft dissertation §4.2.2). n1 must therefore campaign again and commit its own removal.
  */
 
 import type { Member } from '../../core/raft/configuration.ts';
 import type { QuietTime, Steps } from '../run.ts';
 
 const ELECTED_MS_MAX = 10_000;
-/** Time for one change. The leader refuses a change while another is under way; the administrator then asks again. */
+/** Time for one membership change. The leader rejects concurrent changes, and the administrator retries. */
 const CHANGE_MS_MAX = 1_000;
 const TRIES = 10;
-/** Longer than a leader goes on leading when no server answers it. */
+/** Longer than a leader stays in office without a quorum. */
 const ALONE_MS_MAX = 3_000;
 
 export function* leaveOneServer({ network, leader, administer, pass, fail }: QuietTime): Steps {
@@ -38,12 +37,12 @@ export function* leaveOneServer({ network, leader, administer, pass, fail }: Qui
   const other = members().find(({ node }) => node !== last?.node);
   if (last === null || other === undefined) return;
   network.cut(last.node, other.node, 1);
-  // Straight into n1's log: a client's request would be an entry of its own, which n2 would have to confirm first.
+  // Propose directly: a client request would add an entry that n2 must acknowledge first.
   const raft = last.server?.inside.raft;
   const left = raft?.configuration.members.filter(({ node }) => node !== last.node) ?? [];
   raft?.proposeConfiguration({ ...raft.configuration, members: left });
   yield* pass(ALONE_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
   network.cut(last.node, other.node, -1);
   if (!(yield* pass(ELECTED_MS_MAX, isLed)))
-    fail(`no server can be elected since ${last.node} was removed, which alone knows of it`);
+    fail(`no leader is elected after the removal of ${last.node}, which only that server has in its log`);
 }

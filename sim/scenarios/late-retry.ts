@@ -1,6 +1,6 @@
 /**
- * Scenario: a request is repeated long after its first answer, by another client and under another leader. It must get
- * that answer for ten minutes, in which the cluster writes little else.
+ * Scenario: another client retries a request under a new leader, long after it was executed. The cluster must return
+ * the cached result for ten minutes, even if it is almost idle.
  */
 
 import { UnavailableError, UnknownOutcomeError } from '../../core/base/errors.ts';
@@ -10,7 +10,7 @@ import type { StartClient } from './start-client.ts';
 
 const SLACK_MS = 10_000;
 
-/** Repeats a request while its outcome is unknown or no server can take it. */
+/** Retries a request while its outcome is unknown or the cluster is unavailable. */
 async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -27,7 +27,7 @@ export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: S
   const ask = function* (): Steps {
     const asked = offsets.length;
     const life = startClient(async ({ client }) => {
-      // Another key's request tells the time, as a busy cluster's requests do.
+      // A request with a different idempotency key advances the cluster time, as traffic on a busy cluster would.
       await untilAnswered(() => client.append('open', 'now', { idempotencyKey: `${asked}` }));
       const once = { idempotencyKey: 'long ago' };
       const { offset } = await untilAnswered(() => client.append('open', 'once', once));
@@ -36,7 +36,7 @@ export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: S
       offsets.push(offset);
     });
     if (!(yield* pass(6 * SLACK_MS, () => offsets.length > asked)))
-      fail('an append is not answered in peace');
+      fail('an append gets no response on a healthy cluster');
     life.dead = true;
   };
   yield* ask();
@@ -45,5 +45,5 @@ export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: S
   yield* pass(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
   yield* ask();
   if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
-    fail(`a request that is repeated within ten minutes gets the offsets ${offsets.join(', ')}`);
+    fail(`a request that is retried within ten minutes gets the offsets ${offsets.join(', ')}`);
 }

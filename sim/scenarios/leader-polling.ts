@@ -1,7 +1,7 @@
 /**
- * Scenario: one client waits for a lock many times over, while no server answers, and then while no server leads. Its
- * requests must take turns in asking. If each asked for itself, they would keep slow servers from electing a leader
- * (busy-machine.ts). Few elections are slow enough to show that, so this scenario counts the questions.
+ * Scenario: one client has many pending acquires, first while all servers are unreachable and then while there is no
+ * leader. The acquires must take turns polling for a leader; polling independently would keep slow servers from
+ * electing one (busy-machine.ts). Few elections are slow enough to expose that, so this scenario counts the requests.
  */
 
 import type { QuietTime, Steps } from '../run.ts';
@@ -12,10 +12,10 @@ const WAITERS = 100;
 const QUEUED_MS_MAX = 20_000;
 const ELECTED_MS_MAX = 60_000;
 const STEPPED_DOWN_MS_MAX = 5_000;
-/** By then each request has found out about the outage by itself. */
+/** Time for every request to detect the outage. */
 const NOTICED_MS = 5_000;
 const COUNTED_MS = 5_000;
-/** Requests that take turns ask some 50 times. Those that ask for themselves mostly do so over 400 times. */
+/** Taking turns results in about 50 requests. Independent polling usually results in over 400. */
 const ASKED_MAX = 300;
 
 export function* askInTurns(options: QuietTime, startClient: StartClient): Steps {
@@ -36,7 +36,7 @@ export function* askInTurns(options: QuietTime, startClient: StartClient): Steps
     yield* pass(COUNTED_MS, () => false);
     const asked = sent() - before;
     if (asked > ASKED_MAX)
-      fail(`${WAITERS} waiting locks of one client ask ${asked} times in ${COUNTED_MS} ms while ${outage}`);
+      fail(`${WAITERS} pending acquires of one client send ${asked} requests in ${COUNTED_MS} ms while ${outage}`);
   }
   const cutServers = (change: 1 | -1): void => {
     for (const from of servers)
@@ -44,10 +44,10 @@ export function* askInTurns(options: QuietTime, startClient: StartClient): Steps
   };
   yield* pass(QUEUED_MS_MAX, () => queued >= WAITERS);
   network.conditions = { ...FINE, loss: 1 };
-  yield* count('no server answers');
+  yield* count('no server responds');
   network.conditions = FINE;
   cutServers(1);
-  // A leader that is the only voter leads on.
+  // A leader that is the only voter does not step down.
   const isLeaderless = (): boolean => servers.every(({ server }) => server?.inside.raft.serving !== true);
   if (yield* pass(STEPPED_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
   cutServers(-1);

@@ -1,7 +1,6 @@
 /**
- * Scenarios that take longer than a run of faults: waiting clients that are gone, a lease that no client renews, a
- * session that falls silent, and a session that only its keep-alives keep. Now and then a run ends with a minute of
- * this, on a cluster where nothing else happens.
+ * Scenarios that outlast a normal run: crashed waiters, a lease that is never renewed, an unresponsive session, and a
+ * session sustained only by keep-alives. Some runs end with a minute of these on an otherwise idle cluster.
  */
 
 import { CLOCK_DRIFT_MAX, SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
@@ -12,16 +11,16 @@ import { standStill } from './cluster-stall.ts';
 import { askInTurns } from './leader-polling.ts';
 import { clientStarter, type StartClient } from './start-client.ts';
 
-/** Longer than a session may be silent, so that only this lease keeps the session. */
+/** Longer than the session timeout, so that only this lease keeps the session alive. */
 const TTL_MS = SESSION_TIMEOUT_MS + 5_000;
-/** Time for an entry or two, and for the leader to look at its sessions. */
+/** Time to commit an entry or two, and for the leader to check its sessions. */
 const SLACK_MS = 3_000;
 const ELECTED_MS_MAX = 60_000;
 const LOCK = 'files';
 const SHORT_LOCK = 'ledger';
 /**
- * A waiting client should let itself be heard three times within this. If it is gone, the leader gives it up before the
- * holder's lease is over.
+ * A waiter retransmits three times within this TTL. The leader drops a crashed waiter before the holder's lease
+ * expires.
  */
 const SHORT_TTL_MS = 1_600;
 
@@ -38,8 +37,8 @@ export function* longRun(options: QuietTime): Steps {
 }
 
 /**
- * The leader must not end a grant for a waiting client that is gone, and must not give that client the lock. A client
- * that wants the lock at once or not at all must get it when the holder's lease is over.
+ * The leader must neither revoke a grant on behalf of a crashed waiter nor grant that waiter the lock. A try-lock must
+ * succeed once the holder's lease has expired.
  */
 function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
   const tokens = (): string =>
@@ -51,7 +50,7 @@ function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient
     await client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false });
     isHeld = true;
   });
-  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${SHORT_LOCK} in peace`);
+  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${SHORT_LOCK} on a healthy cluster`);
   holder.dead = true;
   const onQueued = (): void => {
     isQueued = true;
@@ -64,16 +63,16 @@ function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient
   const held = tokens();
   yield* pass(2 * SLACK_MS, () => false);
   if (held === '' || tokens() !== held)
-    return fail(`token ${held} of lock ${SHORT_LOCK} is ended for one who waits no more`);
+    return fail(`token ${held} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
   const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS });
     isGranted = true;
   });
   if (!(yield* pass(SHORT_TTL_MS / 2, () => isGranted)))
-    fail(`lock ${SHORT_LOCK} is over, and is not given to the only one who still waits`);
+    fail(`lock ${SHORT_LOCK} has expired but is not granted to the only live waiter`);
   next.dead = true;
   yield* pass(2 * SLACK_MS, () => false);
-  // If the lock were refused because of the client that is gone, the error would fail the run.
+  // If the crashed client caused a rejection here, the error would fail the run.
   let isTaken = false;
   const hasty = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });
@@ -85,7 +84,7 @@ function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient
 
 /**
  * A reader holds a lock, a writer waits for it, and a second reader waits behind the writer. The second reader must not
- * get the lock while the writer waits. It must get the lock once the writer is gone, although no grant ends.
+ * overtake the writer, and must get the lock once the writer has crashed, although no grant ends.
  */
 function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
   let arrived = 0;
@@ -102,16 +101,16 @@ function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: Start
     isJoined = true;
   });
   if (!(yield* pass(SLACK_MS, () => arrived === 3)))
-    return fail(`of three people, ${arrived} got to lock ${SHORT_LOCK}`);
+    return fail(`only ${arrived} of three clients hold or wait for lock ${SHORT_LOCK}`);
   if (yield* pass(SLACK_MS, () => isJoined))
-    return fail(`a reader got lock ${SHORT_LOCK} before a writer who still waits`);
+    return fail(`a reader got lock ${SHORT_LOCK} ahead of a waiting writer`);
   writer.dead = true;
   if (!(yield* pass(SLACK_MS, () => isJoined)))
-    return fail(`a reader of lock ${SHORT_LOCK} waits for a writer who is gone`);
+    return fail(`a reader of lock ${SHORT_LOCK} is blocked by a crashed writer`);
   const grants = [...(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [])];
   if (grants.length !== 2)
-    return fail(`two readers share lock ${SHORT_LOCK}, and its grants are ${grants.length}`);
-  // The lease of the first reader runs out. The second one goes on reading.
+    return fail(`two readers share lock ${SHORT_LOCK}, but it has ${grants.length} grants`);
+  // The first reader's lease expires, while the second keeps renewing its own.
   holder.dead = true;
   let isTaken = false;
   const next = startClient(async ({ client }) => {
@@ -119,7 +118,7 @@ function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: Start
     isTaken = true;
   });
   if (yield* pass(SLACK_MS, () => isTaken))
-    fail(`a reader of lock ${SHORT_LOCK} loses it, since the lease of another one is over`);
+    fail(`a reader of lock ${SHORT_LOCK} lost it because another reader's lease expired`);
   for (const life of [reader, next]) life.dead = true;
 }
 
@@ -130,7 +129,7 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: Start
     heldUntil = clock.toWorld(handle.deadline);
   });
   if (!(yield* pass(SLACK_MS + TTL_MS, () => heldUntil > 0)))
-    return fail(`no client gets lock ${LOCK} in peace`);
+    return fail(`no client gets lock ${LOCK} on a healthy cluster`);
   holder.dead = true;
 
   const sessions = (): number[] => leader()?.server?.inside.machine.sessions() ?? [];
@@ -152,18 +151,18 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: Start
   const come = (): number[] => sessions().filter((session) => !known.has(session));
   yield* pass(SLACK_MS, () => come().length === 3);
   const opened = come();
-  if (opened.length !== 3) return fail(`three people came, and the sessions are ${opened.join(', ')}`);
+  if (opened.length !== 3) return fail(`three clients connected, but the sessions are ${opened.join(', ')}`);
 
   const isGranted = yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => grantedAt > 0);
-  if (!isGranted) return fail(`lock ${LOCK} is not passed on when a lease of ${TTL_MS} ms is over`);
+  if (!isGranted) return fail(`lock ${LOCK} is not granted to the waiter after a lease of ${TTL_MS} ms has expired`);
   if (grantedAt < heldUntil)
     return fail(
-      `lock ${LOCK} is passed on ${(heldUntil - grantedAt).toFixed(3)} ms before its holder's deadline`,
+      `lock ${LOCK} is granted to the waiter ${(heldUntil - grantedAt).toFixed(3)} ms before its holder's deadline`,
     );
   const left = (): string => sessions().join(', ');
   if (!(yield* pass(SLACK_MS, () => left() === opened.join(', '))))
-    return fail(`only the sessions ${opened.join(', ')} were heard, and there are ${left() || 'none'}`);
-  // A new leader has not heard any client yet. It must not end their sessions for that.
+    return fail(`only the sessions ${opened.join(', ')} are alive, but the leader has ${left() || 'none'}`);
+  // A new leader has not heard from any client yet, and must not expire their sessions for that reason.
   let isOver = false;
   startClient(async ({ client }) => {
     // The leader refuses this if the faults have left only one server.
@@ -174,7 +173,7 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: Start
   yield* pass(SLACK_MS, () => isOver);
   yield* pass(SLACK_MS, () => false);
   if (left() !== opened.join(', '))
-    return fail(`another leads, and of the sessions ${opened.join(', ')} there are left ${left() || 'none'}`);
-  if (takenAt > 0) return fail(`lock ${LOCK} is taken from a holder who renews it`);
+    return fail(`after a leader change, the sessions ${opened.join(', ')} should exist, but the leader has ${left() || 'none'}`);
+  if (takenAt > 0) return fail(`lock ${LOCK} was revoked although its holder renews it`);
   for (const life of [waiter, behind as Life | null, idle]) if (life !== null) life.dead = true;
 }

@@ -1,8 +1,8 @@
 /**
- * Scenario: the leader acknowledges a release early. Before it has written the release, it is killed, paused or cut off.
+ * Scenario: the leader acknowledges a deferred release, and is killed, paused or partitioned before it writes it.
  *
- * The lock must not stay with the client that let go. Its lease is so long that only the repeated release frees it in
- * time. Nor may that client meet its own old grant at the next leader.
+ * The lock must still be freed. Its lease is so long that only the client's retry of the release can free it in time.
+ * The client must also not be blocked by its own old grant at the next leader.
  */
 
 import { CODES } from '../../core/base/codes.ts';
@@ -47,13 +47,13 @@ function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
     if (isAcknowledged) await next(client, first.handle).catch(ignoreGivingUp);
     first.isThrough = true;
   });
-  if (!(yield* pass(PATIENCE_MS, () => first.hasLetGo))) return fail(`no client gets lock ${lock} in peace`);
+  if (!(yield* pass(PATIENCE_MS, () => first.hasLetGo))) return fail(`no client gets lock ${lock} on a healthy cluster`);
 
   const victim = leader();
   const mend = victim === null ? () => {} : strike(quiet, victim, blow);
   yield* pass(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
   mend();
-  if (!(yield* pass(PATIENCE_MS, () => first.isThrough))) fail(`the client of lock ${lock} gets no answer`);
+  if (!(yield* pass(PATIENCE_MS, () => first.isThrough))) fail(`the client of lock ${lock} gets no response`);
 
   let isTaken = false;
   const secondLife = startClient(async ({ client }) => {
@@ -63,12 +63,12 @@ function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
     await client.close();
     isTaken = true;
   });
-  if (!(yield* pass(PATIENCE_MS, () => isTaken))) fail(`lock ${lock} stays with a client that let go`);
+  if (!(yield* pass(PATIENCE_MS, () => isTaken))) fail(`lock ${lock} is still held by a client that released it`);
   firstLife.dead = true;
   secondLife.dead = true;
 }
 
-/** Returns what ends the fault. */
+/** Injects the fault and returns a function that reverts it. */
 function strike(
   { events, network, servers }: QuietTime,
   victim: ServerProcess,
@@ -122,7 +122,7 @@ async function writeLate(client: Client, { name: lock, token }: LockHandle): Pro
 const isRefusal = (error: unknown, reason: string): boolean =>
   error instanceof RefusedError && error.reason === reason;
 
-/** Some clients give up before there is a new leader. That is no failure, but every other error is. */
+/** Ignores timeouts, which are expected before a new leader is elected. Rethrows all other errors. */
 function ignoreGivingUp(error: unknown): undefined {
   if (
     error instanceof BrambleError &&

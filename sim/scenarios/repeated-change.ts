@@ -1,6 +1,6 @@
 /**
- * Scenario: an administrator moves n3 to another address and does not hear that this is done. A second administrator
- * moves n3 back. Then the first one's request comes once more, and must change nothing: it has a number that was used.
+ * Scenario: an administrator changes n3's address, and the response is lost. A second administrator changes it back.
+ * The first request is then retransmitted and must have no effect, because its sequence number has been used.
  */
 
 import { findMember, votersOf } from '../../core/raft/configuration.ts';
@@ -9,7 +9,7 @@ import { Life } from '../world/events.ts';
 
 const LED_MS_MAX = 10_000;
 const ELSEWHERE = '10.0.9.9:7700';
-/** Both changes together. A client waits for at least a second for an answer. */
+/** The limit for both changes together. A client waits at least one second for a response. */
 const CHANGED_MS_MAX = 900;
 const ANSWERED_MS_MAX = 11_000;
 
@@ -51,7 +51,7 @@ export function* repeatChange({
     };
     change().then(end, end);
   });
-  if (!(yield* pass(LED_MS_MAX, () => isConnected))) return fail('an administrator is not served in peace');
+  if (!(yield* pass(LED_MS_MAX, () => isConnected))) return fail('an administrator is not served on a healthy cluster');
   network.cut(first.node, life.name, 1);
   const isMoved = yield* pass(CHANGED_MS_MAX, () => isAt(ELSEWHERE));
   administer(({ members }) => members.add(node, address));
@@ -59,7 +59,7 @@ export function* repeatChange({
   network.cut(first.node, life.name, -1);
   yield* pass(ANSWERED_MS_MAX, () => isAnswered);
   life.dead = true;
-  // Another leader does not know what came of the change.
+  // A different leader would not know the result of the change.
   if (isBack && raft.role === 'leader' && raft.term === term && !isAt(address))
-    fail(`${node} is moved to ${ELSEWHERE} a second time, since the request for that came again`);
+    fail(`${node} is moved to ${ELSEWHERE} a second time, because the request was retransmitted`);
 }

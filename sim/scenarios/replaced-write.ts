@@ -1,22 +1,22 @@
 /**
- * Scenario: the disk of the leader n1 hangs when a snapshot is due. The other servers commit the entries that the
- * snapshot will cover, and then hear no more from n1. n2 is elected and replaces the last entries of n1's log, while
- * n1's disk has yet to write them.
+ * Scenario: the disk of the leader n1 stalls when a snapshot is due. The followers commit the entries that the snapshot
+ * will cover, and then lose contact with n1. n2 is elected and overwrites the tail of n1's log before n1's disk has
+ * written it.
  */
 
 import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const WRITERS = 6;
-/** If snapshots are rarer than this, the writers would have to work for too long. */
+/** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
 const LED_MS_MAX = 10_000;
 const DUE_MS_MAX = 2_000;
-/** How long the disk hangs: until another server leads. After that, some syncs still take HICCUP_MS. */
+/** The stall lasts until a new leader is elected. After that, some fsyncs still take HICCUP_MS. */
 const STALL_MS = 1_300;
 const HICCUP_MS = 100;
 const MUTE_MS = 2_000;
-/** Time for the answers that are on their way, and for the clients' next requests. */
+/** Time for in-flight responses and the clients' next requests to arrive. */
 const LAST_WORDS_MS = 20;
 
 export function* replaceWrites(quiet: QuietTime): Steps {
@@ -26,7 +26,7 @@ export function* replaceWrites(quiet: QuietTime): Steps {
   const old = leader() as ServerProcess;
   const { disk, server } = old;
   if (server === null) return;
-  /** How many entries are missing after entry `index` until the next snapshot is due. */
+  /** The number of entries after `index` until the next snapshot is due. */
   const lacks = (index: number): number => server.inside.raft.snapshotIndex + snapshotAfterEntries - index;
   let isOver = false;
   for (let writer = 0; writer < WRITERS; writer++)

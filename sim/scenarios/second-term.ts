@@ -1,7 +1,7 @@
 /**
- * Scenario: the other servers no longer hear the leader n1 when a client releases its lock, and the client dies. n2 is
- * elected, and the release in n1's log is replaced. Then n1 leads once more. It must not count on that release, but end
- * the grant when its lease is over.
+ * Scenario: the outgoing links of the leader n1 are cut when a client releases its lock, and the client crashes. n2 is
+ * elected and overwrites the release in n1's log. When n1 becomes leader again, it must not wait for that release, but
+ * revoke the grant when its lease expires.
  */
 
 import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
@@ -14,7 +14,7 @@ const LOCK = 'files';
 const TTL_MS = 1_600;
 const LED_MS_MAX = 10_000;
 const SLACK_MS = 3_000;
-/** A transfer may fail, and is then asked for again. */
+/** A leadership transfer may fail and is retried. */
 const TRIES = 5;
 const HANDED_OVER_MS = 1_000;
 
@@ -34,7 +34,7 @@ export function* leadAgain(quiet: QuietTime): Steps {
     while (!isReleasing) await clock.pause(1);
     await handle.release();
   });
-  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${LOCK} in peace`);
+  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${LOCK} on a healthy cluster`);
 
   const cut = (change: 1 | -1): void => {
     for (const { node } of servers) if (node !== old.node) network.cut(old.node, node, change);
@@ -58,6 +58,6 @@ export function* leadAgain(quiet: QuietTime): Steps {
     isTaken = true;
   });
   if (!(yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
-    fail(`${old.node} leads again, and keeps lock ${LOCK} for a release that was replaced`);
+    fail(`${old.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
   next.dead = true;
 }

@@ -1,6 +1,6 @@
 /**
- * Scenario: a server with a slow disk comes back while clients write. The leader makes new snapshots faster than this
- * server can install one. The server needs only the first of them; after that the leader must send it entries.
+ * Scenario: a server with a slow disk rejoins under write load. The leader takes snapshots faster than this server can
+ * install one. After the first snapshot, the leader must catch the server up with entries.
  */
 
 import type { QuietTime, Steps } from '../run.ts';
@@ -8,7 +8,7 @@ import type { QuietTime, Steps } from '../run.ts';
 const WRITERS = 3;
 const SLOW_MS = [15, 25] as const;
 const AWAY_MS = 300;
-/** If snapshots are rarer than this, the server needs none. */
+/** With a higher snapshot threshold, the server needs no snapshot. */
 const SNAPSHOT_AFTER_MAX = 100;
 const INSTALLED_MS_MAX = 5_000;
 const WATCHED_MS = 400;
@@ -39,12 +39,12 @@ export function* returnSlowly(quiet: QuietTime): Steps {
     hasFetched ||= state() === 'snapshot';
     return (away.server?.inside.appliedIndex ?? 0) >= missed && state() === 'replicate';
   };
-  // An earlier fault may still have the server removed from the cluster. A removed one gets no entries.
+  // An earlier fault may still remove the server from the cluster, in which case it receives no entries.
   const isMember = (): boolean => raft.progress(away.node) !== null;
   if (!(yield* pass(INSTALLED_MS_MAX, () => isBack() || !isMember())))
-    fail(`${away.node} is back, and gets no entries`);
+    fail(`${away.node} receives no entries after its restart`);
   if ((yield* pass(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
-    fail(`${away.node} has got a snapshot, and needs the next one already, since clients write`);
+    fail(`${away.node} needs a second snapshot right after the first, because of the write load`);
   isOver = true;
   away.disk.syncMs = usualMs;
 }

@@ -1,7 +1,7 @@
 /**
- * Scenario: n3 gets the leader's heartbeats, but entries are stuck on their way to it, and its answers are lost. The
- * leader n1 compacts its log, hears n3 again, and sends it a snapshot. While n3 fetches the records of that snapshot, the
- * entries arrive after all. They go further than the snapshot, so n3 must not put the snapshot's records into its files.
+ * Scenario: n3 receives the leader's heartbeats, but entries to it are delayed and its responses are lost. The leader
+ * n1 compacts its log, regains contact with n3 and sends a snapshot. The delayed entries arrive while n3 is fetching
+ * the snapshot's records. They extend beyond the snapshot, so n3 must not install those records.
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
@@ -11,14 +11,14 @@ import { clientStarter } from './start-client.ts';
 
 const LOG = 'late';
 const WRITERS = 4;
-/** The leader has at most 128 appends on their way to a server. So clients write little, and snapshots must be frequent. */
+/** A leader has at most 128 appends in flight per follower, so the write rate must be low and snapshots frequent. */
 const WRITE_EVERY_MS = 25;
 const SNAPSHOT_AFTER_MAX = 25;
 const LED_MS_MAX = 10_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
 const UNHEARD_MS = 600;
 const STUCK_MS = 1_200;
-/** The state of the snapshot arrives this long before the entries, and its records this long after them. */
+/** The snapshot's state arrives this long before the entries, and its records this long after them. */
 const STATE_BEFORE_MS = 1;
 const RECORDS_AFTER_MS = 20;
 
@@ -36,7 +36,7 @@ export function* freeEntries(quiet: QuietTime): Steps {
   network.cut(behind.node, old.node, 1);
   yield* pass(UNHEARD_MS, () => false);
   const others = servers.filter((one) => one !== old && one !== behind);
-  /** Without these answers the leader can commit nothing more. */
+  /** Cuts the other followers' responses, so that the leader cannot commit. */
   const silence = (change: 1 | -1): void => {
     for (const { node } of others) network.cut(node, old.node, change);
   };
@@ -50,13 +50,13 @@ export function* freeEntries(quiet: QuietTime): Steps {
       while (!isOver) {
         await clock.pause(WRITE_EVERY_MS);
         await client.append(LOG, 'x').catch(() => {});
-        // A read makes the leader send a heartbeat, which says what is committed.
+        // A read makes the leader send a heartbeat, which carries the commit index.
         await client.kv.get('x').catch(() => {});
       }
     }),
   );
   yield* pass(freeAt - events.now, () => raft.log.snapshotIndex > missing);
-  // The snapshot must not have the last entries that are on their way.
+  // The snapshot must not include the last entries in flight.
   silence(1);
   yield* pass(2 * WRITE_EVERY_MS, () => false);
   network.cut(behind.node, old.node, -1);

@@ -1,9 +1,9 @@
 /**
- * Scenario: a client's machine falls asleep while the client holds a lock. It wakes at another address after the lock
- * has passed to another client.
+ * Scenario: a client's machine is suspended while it holds a lock. It resumes at a new address after another client has
+ * acquired the lock.
  *
- * The client must soon learn that it has lost the lock, however long its lease was. The servers must serve it at its
- * new address.
+ * The client must learn promptly that it lost the lock, however long its lease was, and the servers must serve it at
+ * the new address.
  */
 
 import type { LockHandle } from '../../core/client/lock/lock.ts';
@@ -13,8 +13,8 @@ import { Life } from '../world/events.ts';
 const TTL_MS = 8_000;
 const PATIENCE_MS = 20_000;
 /**
- * The client checks every second whether its machine has slept. By the client's own clock, it would renew its lease
- * only after two seconds.
+ * The client checks for a suspension every second. By its own clock, the next renewal would be due only after two
+ * seconds.
  */
 const NEWS_MS_MAX = 1_500;
 
@@ -31,9 +31,9 @@ export function* travel({ events, network, people, administer, pass, fail }: Qui
     isServed = true;
   };
   events.soon(life, () => {
-    journey().catch((error: unknown) => fail(`a traveller is not served: ${(error as Error).message}`));
+    journey().catch((error: unknown) => fail(`the suspended client failed: ${(error as Error).message}`));
   });
-  if (!(yield* pass(PATIENCE_MS, () => lock !== null))) return fail('a traveller gets no lock');
+  if (!(yield* pass(PATIENCE_MS, () => lock !== null))) return fail('the client does not get the lock before its suspension');
   events.sleep(life);
   let isPassedOn = false;
   administer(async (client) => {
@@ -42,12 +42,12 @@ export function* travel({ events, network, people, administer, pass, fail }: Qui
     await next.release();
   });
   if (!(yield* pass(PATIENCE_MS, () => isPassedOn)))
-    return fail('the lock of a machine that sleeps is not passed on');
+    return fail('the lock of a suspended client is not granted to the next waiter');
   network.move(life);
   events.resume(life);
   if (!(yield* pass(NEWS_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
-    return fail(`a lock passed on while its holder slept, who has not heard of it after ${NEWS_MS_MAX} ms`);
+    return fail(`a client has not noticed its lost lock ${NEWS_MS_MAX} ms after it resumed`);
   if (!(yield* pass(PATIENCE_MS, () => isServed)))
-    return fail('a client that wakes in another place is not served there');
+    return fail('a client that resumes at a new address is not served');
   life.dead = true;
 }

@@ -1,7 +1,7 @@
 /**
- * Scenario: the disk of n3 hangs while n3 has entries that it must still write and apply. They create a log. The leader
- * n1 then hears no more from n3, deletes that log, and compacts its own. When n1 hears n3 again, it sends a snapshot. n3
- * puts it in place when its disk goes on, and must no longer apply the old entries: they would bring back the log's file.
+ * Scenario: n3's disk stalls while it has unapplied entries that create a log. The leader n1 loses contact with n3,
+ * deletes that log and compacts its Raft log. On regaining contact it sends a snapshot, which n3 installs when its disk
+ * recovers. n3 must then discard the old entries, which would recreate the log's file.
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
@@ -9,10 +9,10 @@ import type { QuietTime, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const LOG = 'gone';
-/** If snapshots are rarer than this, the client would have to write for too long. */
+/** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
 const LED_MS_MAX = 10_000;
-/** How long the disk hangs. The snapshot must have arrived by then. */
+/** The duration of the disk stall. The snapshot must arrive within it. */
 const STALL_MS = 4_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
 const UNHEARD_MS = 600;

@@ -1,10 +1,9 @@
 /**
- * A rolling upgrade. One server after another gets a program that supports another cluster version. One of them gets
- * the old program back for a while. An impatient administrator asks for the version to be raised before that is
- * possible.
+ * Scenario: a rolling upgrade to a new cluster version. One server is temporarily rolled back, and an administrator
+ * tries to raise the version too early.
  *
- * Until every member supports the new version, no server may write what the older program cannot read. The raise itself
- * counts only once it is committed. Both rules make it safe to go back to the older program.
+ * Until every member supports the new version, no server may write anything that the old binary cannot read. The raise
+ * takes effect only once it is committed. These two rules make a rollback safe.
  */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
@@ -15,26 +14,23 @@ import type { Events } from '../world/events.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const VERSION_BEFORE = 1;
-/** When each server gets the new program. The last server is the first, since it may join the cluster at any time. */
+/** When each server is upgraded. The spare server goes first, because it may join the cluster at any time. */
 const INSTALLED_AT_MS = [100, 1_100, 2_100, 0];
-/** When a follower gets the old program back, and when it gets the new one again. */
+/** When a follower is rolled back, and when it is upgraded again. */
 const TAKEN_BACK_AT_MS = 3_300;
 const AGAIN_AT_MS = 4_800;
-/** Counted from SIGTERM: when the server is surely down, when it has the other program, and when it starts. */
+/** Times since SIGTERM: the server is killed, its binary is replaced, and it is started. */
 const GONE_MS = 300;
 const CHANGED_MS = 800;
 const STARTED_MS = 1_000;
 /**
- * When an administrator asks for the version to be raised. The first requests come too early. The next one comes while
- * a follower has the old program, and is repeated until the version is raised.
+ * When an administrator requests the version raise. The first requests are too early. The next arrives during the
+ * rollback and is retried until it succeeds.
  */
 const ASKED_MS = [500, 1_500];
 const ASKED_AGAIN_MS = TAKEN_BACK_AT_MS + CHANGED_MS + 50;
 const ASK_EVERY_MS = 450;
-/**
- * A leader knows another server's program from what it heard up to half a second ago, and the leader's clock may be
- * slow.
- */
+/** A leader's view of another server's version may be half a second old, and the leader's clock may be slow. */
 const KNOWN_AFTER_MS = 600;
 
 export interface UpgradeOptions {
@@ -80,7 +76,7 @@ export class Upgrade {
     if (server.isUp) server.stop();
     events.after(GONE_MS, null, () => server.kill());
     events.after(CHANGED_MS, null, () => {
-      // If the server was started again meanwhile, it gets the new program a little later.
+      // If the server was restarted in the meantime, retry the upgrade.
       if (!server.isUp) server.versionMax = version;
       else if (version !== VERSION_BEFORE) this.#install(server, version);
     });
@@ -107,7 +103,7 @@ export class Upgrade {
         const { versionMax = 0, downAt = 0 } = server ?? {};
         if (versionMax < next.version && events.now - downAt > KNOWN_AFTER_MS)
           fail(
-            `${node} raises the cluster version to ${next.version}, and ${member.node} supports ${versionMax}`,
+            `${node} raises the cluster version to ${next.version}, but ${member.node} supports only ${versionMax}`,
           );
       }
       return index;
@@ -116,7 +112,7 @@ export class Upgrade {
       const { version } = raft.log.configurationAt(raft.commitIndex);
       const command = type === 'command' ? decodeCommand(data) : null;
       if (command?.ok === true && versionOf(command.value) > version)
-        fail(`${node} writes a command that version ${version} does not have, and no other is committed`);
+        fail(`${node} writes a command that the committed cluster version ${version} does not support`);
       return propose(type, data);
     };
   }

@@ -1,6 +1,6 @@
 /**
- * Simulated clients at work. Each has a process of its own, a clock of its own and the shipped client library. What they
- * do is in person.ts.
+ * A simulated client process, with its own clock, running the production client library. simulated-client.ts defines
+ * its workload.
  */
 
 import { SILENT_LOGGER } from '../../core/base/ports.ts';
@@ -28,12 +28,12 @@ export interface ClientProcessOptions {
   readonly rate: number;
   readonly recorder: Recorder;
   readonly habits: Habits;
-  /** All clients share these two. */
+  /** `pool` and `ends` are shared by all clients. */
   readonly pool: Pool;
   readonly ends: Ends;
-  /** Called when the client has just got a lock. */
+  /** Called when the client acquires a lock. */
   readonly onGranted: () => void;
-  /** Called when the client learns until when it holds a lock, on its own clock. */
+  /** Called when the client computes a lease deadline on its own clock. */
   readonly onDeadline: OnDeadline;
   readonly onFailure: (error: unknown) => void;
 }
@@ -60,7 +60,7 @@ export class ClientProcess {
     return this.#life;
   }
 
-  /** Makes the endpoint and the clock that a client needs. `from`: this client's host, or one that no fault strikes. */
+  /** Creates a client's endpoint and clock. `from` is this client's host, or a host that is exempt from faults. */
   open(life: Life, from: string): Ground {
     const { world, prng, rate } = this.#options;
     this.#starts += 1;
@@ -78,7 +78,7 @@ export class ClientProcess {
     return { endpoint, clock, entropy };
   }
 
-  /** Connects a client of its own to the cluster, or to some of its servers. */
+  /** Connects a new client to the cluster, or to a subset of its servers. */
   connect(
     life: Life,
     from = this.host,
@@ -103,7 +103,7 @@ export class ClientProcess {
     this.#life = null;
   }
 
-  /** Ends the client's work after what it is doing now. */
+  /** Stops the workload after the current operation. */
   stop(): void {
     this.#stopping = true;
   }
@@ -126,8 +126,8 @@ export class ClientProcess {
       do {
         if (!(await person.act())) person = new Person(tools);
         await clock.pause(prng.fraction() * habits.pauseMs);
-        // Now and then the client closes its connection and comes again. It does so more often on a bad network, where
-        // it may have to say goodbye twice.
+        // Occasionally close the client and reconnect. Do so more often on a faulty network, where the close request
+        // may need a retransmission.
       } while (!this.#stopping && !prng.chance(world.network.conditions === FINE ? 0.05 : 0.3));
       await Promise.all([client.close(), (second as Client | null)?.close()]);
     }

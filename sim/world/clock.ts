@@ -1,6 +1,6 @@
 /**
- * The monotonic clock of one simulated process. It runs at a rate of its own, and stands still while the machine
- * sleeps. Its origin means nothing to other processes.
+ * The monotonic clock of one simulated process. It has its own rate and origin, and stops while the machine is
+ * suspended.
  */
 
 import type { Clock, Timer } from '../../core/base/ports.ts';
@@ -42,8 +42,8 @@ export class DriftingClock implements Clock {
   /**
    * Converts a time that the process computed from an earlier time `from`, such as a deadline.
    *
-   * If the machine fell asleep between the two, this returns the beginning of that sleep. This clock stood still from
-   * then on, so it no longer shows how much time passed on other clocks.
+   * If the machine was suspended between the two, returns the start of the suspension: from then on, this clock no
+   * longer tracks the time elapsed on other clocks.
    */
   countedToWorld(time: number, from: number): number {
     const begin = this.toWorld(from);
@@ -57,11 +57,11 @@ export class DriftingClock implements Clock {
     const due = this.now() + Math.max(0, delayMs);
     let timer = NO_TIMER;
     const wait = (ms: number): void => {
-      // Slightly later, so that rounding never lets a timer ring early on its own clock.
+      // Add a small margin, so that rounding never fires a timer early on its own clock.
       timer = this.#events.after(ms / this.#rate + 1e-6, this.#life, ring);
     };
     const ring = (): void => {
-      // A timer stands still while its machine sleeps, so it may have to wait longer.
+      // Timers stop while the machine is suspended, so some of the delay may remain.
       const leftMs = this.#life.sleeps.length === 0 ? 0 : due - this.now();
       if (leftMs > 0) wait(leftMs);
       else callback();

@@ -1,8 +1,7 @@
 /**
- * Simulated cryptography, which takes a hundredth of the time and hides nothing.
+ * Fake cryptography: about a hundred times faster than the real implementation, with no confidentiality.
  *
- * Sizes are the same as with the real one. It also refuses a datagram that was changed, or that is sealed with another
- * key.
+ * It produces the same sizes, and rejects a datagram that was modified or sealed with a different key.
  */
 
 import { crc32c } from '../../core/base/crc32c.ts';

@@ -1,13 +1,12 @@
 /**
- * A simulated disk that knows what a power cut would leave. The processes that use the disk come and go, the disk
- * stays.
+ * A simulated disk that models power loss. It outlives the processes that use it.
  *
- * A write is only in the page cache until a sync of its file has returned. A new, changed or removed name is durable
- * only when a sync of its directory has returned.
+ * A write stays in the page cache until an fsync of its file returns. A created, renamed or removed directory entry is
+ * durable only after an fsync of its directory returns.
  *
- * A power cut leaves all that was synced, unless the simulator flips a bit of it. Of the rest it may leave:
- * - names: all changes up to some moment, since a journal keeps their order;
- * - a file's bytes: any part of what was written since the last sync, torn at any byte.
+ * A power cut preserves all synced data, unless the simulator flips a bit. Of the unsynced data it may preserve:
+ * - directory entries: any prefix of the changes, because the journal keeps them in order;
+ * - file contents: any subset of the writes since the last fsync, torn at any byte.
  */
 
 import type { Prng } from '../../core/base/prng.ts';
@@ -17,7 +16,7 @@ import type { Events, Life } from './events.ts';
 export interface Write {
   readonly position: number;
   readonly bytes: Uint8Array;
-  /** The bytes that the write replaced, and how long the file was before it. */
+  /** The overwritten bytes and the previous file size, for undoing the write. */
   readonly before: Uint8Array;
   readonly sizeBefore: number;
   /** True if this is a truncation to `position`. */
@@ -34,7 +33,7 @@ export class Node {
   writes: Write[] = [];
   synced = 0;
   links = 0;
-  /** Where the newest synced write begins. A bit that flips after this position looks like a torn end. */
+  /** The offset of the last synced write. A bit flip after this offset looks like a torn write. */
   lastWriteAt = 0;
 
   constructor(number: number, type: FileStatus['type'], target = '') {
@@ -65,7 +64,7 @@ export class Node {
   }
 }
 
-/** A change of one name that is not durable yet. If `node` is null, the name was removed. */
+/** An unsynced change to a directory entry. A null `node` means that the entry was removed. */
 interface Naming {
   readonly path: string;
   readonly node: Node | null;
@@ -79,20 +78,19 @@ export function failure(code: string, operation: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${operation} ${path}`), { code });
 }
 
-/** What a power cut leaves of the data that was not synced: nothing, a part, or all. */
+/** How much unsynced data survives a power cut: none, some or all. */
 export type Remains = 'synced' | 'torn' | 'all';
 
 export class Disk {
-  /** How many bytes fit on the disk. */
   capacityBytes = Number.POSITIVE_INFINITY;
-  /** The shortest and the longest time that a sync takes, in milliseconds. */
+  /** The range of fsync latency, in milliseconds. */
   syncMs: readonly [number, number] = [0.2, 2];
-  /** How long one sync in seven takes, as on a memory card that is busy with itself; 0: no sync does. */
+  /** The latency of one fsync in seven, as on an SD card during garbage collection; 0 disables these spikes. */
   hiccupMs = 0;
   /** No sync returns before this simulated time. */
   stalledUntil = 0;
   syncs = 0;
-  /** The simulator has flipped a bit, so the server may refuse this disk. */
+  /** Set after a bit flip, which entitles the server to report the disk as corrupt. */
   isDamaged = false;
   /** Called when a sync begins. */
   onSync: () => void = () => {};
@@ -128,7 +126,7 @@ export class Disk {
     return new Node(this.#numbers, type, target);
   }
 
-  /** Cuts the power. The caller ends the process that uses the disk. */
+  /** Simulates a power cut. The caller must kill the process that uses the disk. */
   powerCut(remains: Remains): void {
     this.#cuts += 1;
     const prng = this.#prng;
@@ -154,8 +152,8 @@ export class Disk {
   }
 
   /**
-   * Flips one bit of a log segment in `directory`. The bit lies before the newest write, so that no server can take it
-   * for a torn end. Returns false if there is no such place.
+   * Flips one bit of a WAL segment in `directory`. The bit precedes the last write, so that recovery cannot mistake it
+   * for a torn write. Returns false if no segment qualifies.
    */
   flipBit(directory: string): boolean {
     const found = [...this.#names].filter(
@@ -169,18 +167,18 @@ export class Disk {
     return true;
   }
 
-  /** Returns a file's bytes as every process sees them, or null. */
+  /** Returns a file's contents, including unsynced writes, or null if it does not exist. */
   read(path: string): Uint8Array | null {
     return this.#names.get(path)?.bytes ?? null;
   }
 
-  /** Called when a process mounts the disk. Returns a name that tells this process from earlier ones. */
+  /** Called when a process mounts the disk. Returns an id that distinguishes this process from earlier ones. */
   boot(): string {
     this.#boots += 1;
     return `boot ${this.#boots}`;
   }
 
-  // --- operations of processes; only mounted.ts calls them -------------------------------------------------
+  // --- file system operations, called only by mounted.ts -------------------------------------------------
 
   node(path: string, operation: string): Node {
     const node = this.#names.get(path);
@@ -207,7 +205,7 @@ export class Disk {
     this.#unsyncedNames.push(naming);
   }
 
-  /** Renames everything in a directory, after the directory itself has got another name. */
+  /** Updates the paths of a directory's descendants after the directory was renamed. */
   moveWithin(from: string, to: string): void {
     for (const [path, node] of [...this.#names]) {
       if (!path.startsWith(`${from}/`)) continue;
@@ -233,26 +231,26 @@ export class Disk {
     return names.sort();
   }
 
-  /** Makes changes of names durable in the order in which they were made, as a journal does. */
+  /** Makes directory changes durable in order, as a journal does. */
   syncNames(upTo = this.namings): void {
     const synced = this.#unsyncedNames.splice(0, Math.max(0, upTo - this.#namesSynced));
     for (const naming of synced) applyNaming(this.#durableNames, naming);
     this.#namesSynced += synced.length;
   }
 
-  /** How many changes of names there were so far. */
+  /** The total number of directory changes so far. */
   get namings(): number {
     return this.#namesSynced + this.#unsyncedNames.length;
   }
 
-  /** Calls `work` when a sync that begins now is done. After a power cut it never does. */
+  /** Starts an fsync and calls `work` when it completes. A power cut cancels it. */
   whenSynced(work: () => void): void {
     const cuts = this.#cuts;
     this.onSync();
     this.syncs += 1;
     const done = (): void => {
       if (cuts !== this.#cuts) return;
-      // A stall may have begun or become longer while the sync was under way.
+      // A stall may have started or been extended while the fsync was in flight.
       const stallMs = this.stalledUntil - this.#events.now;
       if (stallMs > 0) this.#events.after(stallMs, null, done);
       else work();
@@ -284,7 +282,7 @@ export class Disk {
     if (node.links > 0) this.usedBytes += node.size - sizeBefore;
   }
 
-  /** Tells a process that its operation is done. */
+  /** Notifies a process that its operation has completed. */
   tell(life: Life, done: () => void): void {
     this.#events.soon(life, done);
   }
@@ -295,7 +293,7 @@ function applyNaming(names: Map<string, Node>, { path, node }: Naming): void {
   else names.set(path, node);
 }
 
-/** Changes a file to what a power cut leaves of it. */
+/** Discards or tears a file's unsynced writes. */
 function leave(node: Node, remains: Remains, prng: Prng): void {
   const { writes } = node;
   node.writes = [];

@@ -1,34 +1,31 @@
 /**
- * The simulator's one queue of events and its one clock. Everything in a run happens here, one event after another, so
- * that a seed replays the run.
+ * The simulator's event queue and global clock. Every event of a run executes here sequentially, so a seed replays the
+ * run exactly.
  *
  * Invariants:
- * - Time never goes back.
- * - Events of the same time run in the order in which they were made.
- * - An event of a dead process does not run. An event of a paused process runs when the process goes on.
- * - After each event all microtasks run, so that the JavaScript engine decides no order.
+ * - Time is monotonic.
+ * - Events with equal times run in creation order.
+ * - Events of a dead process are dropped. Events of a paused process run when it resumes.
+ * - The microtask queue is drained after each event, so the JavaScript engine does not influence the order.
  */
 
 import type { Timer } from '../../core/base/ports.ts';
 
-/** A time in which a process's machine slept and its clock stood still. */
+/** An interval during which a process's machine was suspended and its clock stopped. */
 export interface Sleep {
   readonly fromMs: number;
   /** The end of the sleep. Equal to `fromMs` while the machine still sleeps. */
   toMs: number;
 }
 
-/** A process as the queue sees it. A process that starts again gets a new one. */
+/** One incarnation of a process, from start to death. A restart creates a new one. */
 export class Life {
   readonly name: string;
   dead = false;
   paused = false;
   isAsleep = false;
   readonly sleeps: Sleep[] = [];
-  /**
-   * How long the process works on each datagram, in milliseconds. A process that gets little processor time is late
-   * with everything else, too.
-   */
+  /** The CPU time spent on each datagram, in milliseconds. It also delays the process's other events. */
   datagramMs = 0;
   /** No event of this process runs before this time. */
   busyUntil = 0;
@@ -53,29 +50,27 @@ export class Events {
   /** Milliseconds since the run began. */
   now = 0;
   count = 0;
-  /** How many events were taken off the queue, also those that did not run. */
+  /** The number of events dequeued, including those that did not run. */
   taken = 0;
-  /** The process whose event was taken last; null: the event was of no process. */
+  /** The process of the last dequeued event, or null if the event had none. */
   latest: Life | null = null;
   readonly #settle: (() => void) | null;
-  /** The event that has run, while the microtasks after it have not. */
+  /** The event that has run but whose microtasks are still pending. */
   #unsettled: { readonly life: Life | null } | null = null;
   #order = 0;
   #heap: Event[] = [];
-  /**
-   * Events that run at the present time, after the one that runs now. Most events are of this kind, and need no heap.
-   */
+  /** A FIFO of events due at the current time. Most events are of this kind and bypass the heap. */
   #soon: Event[] = [];
   #soonAt = 0;
   #hash = 0x811c9dc5;
   #hash2 = 0x1b873593;
 
-  /** `settle` runs all waiting microtasks; null: the caller lets them run after each step, and then calls `finish`. */
+  /** `settle` drains the microtask queue. If it is null, the caller drains it after each step and calls `finish`. */
   constructor(settle: (() => void) | null) {
     this.#settle = settle;
   }
 
-  /** Mixes a number into the trace. */
+  /** Mixes a number into the trace hash. */
   note(value: number): void {
     this.#hash = Math.imul(this.#hash ^ (value | 0), 0x01000193);
     this.#hash2 = (Math.imul(this.#hash2 ^ this.#hash, 0x85ebca6b) + (this.#hash >>> 15)) | 0;
@@ -86,7 +81,7 @@ export class Events {
     return [this.#hash, this.#hash2].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
   }
 
-  /** Runs `run` after `delayMs`, as an event of `life`; null: of no process. */
+  /** Schedules `run` after `delayMs` in the process `life`, or outside any process if `life` is null. */
   after(delayMs: number, life: Life | null, run: () => void): Timer {
     return this.at(this.now + Math.max(0, delayMs), life, run);
   }
@@ -116,14 +111,14 @@ export class Events {
     return event;
   }
 
-  /** Pauses a process together with its machine. The machine receives no datagrams while it sleeps. */
+  /** Suspends a process and its machine. Datagrams that arrive during the suspension are dropped. */
   sleep(life: Life): void {
     life.paused = true;
     life.isAsleep = true;
     life.sleeps.push({ fromMs: this.now, toMs: this.now });
   }
 
-  /** Lets a paused process go on. The events that it missed run at once. */
+  /** Resumes a paused process. Its overdue events run immediately. */
   resume(life: Life): void {
     const sleep = life.sleeps.at(-1);
     if (life.isAsleep && sleep !== undefined) sleep.toMs = this.now;
@@ -167,12 +162,12 @@ export class Events {
     return true;
   }
 
-  /** Whether an event has run whose microtasks have to run before `finish` and the next event. */
+  /** Whether the caller must drain the microtask queue and call `finish` before the next step. */
   get isUnsettled(): boolean {
     return this.#unsettled !== null;
   }
 
-  /** Ends a step whose microtasks the caller has let run. */
+  /** Completes a step after the caller has drained the microtask queue. */
   finish(): void {
     const event = this.#unsettled;
     this.#unsettled = null;

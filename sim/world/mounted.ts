@@ -1,7 +1,4 @@
-/**
- * A simulated disk as one process sees it. What the process still asks for after its death does not happen, and never
- * returns.
- */
+/** One process's view of a simulated disk. Calls made after the process has died have no effect and never return. */
 
 import type {
   FileStatus,
@@ -38,7 +35,7 @@ class Mounted implements FileSystem {
   #sync(work: () => void): Promise<void> {
     if (this.#life.dead) return NEVER;
     return new Promise((resolve) => {
-      // The disk finishes the sync without the process. Only a living process learns of it.
+      // The fsync completes even if the process dies, but only a live process is notified.
       this.#disk.whenSynced(() => {
         work();
         this.#disk.tell(this.#life, resolve);
@@ -162,7 +159,7 @@ class Mounted implements FileSystem {
     });
   }
 
-  /** Always free, since a simulated disk has one process at a time. */
+  /** Always succeeds, because a simulated disk has one process at a time. */
   lock(): Promise<KernelLock> {
     return this.#do(() => ({ type: 'held', release: () => this.#do(() => {}) }));
   }

@@ -1,6 +1,6 @@
 /**
- * The simulated network between hosts. It loses, doubles, delays and corrupts datagrams, and cuts links in one
- * direction or in both. Delayed datagrams may overtake each other.
+ * The simulated network. It drops, duplicates, delays, reorders and corrupts datagrams, and cuts links in one or both
+ * directions.
  */
 
 import type { Conditions } from '../../core/base/fault-kinds.ts';
@@ -19,7 +19,7 @@ export interface Backlog {
   readonly clearedMs: number;
 }
 
-/** The addresses that a datagram goes from and to. */
+/** A datagram's source and destination. */
 export interface Way {
   readonly from: Address;
   readonly to: Address;
@@ -30,20 +30,20 @@ interface Socket {
   readonly host: string;
   readonly life: Life;
   handler: ((datagram: Uint8Array, from: Address) => void) | null;
-  /** The datagrams that a slow process has not read yet, the oldest first. */
+  /** The receive queue of a slow process, oldest first. */
   readonly unread: (() => void)[];
 }
 
 export class Network {
-  /** The shortest and the longest usual latency, in milliseconds. */
+  /** The range of normal latency, in milliseconds. */
   latencyMs: readonly [number, number] = [0.1, 1];
   conditions: Conditions = FINE;
-  /** Longer datagrams are dropped without any notice, as in a tunnel that filters ICMP. */
+  /** Larger datagrams are dropped silently, as in a tunnel that filters ICMP. */
   datagramBytesMax = Number.POSITIVE_INFINITY;
   sent = 0;
   /** Called with every datagram that leaves a host. */
   overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
-  /** Called with every datagram that leaves a host, and with the time of its arrival; null: it will not arrive. */
+  /** Called with every datagram that leaves a host and its arrival time, or null if it is dropped. */
   onSent: ((datagram: Uint8Array, way: Way, arrivesAt: number | null) => void) | null = null;
   #moves = 0;
   readonly #events: Events;
@@ -52,8 +52,8 @@ export class Network {
   /** How many faults cut each link. The key is `from>to`, with the names of the hosts. */
   readonly #cuts = new Map<string, number>();
   /**
-   * By host: datagrams to it that are longer than a heartbeat have to wait. A server there hears the leader's
-   * heartbeats, but gets no entries.
+   * By destination host: delays datagrams larger than a heartbeat. A server there receives the leader's heartbeats but
+   * no entries.
    */
   readonly backlogs = new Map<string, Backlog>();
 
@@ -62,13 +62,10 @@ export class Network {
     this.#prng = prng;
   }
 
-  /**
-   * Opens a socket for a process on a host. Throws if a living process has the address, since that is a mistake of the
-   * simulator.
-   */
+  /** Opens a socket for a process on a host. Throws if a live process holds the address, which is a simulator bug. */
   bind(address: Address, host: string, life: Life): DatagramSocket {
     const known = this.#sockets.get(address);
-    if (known !== undefined && !known.life.dead) throw new Error(`${address} is taken`);
+    if (known !== undefined && !known.life.dead) throw new Error(`${address} is already in use`);
     const socket: Socket = { address, host, life, handler: null, unread: [] };
     this.#sockets.set(address, socket);
     return {
@@ -88,7 +85,7 @@ export class Network {
     };
   }
 
-  /** Gives a process's machine another address. Datagrams that are on their way to the old address are lost. */
+  /** Changes the address of a process's machine. Datagrams in flight to the old address are lost. */
   move(life: Life): void {
     for (const socket of [...this.#sockets.values()]) {
       if (socket.life !== life) continue;
@@ -99,7 +96,7 @@ export class Network {
     }
   }
 
-  /** Cuts the link from one host to another once more (1), or mends one of its cuts (-1). */
+  /** Adds (1) or removes (-1) one cut on the link from one host to another. */
   cut(from: string, to: string, change: 1 | -1): void {
     const way = `${from}>${to}`;
     const count = (this.#cuts.get(way) ?? 0) + change;
@@ -153,7 +150,7 @@ export class Network {
     this.#events.at(arrivesAt, null, () => {
       const socket = this.#sockets.get(to);
       if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
-      // The end of the seal stands for the whole content.
+      // The end of the authentication tag serves as a hash of the datagram.
       this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
       const { life, unread } = socket;
       const handOver = (): void => socket.handler?.(datagram, from);
@@ -162,7 +159,7 @@ export class Network {
     });
   }
 
-  /** As in Node, the process's timers and other work go on between the datagrams, however many wait. */
+  /** As in Node, timers and other work run between datagrams, regardless of the queue's length. */
   #readSlowly(socket: Socket): void {
     const { life, unread } = socket;
     this.#events.soon(life, () => {

@@ -1,6 +1,6 @@
 /**
- * One server of a simulated cluster. Its disk and its address stay. The shipped program runs on them, dies, and is
- * started again. This file puts the program together as core/cli/server/server-command.ts does for real.
+ * One server of a simulated cluster. Its disk and address persist while the production server starts, crashes and
+ * restarts. The wiring mirrors core/cli/server/server-command.ts.
  */
 
 import { hex, unhex } from '../../core/base/bytes.ts';
@@ -35,7 +35,7 @@ import type { Network } from './network.ts';
 export const DATA = '/data';
 /** More clients than connect at a time, and fewer than connect during a run. */
 const BOOTS_MAX = 12;
-/** The smallest ballast that a server accepts. The simulated disks are small, and writing a ballast takes time. */
+/** The smallest reserve file that a server accepts. Simulated disks are small, and writing the file takes time. */
 const RESERVE_BYTES = 16_384;
 
 export interface World {
@@ -43,17 +43,17 @@ export interface World {
   readonly network: Network;
   readonly key: ReturnType<typeof newClusterKey>;
   readonly snapshotAfterEntries: number;
-  /** The log goes on in another file after this many bytes. */
+  /** The WAL segment size. */
   readonly segmentBytes: number;
-  /** How many files the founding of the cluster creates. */
+  /** The number of logs created at bootstrap. */
   readonly files: number;
-  /** How many clients' boots a server remembers; BOOTS_MAX unless given. */
+  /** The number of client boot ids that a server remembers. Defaults to BOOTS_MAX. */
   readonly bootsMax?: number;
-  /** The size of each server's reserve, if not RESERVE_BYTES. */
+  /** The size of each server's reserve file. Defaults to RESERVE_BYTES. */
   readonly reserveBytes?: number;
-  /** True: the servers run as with --allow-fault-injection. */
+  /** Run the servers as with --allow-fault-injection. */
   readonly allowsFaults?: boolean;
-  /** True: a start reads its snapshot and its log from the disk in parts, as a real server does. */
+  /** Stream the snapshot and the WAL from disk at startup, as a real server does. */
   readonly streams?: boolean;
   readonly log: (who: string, message: string) => void;
 }
@@ -62,15 +62,15 @@ export interface ServerProcessOptions {
   readonly world: World;
   readonly node: string;
   readonly address: string;
-  /** The servers that found the cluster together. Empty for a server that joins later. */
+  /** The initial members of the cluster. Empty for a server that joins later. */
   readonly peers: readonly Peer[];
   readonly join: readonly string[];
   readonly prng: Prng;
   /** The rate of the server's clock (clock.ts). */
   readonly rate: number;
-  /** Receives the storage at each start, with what the disk held. */
+  /** Called at each start with the recovered storage. */
   readonly onRecovered: (storage: Storage) => void;
-  /** Called when the server refuses its disk as damaged, although the simulator has not damaged it. */
+  /** Called when the server reports corruption that the simulator did not inject. */
   readonly onDamage: (error: DamageError) => void;
   /** Called after each event of the server's process. */
   readonly afterEvent: () => void;
@@ -85,7 +85,7 @@ export class ServerProcess {
   readonly node: string;
   readonly address: string;
   readonly disk: Disk;
-  /** Null while the server is down or still reads its disk. */
+  /** Null while the server is down or recovering. */
   server: Server | null = null;
   storage: Storage | null = null;
   starts = 0;
@@ -93,9 +93,9 @@ export class ServerProcess {
   downAt = 0;
   /** The newest cluster version that the installed program supports. A change takes effect at the next start. */
   versionMax = CLUSTER_VERSION;
-  /** The version of the cluster, if this server founds it. */
+  /** The initial cluster version, if this server bootstraps the cluster. */
   foundingVersion = CLUSTER_VERSION;
-  /** The id of the server's disk while the disk is known to be whole; null: the disk is new or damaged. */
+  /** The storage id while the disk is known to be intact; null if the disk is new or corrupt. */
   diskId: string | null = null;
   readonly #options: ServerProcessOptions;
   readonly #keys: KeyRing;
@@ -113,7 +113,7 @@ export class ServerProcess {
     return this.#life;
   }
 
-  /** The server's name in the network. */
+  /** The server's host name on the simulated network. */
   get host(): string {
     return this.node;
   }
@@ -122,7 +122,7 @@ export class ServerProcess {
     return this.#life !== null;
   }
 
-  /** Whether the disk has less room than a server keeps free: RESERVE_BYTES, and as much again in its ballast. */
+  /** Whether free space is below the server's minimum: RESERVE_BYTES plus a reserve file of the same size. */
   get isDiskFull(): boolean {
     const { capacityBytes, usedBytes } = this.disk;
     const ballastBytes = this.disk.read(`${DATA}/${BALLAST_NAME}`)?.length ?? 0;
@@ -142,7 +142,7 @@ export class ServerProcess {
           this.kill();
           this.#options.onDamage(error);
         } else if (isNoSpace(error)) {
-          // The disk is too full for a new directory. The program ends, and the service manager starts it again.
+          // No space for a new directory. The server exits, and the service manager restarts it.
           this.kill();
           this.#options.world.events.after(1_000, null, () => this.start());
         } else this.#options.onFailure(error);
@@ -150,7 +150,7 @@ export class ServerProcess {
     });
   }
 
-  /** Ends the process like kill -9. What it has written stays on the disk until a power cut, synced or not. */
+  /** Kills the process like kill -9. Its unsynced writes survive until a power cut. */
   kill(): void {
     if (this.#life === null) return;
     this.#life.dead = true;
@@ -172,7 +172,7 @@ export class ServerProcess {
     this.diskId = null;
   }
 
-  /** Ends the process like SIGTERM. */
+  /** Stops the process gracefully, like SIGTERM. */
   stop(): void {
     const life = this.#life;
     const server = this.server;
@@ -224,8 +224,8 @@ export class ServerProcess {
       replayed,
       onFatal: (error) => {
         if (!(error instanceof ClusterVersionError)) return this.#options.onFailure(error);
-        // The server was no member when the version was raised, and is one now. An administrator installs the program
-        // that the error message asks for.
+        // The server joined after the cluster version was raised. Simulate an administrator who installs the version
+        // that the error message requires.
         this.kill();
         this.versionMax = CLUSTER_VERSION;
         events.after(1_000, null, () => this.start());
@@ -254,11 +254,11 @@ export class ServerProcess {
       reserveBytes: world.reserveBytes ?? RESERVE_BYTES,
       segmentBytes: world.segmentBytes,
       streams: world.streams ?? false,
-      // Every second start leaves the logs' files to be put right later, as a start with thousands of logs does.
+      // Every second start defers the repair of log files, as a start with thousands of logs does.
       ...(this.starts % 2 === 0 ? { logsCheckedMax: 0 } : {}),
       fileSystem: disk?.fileSystem ?? mounted,
-      // Only a flipped bit may look like damage. If the simulator flipped none, the server refuses the disk and the run
-      // fails.
+      // Corruption is expected only after an injected bit flip. In any other case the server refuses to start, and the
+      // run fails.
       setsDamageAside: this.disk.isDamaged,
     });
     this.storage = storage;
@@ -296,7 +296,7 @@ export class ServerProcess {
     return result;
   }
 
-  /** Finds out which cluster this server belongs to, and founds the cluster if this server has to. */
+  /** Discovers this server's cluster, and bootstraps the cluster if necessary. */
   async #belong(parts: Parts): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
     const { entropy, storage } = parts;
     const { node, peers } = this.#options;

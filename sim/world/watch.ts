@@ -8,8 +8,8 @@ import { decodeRaftMessage } from '../../core/wire/raft-codec.ts';
 import type { Invariants } from '../checks/invariants.ts';
 
 /**
- * Tells the invariants what the server's disk held at its start, what the server writes, and which writes the disk
- * reports as durable. Calls `saves` when the server begins to save a snapshot.
+ * Reports the server's recovered state, writes and fsyncs to the invariant checker. Calls `onSnapshotSave` when the
+ * server starts saving a snapshot.
  */
 export function watchDisk(node: string, storage: Storage, invariants: Invariants, saves: () => void): void {
   const { storageId } = storage.recovered;
@@ -36,7 +36,7 @@ export function watchDisk(node: string, storage: Storage, invariants: Invariants
   };
 }
 
-/** Calls `see` with each Raft message before the endpoint sends it. */
+/** Calls `observe` with each Raft message before the endpoint sends it. */
 export function watchEndpoint(endpoint: Endpoint, see: (message: RaftMessage) => void): void {
   const look = (message: Uint8Array): void => {
     if (message[0] !== MESSAGE_FAMILIES.raft) return;

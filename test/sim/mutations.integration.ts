@@ -1,4 +1,4 @@
-// The quickest few of the planted mistakes; all of them are in mutations.sim.ts.
+// The fastest mutation tests. mutations.sim.ts runs all of them.
 
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -14,11 +14,11 @@ const run = promisify(execFile);
 const PLANT = fileURLToPath(new URL('mutations/run-mutant.ts', import.meta.url));
 const QUICK = [
   'no fsync before the acknowledgement',
-  "a deadline counted from the grant's answer",
-  'a token that repeats after a failover',
+  'a deadline is measured from the response to the acquire',
+  'a fencing token repeats after a failover',
 ];
 
-test('planted: what each mistake replaces stands in its file once', async (t) => {
+test('mutation: each pattern occurs exactly once in its file', async (t) => {
   for (const { title, file, from } of MISTAKES.flatMap((one) =>
     editsOf(one).map((edit) => ({ ...one, ...edit })),
   )) {
@@ -28,7 +28,7 @@ test('planted: what each mistake replaces stands in its file once', async (t) =>
 });
 
 for (const title of QUICK) {
-  test.serial(`planted: ${title}`, async (t) => {
+  test.serial(`mutation: ${title}`, async (t) => {
     const number = MISTAKES.findIndex((mistake) => mistake.title === title);
     const { stdout } = await run(process.execPath, [PLANT, String(number)]);
     const { found } = JSON.parse(stdout) as Planted;

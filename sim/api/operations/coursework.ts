@@ -1,4 +1,4 @@
-/** The coursework's calls in both profiles. They expose no fencing token, so the model judges only the file. */
+/** The coursework RPCs in both profiles. They expose no fencing token, so the model checks only the file. */
 
 import { CODES, type Code } from '../../../core/base/codes.ts';
 import { RpcCalls } from '../../../core/client/rpc.ts';

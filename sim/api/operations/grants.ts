@@ -1,6 +1,6 @@
 /**
- * The steps that a grant adds to the history, whether a handle or a lease holds it. One step makes the grant. Another
- * ends it: not before the holder's deadline or its release, and no later than a durable release returns.
+ * The history steps of a grant held by a handle or a lease. One step creates the grant. Another ends it: no earlier
+ * than the holder's deadline or release, and no later than the return of a durable release.
  */
 
 import type { LockOptions } from '../../../core/client/lock/locks.ts';
@@ -71,8 +71,8 @@ export class Tenure {
 export class Grants {
   readonly tenures = new Map<number, Tenure>();
   /**
-   * By lock: when a client may have waited for it, or held it without knowing. The model has only the grants that a
-   * client learned of.
+   * The intervals in which a client may have waited for a lock or held it unknowingly. The model contains only the
+   * grants that a client learned of.
    */
   readonly #attempts: { readonly lock: string; readonly fromMs: number; toMs: number }[] = [];
   readonly #forced: { readonly lock: string; readonly fromMs: number }[] = [];
@@ -82,7 +82,7 @@ export class Grants {
     this.#workload = workload;
   }
 
-  /** Notes that a client asks for a lock. The caller sets `toMs` once it is certain that nothing unknown is left. */
+  /** Records an acquire attempt. The caller sets `toMs` once the outcome is definite. */
   attempt(lock: string): { toMs: number } {
     const attempt = { lock, fromMs: this.#workload.now(), toMs: NEVER };
     this.#attempts.push(attempt);

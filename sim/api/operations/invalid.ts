@@ -125,7 +125,7 @@ export function requestWrongly(user: User): Promise<void> {
   return expectRefusal(user, body, reason, (channel) => request(channel, body, 1, 1));
 }
 
-/** Breaks a rule of the session protocol. A fault could end the session first, so this needs a calm cluster. */
+/** Breaks a rule of the session protocol. A fault could end the session first, so this needs a fault-free run. */
 export async function misuseSession(user: User): Promise<void> {
   const { workload, prng } = user;
   if (!workload.isCalm) return;

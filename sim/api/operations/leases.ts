@@ -1,4 +1,4 @@
-/** Leases by name. Any user may continue with a lease that another one began, but only one at a time. */
+/** Named leases. Any user may continue a lease that another one started, but only one user at a time. */
 
 import { hex } from '../../../core/base/bytes.ts';
 import { SESSIONS_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../core/base/limits.ts';
@@ -11,17 +11,17 @@ import { Grants, holdersMax, Tenure } from './grants.ts';
 import { acquire } from './locks.ts';
 
 export interface Named {
-  /** Undefined until the library has drawn one. */
+  /** Undefined until the library has generated a name. */
   name: string | undefined;
   readonly lock: string;
   readonly ttlMs: number;
   readonly sinceMs: number;
-  /** Everything that was asked for under this name. */
+  /** All grants requested under this name. */
   readonly asked: Grant[];
   tenure: Tenure | null;
   /** When the first release with an unknown outcome began. It may end any later grant, too. */
   doubtMs: number;
-  /** When the last renewal began that found the lease holding its lock. */
+  /** The start time of the last renewal that confirmed the lock. */
   renewedMs: number;
   isBusy: boolean;
 }
@@ -112,7 +112,7 @@ function noteGrant(user: User, lease: Named, call: Call<Lease> & { type: 'ok' },
   if (token === null) return notHeld(user, lease, call);
   if (lease.tenure?.token !== token) {
     if (grant === null) return;
-    // An earlier call may have asked for the grant, and this one only learns of it.
+    // An earlier call may have created the grant that this call reports.
     lease.tenure = new Tenure(user, { ...call, fromMs: lease.sinceMs }, token, grant);
     lease.tenure.releasing(lease.doubtMs);
   }
@@ -154,7 +154,7 @@ async function renew(user: User, lease: Named): Promise<void> {
   noteGrant(user, lease, call, lease.asked.every((grant) => isSame(grant, first)) ? first : null);
 }
 
-/** `withinMs`: the lease stays if it was renewed within this time; null: it ends in any case. */
+/** `withinMs`: keep the lease if it was renewed within this time; null releases it unconditionally. */
 async function releaseLease(user: User, lease: Named, withinMs: number | null): Promise<void> {
   const name = lease.name as string;
   const { leases } = user.client;
@@ -174,7 +174,7 @@ async function releaseLease(user: User, lease: Named, withinMs: number | null): 
   if (call.type === 'ok') lease.tenure?.released(call.toMs);
 }
 
-/** Lets a lease expire while no client waits, and then asks for its lock. Only a single server makes waiting cheap. */
+/** Lets a lease expire without waiters, then acquires its lock. Waiting is cheap only with a single server. */
 export async function outwaitLease(user: User): Promise<void> {
   if (user.workload.plan.servers > 1) return;
   const lock = user.prng.pick(LOCKS);

@@ -1,4 +1,4 @@
-/** Locks that a connection holds: every option of `lock`, the calls of a handle, and those of `locks`. */
+/** Session locks: every option of `lock`, and the methods of a handle and of `locks`. */
 
 import { GRANTS_PER_SESSION_MAX, TTL_MAX_MS } from '../../../core/base/limits.ts';
 import type { LockHandle } from '../../../core/client/lock/lock.ts';
@@ -80,7 +80,7 @@ export async function reenter(user: User): Promise<void> {
   if (user.handles.length === 0) return;
   const handle = user.prng.pick(user.handles);
   const options = user.prng.pick([{}, { shared: true }, { shared: false }, { mode: 'shared' }] as const);
-  // If the grant has ended meanwhile, the request takes the lock again, and the client gives it back.
+  // If the grant has ended in the meantime, the request reacquires the lock and the client releases it.
   const attempt = user.workload.part(Grants).attempt(handle.name);
   const isUpgrade = handle.mode === 'shared' && 'shared' in options && !options.shared;
   const call = await user.call(
@@ -162,7 +162,7 @@ export async function listLocks(user: User): Promise<void> {
   });
 }
 
-/** Asks for more locks at once, or for one lock more often, than the limits allow. */
+/** Exceeds the limit on grants per session or on waiters per lock. */
 export async function acquireMany(user: User): Promise<void> {
   const isOne = user.prng.chance(0.5);
   const one = (_: unknown, at: number) => acquire(user, isOne ? 'x' : `lock-${at}`, { waitMs: 50 });

@@ -1,4 +1,4 @@
-/** What operators and monitoring do: status, changes of members and of the cluster version, and injected faults. */
+/** Operator and monitoring calls: status, membership changes, cluster version raises and fault injection. */
 
 import type { Reason } from '../../../core/base/codes.ts';
 import { SERVER_FAULT_KINDS } from '../../../core/base/faults.ts';
@@ -76,7 +76,7 @@ export async function changeMembers(user: User): Promise<void> {
   const { members } = user.client;
   const { servers } = workload.cluster;
   const spare = servers.at(-1)!;
-  // Clients are given only the founders' addresses, so n1 stays a member unless it is the last one.
+  // Clients know only the initial members' addresses, so n1 is removed only if it is the last member.
   const isAlone = workload.plan.servers === 1 && !spare.isUp;
   const removable = isAlone ? servers : servers.slice(1);
   const [action, node] = prng.pick([

@@ -234,7 +234,7 @@ function judgeRead(
   const from = cursor === undefined ? (options.from as number | undefined) : cursor.offset + 1;
   const [first, last] = [records[0], records.at(-1)];
   const isOwn = cursor === undefined || cursor.workload === workload;
-  /** The log that the read is of, if it still has the name. */
+  /** Returns the log that was read, or undefined if it has since been deleted or recreated. */
   const logOf = ({ logs }: Model) => {
     const log = logs.get(name);
     return isOwn && (cursor === undefined || log?.records[cursor.offset]?.text === cursor.text)

@@ -1,4 +1,4 @@
-/** Every write of the library with its own options: how a client makes it, and what the model expects. */
+/** Every write of the library: how a client sends it, and its expected effect on the model. */
 
 import { utf8, utf8Bytes } from '../../../core/base/bytes.ts';
 import {
@@ -26,7 +26,7 @@ export interface Request {
   /** The cluster version that it needs. */
   readonly needs: number;
   readonly writes: readonly Write[];
-  /** `required`: the write binds a key. `none`: it takes neither a lock nor a fencing token. */
+  /** `required`: the write creates an ephemeral key. `none`: it takes neither a lock nor a fencing token. */
   readonly fence: 'none' | 'optional' | 'required';
   readonly run: (client: Client, options: WriteOptions) => Promise<readonly number[]>;
   readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
@@ -44,7 +44,7 @@ function versionOf(write: Write): number {
 const fenceFor = (writes: readonly Write[]): Request['fence'] =>
   writes.some((one) => 'bound' in one) ? 'required' : 'optional';
 
-/** One write by the method of its own, such as `kv.put`. */
+/** A single write through its dedicated method, such as `kv.put`. */
 export function single({ workload, prng }: User, one: Write): Request {
   const isBinary = prng.chance(0.5);
   const run = async (client: Client, options: WriteOptions): Promise<number> => {
@@ -93,7 +93,8 @@ function changeKey(
 
 export function transaction(writes: readonly Write[]): Request {
   const [first] = writes as [Write];
-  // The servers cannot tell such a transaction from the call of its own, so it is the same request for a key.
+  // The servers cannot distinguish this transaction from the dedicated call, so an idempotency key treats them as the
+  // same request.
   const isSingle =
     writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
   return {

@@ -18,7 +18,7 @@ const REFUSALS: readonly Reason[] = [
   ...(['sequence-too-old', 'client-id-unknown'] as const),
 ];
 
-/** A key must be gone this long after its TTL, unless a fault has struck. */
+/** Without faults, a key must be deleted within this time after its TTL. */
 const EXPIRY_LATE_MS = 500;
 
 /** The requests that were sent with an idempotency key or a sequence number. Any user may retry them. */
@@ -27,7 +27,7 @@ class Retries {
     [];
   readonly #numbers = new Map<string, number>();
 
-  /** Equal requests have the same number. A request that binds a key is another one under another token. */
+  /** Equal requests get the same number. For an ephemeral key, the fencing token is part of the request. */
   numberOf({ what, fence }: Request, token: unknown): number {
     const content = JSON.stringify([what, fence === 'required' && token]);
     if (!this.#numbers.has(content)) this.#numbers.set(content, this.#numbers.size);
@@ -35,7 +35,7 @@ class Retries {
   }
 }
 
-/** Makes a write, and notes its step. */
+/** Performs a write and records its step. */
 export async function perform(
   user: User,
   request: Request,
@@ -91,7 +91,7 @@ export async function perform(
   return call;
 }
 
-/** Notes the step that deletes a key whose TTL ends at `expiresMs` at the earliest. */
+/** Records the step that deletes a key whose TTL expires no earlier than `expiresMs`. */
 export function noteExpiry({ steps }: Workload, key: string, expiresMs: number, toMs: number): void {
   const apply = (model: Model): string | null => {
     if (model.keys.get(key)?.expiresMs !== expiresMs) return toMs === NEVER ? 'it has no effect' : null;

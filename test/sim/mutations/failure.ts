@@ -1,10 +1,10 @@
-// Runs one seed in the simulation that is to find a mistake.
+// Runs one seed in the simulation that should detect a mutation.
 
 import { runApiSeed } from '#sim/cli/run-api-seed.ts';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import type { Mistake } from '../../../sim/mutations/mutation.ts';
 
-/** Returns what the seed violates, or null. */
+/** Returns the violation that the seed finds, or null. */
 export async function failureOf(seed: number, { isApi = false, kinds }: Mistake): Promise<string | null> {
   const { failure } = await (isApi ? runApiSeed(seed) : runSeed(seed, { kinds: kinds ?? null }));
   return failure;

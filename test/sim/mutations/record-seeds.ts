@@ -1,4 +1,4 @@
-// Writes into last-seeds.json which seed finds each planted mistake today:
+// Writes into last-seeds.json the seed that currently detects each mutation:
 //
 //   node test/sim/mutations/record-seeds.ts
 //

@@ -1,9 +1,9 @@
-// Runs the simulator with one mistake planted, in a process of its own:
+// Runs the simulator with one mutation, in its own process:
 //
 //   node test/sim/mutations/run-mutant.ts NUMBER [--first SEED] [--within SEEDS]
 //
-// The mistake is put into the source while it is loaded, so that no file changes. Prints one line of JSON: after how many
-// seeds it was found, and how; or that it was not.
+// The mutation is applied while the source is loaded, so no file changes. Prints one line of JSON that says whether the
+// mutation was detected, after how many seeds, and by which violation.
 
 import { registerHooks } from 'node:module';
 import process from 'node:process';
@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import { MISTAKES } from '../../../sim/mutations/index.ts';
 import { editsOf } from '../../../sim/mutations/mutation.ts';
 
-/** What this program prints. `found` is null if no seed has found the mistake. */
+/** This program's output. `found` is null if no seed detected the mutation. */
 export interface Planted {
   readonly title: string;
   readonly within: number;
@@ -23,7 +23,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const mistake = MISTAKES[Number(positionals[0])];
-if (mistake === undefined) throw new Error(`there is no mistake ${positionals[0]}`);
+if (mistake === undefined) throw new Error(`there is no mutation ${positionals[0]}`);
 const { step = 1 } = mistake;
 const edits = editsOf(mistake);
 const unplanted = new Set(edits);
@@ -33,7 +33,7 @@ registerHooks({
     let loaded = nextLoad(url, context);
     for (const edit of edits.filter(({ file }) => new URL(url).pathname.endsWith(`/${file}`))) {
       const pieces = String(loaded.source).split(edit.from);
-      if (pieces.length !== 2) throw new Error(`${edit.file} has ${pieces.length - 1} times: ${edit.from}`);
+      if (pieces.length !== 2) throw new Error(`${edit.file} has ${pieces.length - 1} occurrences of: ${edit.from}`);
       unplanted.delete(edit);
       loaded = { ...loaded, source: pieces.join(edit.to) };
     }
@@ -41,7 +41,7 @@ registerHooks({
   },
 });
 
-// Only now, so that the hook sees every file.
+// Import after registering the hook, so that it sees every file.
 const { failureOf } = await import('./failure.ts');
 
 const first = Number(values.first ?? mistake.first ?? 1);

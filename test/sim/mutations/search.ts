@@ -1,4 +1,4 @@
-// Searches for a seed with which the simulator finds a planted mistake. Each try runs in a process of its own.
+// Searches for a seed that detects a mutation. Each attempt runs in its own process.
 
 import { execFile } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -14,7 +14,7 @@ type Found = Planted['found'];
 
 const PLANT = fileURLToPath(new URL('./run-mutant.ts', import.meta.url));
 
-/** The callers start all searches at once; this many work at a time. */
+/** The number of free worker slots. Callers start all searches at once. */
 let free = availableParallelism();
 const waiting: (() => void)[] = [];
 
@@ -30,7 +30,7 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Whether a seed fails in the shipped code, by the seed and the faults that strike. Many mistakes share a seed. */
+/** Whether a seed fails on unmodified code, by seed and fault kinds. Many mutations share a seed. */
 const failures = new Map<string, Promise<boolean>>();
 
 function failsAnyway(seed: number, mistake: Mistake): Promise<boolean> {
@@ -40,7 +40,7 @@ function failsAnyway(seed: number, mistake: Mistake): Promise<boolean> {
   return known;
 }
 
-/** Tries `count` seeds from `first` on. A seed that fails without the mistake, too, finds nothing. */
+/** Tries `count` seeds starting at `first`. A seed that also fails without the mutation does not count. */
 async function tryFrom(mistake: Mistake, first: number, count: number): Promise<Found> {
   const { step = 1 } = mistake;
   for (let tried = 0; tried < count; ) {
@@ -55,7 +55,7 @@ async function tryFrom(mistake: Mistake, first: number, count: number): Promise<
   return null;
 }
 
-/** The seed that found the mistake last time, or null if that is none of the mistake's seeds. */
+/** The seed that last detected the mutation, or null if it is not among the mutation's seeds. */
 function lastSeedOf({ title, first = 1, step = 1, within }: Mistake): number | null {
   const seed = (LAST_SEEDS as Readonly<Record<string, number>>)[title];
   if (seed === undefined) return null;
@@ -63,7 +63,7 @@ function lastSeedOf({ title, first = 1, step = 1, within }: Mistake): number | n
   return Number.isInteger(place) && place >= 0 && place < within ? seed : null;
 }
 
-/** Tries the seed that found the mistake last time, and then all of the mistake's seeds in order. */
+/** Tries the seed that last detected the mutation, then all of the mutation's seeds in order. */
 export function search(mistake: Mistake): Promise<Found> {
   return inTurn(async () => {
     const last = lastSeedOf(mistake);
