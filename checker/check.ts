@@ -8,18 +8,18 @@
 import { CHECK_STATES_MAX, CHECK_TIMEOUT_MS } from '../core/base/limits.ts';
 import type { Clock } from '../core/base/ports.ts';
 import { explainRegister } from './explain-register.ts';
-import { type Finding, inTime } from './findings.ts';
+import { compareByInvocation, type Finding } from './findings.ts';
 import type { History, LostHold, Operation } from './history.ts';
-import { judgeLocks } from './locks-and-logs.ts';
+import { checkLocks } from './locks-and-logs.ts';
 import { type Partition, partitions } from './partitions.ts';
 import { RegisterShrinker } from './register-core.ts';
 import { registerOperations } from './register-steps.ts';
 import { searchRegister } from './registers.ts';
 
-type VerdictWord = 'linearizable' | 'not-linearizable' | 'unknown';
+type VerdictKind = 'linearizable' | 'not-linearizable' | 'unknown';
 
 export interface Verdict {
-  readonly verdict: VerdictWord;
+  readonly verdict: VerdictKind;
   /** The number of operations checked. */
   readonly operations: number;
   readonly partitions: number;
@@ -46,16 +46,16 @@ class Deadline {
   readonly #clock: Pick<Clock, 'now'> | undefined;
   readonly #end: number;
   #calls = 0;
-  #over = false;
+  #isExpired = false;
   constructor(clock: Pick<Clock, 'now'> | undefined, durationMs: number) {
     this.#clock = clock;
     this.#end = (clock?.now() ?? 0) + durationMs;
   }
   /** Reads the clock on every 16th call only, because a read costs more than a search step. */
-  over(): boolean {
-    if (this.#clock === undefined || this.#over) return this.#over;
-    if (this.#calls++ % 16 === 0) this.#over = this.#clock.now() >= this.#end;
-    return this.#over;
+  isExpired(): boolean {
+    if (this.#clock === undefined || this.#isExpired) return this.#isExpired;
+    if (this.#calls++ % 16 === 0) this.#isExpired = this.#clock.now() >= this.#end;
+    return this.#isExpired;
   }
 }
 
@@ -74,18 +74,18 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
   const base = { operations: history.operations.length, partitions: parts.length };
   // Check small partitions first, so that a large one cannot starve them of time.
   parts.sort((a, b) => a.operations.length - b.operations.length);
-  let open: { readonly partition: string; readonly why: string } | null = null;
+  let inconclusive: { readonly partition: string; readonly why: string } | null = null;
   for (const partition of parts) {
     const { name } = partition;
-    if (deadline.over()) {
-      open ??= { partition: name, why: 'The check timed out before it reached this partition.' };
+    if (deadline.isExpired()) {
+      inconclusive ??= { partition: name, why: 'The check timed out before it reached this partition.' };
       break;
     }
-    const judged =
+    const result =
       partition.kind === 'register'
-        ? yield* judgeRegister(partition, { deadline, statesMax, shrinking })
-        : yield* within(judgeLocks(partition), deadline);
-    switch (judged.type) {
+        ? yield* checkRegister(partition, { deadline, statesMax, shrinking })
+        : yield* runUntilDeadline(checkLocks(partition), deadline);
+    switch (result.type) {
       case 'linearizable':
         break;
       case 'not-linearizable':
@@ -93,46 +93,51 @@ export function* judge(history: History, options: CheckOptions = {}): Generator<
           ...base,
           verdict: 'not-linearizable',
           partition: name,
-          why: judged.finding.sentences,
-          finding: judged.finding,
+          why: result.finding.sentences,
+          finding: result.finding,
         };
       default:
-        open ??= { partition: name, why: OPEN[judged.type] };
+        inconclusive ??= { partition: name, why: INCONCLUSIVE_REASONS[result.type] };
     }
   }
-  if (open === null && history.truncated) {
-    open = {
+  if (inconclusive === null && history.truncated) {
+    inconclusive = {
       partition: 'the whole',
       why: "The history exceeds the checker's size limit; the prefix that was checked is linearizable.",
     };
   }
-  if (open === null) {
+  if (inconclusive === null) {
     return { ...base, verdict: 'linearizable', partition: null, why: [], finding: null };
   }
-  return { ...base, verdict: 'unknown', partition: open.partition, why: [open.why], finding: null };
+  return {
+    ...base,
+    verdict: 'unknown',
+    partition: inconclusive.partition,
+    why: [inconclusive.why],
+    finding: null,
+  };
 }
 
-const OPEN = {
-'out-of-time': 'The check timed out before it had tried all orders.',
-  'too-many-states':
-    'Too many operations are concurrent: the search exceeded its memory limit.',
+const INCONCLUSIVE_REASONS = {
+  'out-of-time': 'The check timed out before it had tried all orders.',
+  'too-many-states': 'Too many operations are concurrent: the search exceeded its memory limit.',
   'too-many-fillings':
     'Too many operations have an unknown outcome: the search exceeded its limit of combinations.',
 } as const;
 
 /** Runs a search until it finishes or the deadline expires. */
-function* within<T>(
+function* runUntilDeadline<T>(
   search: Generator<void, T>,
   deadline: Deadline,
 ): Generator<void, T | { readonly type: 'out-of-time' }> {
   for (let step = search.next(); ; step = search.next()) {
     if (step.done === true) return step.value;
-    if (deadline.over()) return { type: 'out-of-time' };
+    if (deadline.isExpired()) return { type: 'out-of-time' };
     yield;
   }
 }
 
-function* judgeRegister(
+function* checkRegister(
   partition: Partition,
   options: {
     readonly deadline: Deadline;
@@ -142,10 +147,10 @@ function* judgeRegister(
 ) {
   const { deadline, statesMax, shrinking } = options;
   const operations = registerOperations(partition.operations);
-  const judged = yield* within(searchRegister(operations, statesMax), deadline);
-  if (judged.type !== 'not-linearizable') return judged;
-  const shrinker = new RegisterShrinker(operations, judged.at, statesMax);
-  yield* within(shrinker.shrink(), new Deadline(shrinking.clock, shrinking.durationMs));
+  const result = yield* runUntilDeadline(searchRegister(operations, statesMax), deadline);
+  if (result.type !== 'not-linearizable') return result;
+  const shrinker = new RegisterShrinker(operations, result.at, statesMax);
+  yield* runUntilDeadline(shrinker.shrink(), new Deadline(shrinking.clock, shrinking.durationMs));
   return { type: 'not-linearizable' as const, finding: explainRegister(shrinker.best, operations) };
 }
 
@@ -153,7 +158,7 @@ function* judgeRegister(
 export function shortest(finding: Finding | null): Readonly<Record<string, unknown>>[] {
   if (finding === null) return [];
   const time = (each: Operation | LostHold): number => ('invoke' in each ? each.invoke : each.heldUntil);
-  return [...[...finding.operations].sort(inTime), ...finding.lost]
+  return [...[...finding.operations].sort(compareByInvocation), ...finding.lost]
     .sort((a, b) => time(a) - time(b))
     .map(({ source }) => source);
 }

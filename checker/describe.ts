@@ -4,37 +4,37 @@ import { unreachable } from '../core/base/assert.ts';
 import type { Operation, Value } from './history.ts';
 
 /** Describes an operation as its client observed it: `client 3 read "a" from register x`. */
-export function deed(operation: Operation): string {
+export function describeOperation(operation: Operation): string {
   return `client ${operation.client} ${predicate(operation)}`;
 }
 
 /** Continues the description of `other`: `so was client 4`, or `then again` if the client is the same. */
-export function soWas(operation: Operation, other: Operation): string {
+export function describeRepeat(operation: Operation, other: Operation): string {
   return operation.client === other.client ? 'then again' : `so was client ${operation.client}`;
 }
 
 function predicate({ action, key, outcome, code }: Operation): string {
   const refused = outcome === 'refused';
-  const tried = (verb: string, past: string): string =>
+  const byOutcome = (verb: string, past: string): string =>
     outcome === 'unknown' ? `tried to ${verb} (outcome unknown)` : past;
   switch (action.type) {
     case 'get':
       return refused || action.value === null
         ? `found nothing in register ${key}`
-        : `read ${quoted(action.value)} from register ${key}`;
+        : `read ${quote(action.value)} from register ${key}`;
     case 'put':
-      return tried(
-        `put ${quoted(action.value)} into register ${key}`,
-        `put ${quoted(action.value)} into register ${key}`,
+      return byOutcome(
+        `put ${quote(action.value)} into register ${key}`,
+        `put ${quote(action.value)} into register ${key}`,
       );
     case 'delete':
       return refused
         ? `found nothing to delete in register ${key}`
-        : tried(`delete register ${key}`, `deleted register ${key}`);
+        : byOutcome(`delete register ${key}`, `deleted register ${key}`);
     case 'cas': {
-      const change = `${from(action.expect)} to ${quoted(action.value)}`;
-      if (refused) return `was told that register ${key} ${isNot(action.expect)}`;
-      return tried(`change register ${key} from ${change}`, `changed register ${key} from ${change}`);
+      const change = `${formatValue(action.expect)} to ${quote(action.value)}`;
+      if (refused) return `was told that register ${key} ${describeMismatch(action.expect)}`;
+      return byOutcome(`change register ${key} from ${change}`, `changed register ${key} from ${change}`);
     }
     case 'acquire': {
       const mode = action.shared ? 'shared ' : '';
@@ -45,23 +45,23 @@ function predicate({ action, key, outcome, code }: Operation): string {
     }
     case 'release':
       if (refused) return `was told that token ${action.token} no longer holds lock ${key}`;
-      return tried(
+      return byOutcome(
         `release token ${action.token} of lock ${key}`,
         `released token ${action.token} of lock ${key}`,
       );
     case 'append': {
-      const under = action.lock === null ? '' : ` under token ${action.token}`;
-      const what = `${quoted(action.data)} to log ${key}${under}`;
+      const tokenSuffix = action.lock === null ? '' : ` under token ${action.token}`;
+      const target = `${quote(action.data)} to log ${key}${tokenSuffix}`;
       if (refused && code === 1) return `was told that there is no log ${key}`;
-      if (refused) return `was refused to append ${what}`;
-      return tried(`append ${what}`, `appended ${what} and was given offset ${action.offset}`);
+      if (refused) return `was refused to append ${target}`;
+      return byOutcome(`append ${target}`, `appended ${target} and was given offset ${action.offset}`);
     }
     case 'read': {
       const { records } = action;
       if (refused) return `was told that there is no log ${key}`;
       if (records.length === 0) return `read log ${key} from offset ${action.from} and found no record`;
       if (records.length === 1) {
-        return `read log ${key} and found ${quoted(records[0]?.data ?? '')} at offset ${records[0]?.offset}`;
+        return `read log ${key} and found ${quote(records[0]?.data ?? '')} at offset ${records[0]?.offset}`;
       }
       return `read log ${key} and found the records ${records[0]?.offset} to ${records.at(-1)?.offset}`;
     }
@@ -76,53 +76,53 @@ export function label({ action, outcome, code }: Operation): string {
     outcome === 'done' ? text : outcome === 'unknown' ? ' → ?' : ` → refused, code ${code}`;
   switch (action.type) {
     case 'get':
-      return `get${result(` → ${action.value === null ? 'nothing' : quoted(action.value)}`)}`;
+      return `get${result(` → ${action.value === null ? 'nothing' : quote(action.value)}`)}`;
     case 'put':
-      return `put ${quoted(action.value)}${result('')}`;
+      return `put ${quote(action.value)}${result('')}`;
     case 'delete':
       return `delete${result('')}`;
     case 'cas':
-      return `cas ${from(action.expect)} to ${quoted(action.value)}${result('')}`;
+      return `cas ${formatValue(action.expect)} to ${quote(action.value)}${result('')}`;
     case 'acquire': {
-      const words = `acquire${action.shared ? ' shared' : ''}${action.depth > 1 ? `, depth ${action.depth}` : ''}`;
-      return `${words}${result(` → token ${action.token}`)}`;
+      const call = `acquire${action.shared ? ' shared' : ''}${action.depth > 1 ? `, depth ${action.depth}` : ''}`;
+      return `${call}${result(` → token ${action.token}`)}`;
     }
     case 'release':
       return `release token ${action.token}${result('')}`;
     case 'append': {
-      const under = action.lock === null ? '' : `, token ${action.token}`;
-      return `append ${quoted(action.data)}${under}${result(` → offset ${action.offset}`)}`;
+      const tokenSuffix = action.lock === null ? '' : `, token ${action.token}`;
+      return `append ${quote(action.data)}${tokenSuffix}${result(` → offset ${action.offset}`)}`;
     }
     case 'read': {
       const { records } = action;
-      const seen =
+      const summary =
         records.length === 0
           ? 'nothing'
           : records.length <= 3
-            ? records.map(({ offset, data }) => `${offset}: ${quoted(data, 16)}`).join(', ')
+            ? records.map(({ offset, data }) => `${offset}: ${quote(data, 16)}`).join(', ')
             : `records ${records[0]?.offset} to ${records.at(-1)?.offset}`;
-      return `read from ${action.from}${result(` → ${seen}`)}`;
+      return `read from ${action.from}${result(` → ${summary}`)}`;
     }
     default:
       return unreachable(action);
   }
 }
 
-export function quoted(text: string, charactersMax = 40): string {
-  const shown = text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text;
-  return JSON.stringify(shown);
+export function quote(text: string, charactersMax = 40): string {
+  const truncated = text.length > charactersMax ? `${text.slice(0, charactersMax - 1)}…` : text;
+  return JSON.stringify(truncated);
 }
 
-function from(value: Value): string {
-  return value === null ? 'nothing' : quoted(value);
+function formatValue(value: Value): string {
+  return value === null ? 'nothing' : quote(value);
 }
 
-function isNot(value: Value): string {
-  return value === null ? 'is not empty' : `does not hold ${quoted(value)}`;
+function describeMismatch(value: Value): string {
+  return value === null ? 'is not empty' : `does not hold ${quote(value)}`;
 }
 
 /** `3.2 ms`, `870 ns`, `1.5 s`. */
-export function span(durationNs: number): string {
+export function formatSpan(durationNs: number): string {
   const units = [
     ['s', 1e9],
     ['ms', 1e6],
@@ -136,6 +136,6 @@ export function span(durationNs: number): string {
   return `${durationNs} ns`;
 }
 
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

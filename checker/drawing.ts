@@ -7,9 +7,9 @@
  */
 
 import type { Verdict } from './check.ts';
-import { span } from './describe.ts';
+import { formatSpan } from './describe.ts';
 import type { Finding } from './findings.ts';
-import { type Row, rowsOf } from './timeline.ts';
+import { type Row, timelineRows } from './timeline.ts';
 
 const WIDTH = 1_040;
 const LANE_LEFT = 92;
@@ -30,7 +30,7 @@ export function drawing(verdict: Verdict, title: string): string {
   };
   const { finding, why, partition, operations } = verdict;
   const parts = finding === null ? '' : figure(finding);
-  const where = partition === null ? `${verdict.partitions} partitions` : escaped(partition);
+  const scope = partition === null ? `${verdict.partitions} partitions` : escaped(partition);
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -43,7 +43,7 @@ export function drawing(verdict: Verdict, title: string): string {
 <main>
 <header>
 <p class="verdict ${verdict.verdict}">${headings[verdict.verdict]}</p>
-<h1>${where}</h1>
+<h1>${scope}</h1>
 <p class="about">${escaped(title)} · ${operations} operations in the whole history</p>
 <p class="about">Linearizable means: one order of the operations explains every response, and each operation takes effect
 between its request and its response.</p>
@@ -58,7 +58,7 @@ ${parts}
 
 /** Renders only the counterexample, for embedding in a page that includes DRAWING_STYLE. */
 export function figure(finding: Finding): string {
-  const { rows, end } = rowsOf(finding);
+  const { rows, end } = timelineRows(finding);
   return `<figure>
 <div class="scroll">${lanes(rows, end)}</div>
 <figcaption>Each bar runs from a client's request to the response; the operation took effect somewhere in between. A bar
@@ -76,24 +76,24 @@ function lanes(rows: readonly Row[], end: number): string {
   const shapes: string[] = [];
   let y = HEAD_HEIGHT;
   for (const client of clients) {
-    const own = rows.filter((row) => row.client === client);
+    const clientRows = rows.filter((row) => row.client === client);
     const levels: number[] = [];
-    const drawn: string[] = [];
-    for (const row of own) {
+    const bars: string[] = [];
+    for (const row of clientRows) {
       const left = x(row.from);
       const right = row.to === null ? WIDTH - LANE_RIGHT : Math.max(x(row.to), left + BAR_WIDTH_MIN);
-      const text = fitted(row.text, WIDTH - LANE_LEFT - LANE_RIGHT);
+      const text = truncateLabel(row.text, WIDTH - LANE_LEFT - LANE_RIGHT);
       const textWidth = text.length * CHARACTER_WIDTH;
       const textLeft = Math.min(left, WIDTH - LANE_RIGHT - textWidth);
-      let level = levels.findIndex((taken) => taken < Math.min(left, textLeft));
+      let level = levels.findIndex((occupiedUntil) => occupiedUntil < Math.min(left, textLeft));
       if (level < 0) level = levels.length;
       levels[level] = Math.max(right, textLeft + textWidth) + 10;
-      drawn.push(bar(row, { left, right, textLeft, text, top: y + level * ROW_HEIGHT }));
+      bars.push(bar(row, { left, right, textLeft, text, top: y + level * ROW_HEIGHT }));
     }
     const height = Math.max(1, levels.length) * ROW_HEIGHT;
     shapes.push(
       `<g><line class="lane" x1="0" x2="${WIDTH}" y1="${y}" y2="${y}"/>` +
-        `<text class="client" x="8" y="${y + 29}">client ${client}</text>${drawn.join('')}</g>`,
+        `<text class="client" x="8" y="${y + 29}">client ${client}</text>${bars.join('')}</g>`,
     );
     y += height + 6;
   }
@@ -107,14 +107,15 @@ ${shapes.join('\n')}
 
 function bar(
   row: Row,
-  place: { left: number; right: number; textLeft: number; text: string; top: number },
+  layout: { left: number; right: number; textLeft: number; text: string; top: number },
 ): string {
-  const { left, right, textLeft, text, top } = place;
+  const { left, right, textLeft, text, top } = layout;
   const y = top + 22;
   const name = row.impossible ? 'impossible' : row.kind;
   const open = row.to === null ? ` open` : '';
-  const until = row.to === null ? 'no response' : `until ${span(row.to)} (${span(row.to - row.from)})`;
-  const hint = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${span(row.from)} ${until}`;
+  const until =
+    row.to === null ? 'no response' : `until ${formatSpan(row.to)} (${formatSpan(row.to - row.from)})`;
+  const hint = `client ${row.client}, ${row.key}: ${row.text}\nfrom ${formatSpan(row.from)} ${until}`;
   const body =
     row.kind === 'lost'
       ? `<path d="M${round(left)} ${y - 3}v${BAR_HEIGHT + 6}"/>`
@@ -128,29 +129,29 @@ function axis(x: (time: number) => number, end: number, height: number): string 
   const raw = end / 5;
   const power = 10 ** Math.floor(Math.log10(raw));
   const step = ([1, 2, 5, 10].find((each) => each * power >= raw) as number) * power;
-  const marks: string[] = [];
+  const ticks: string[] = [];
   for (let time = 0; time <= end; time += step) {
     const at = round(x(time));
-    marks.push(
-      `<line class="mark" x1="${at}" x2="${at}" y1="${HEAD_HEIGHT - 8}" y2="${height}"/><text class="time" x="${at}" y="16">${time === 0 ? '0' : span(time)}</text>`,
+    ticks.push(
+      `<line class="mark" x1="${at}" x2="${at}" y1="${HEAD_HEIGHT - 8}" y2="${height}"/><text class="time" x="${at}" y="16">${time === 0 ? '0' : formatSpan(time)}</text>`,
     );
   }
-  return marks.join('');
+  return ticks.join('');
 }
 
 function table(rows: readonly Row[]): string {
   const body = rows.map(
     (row) =>
       `<tr${row.impossible ? ' class="impossible"' : ''}><td>${row.impossible ? '✗' : ''}</td><td class="number">${row.client}</td>` +
-      `<td>${escaped(row.key)}</td><td>${escaped(row.text)}</td><td class="number">${span(row.from)}</td><td class="number">${row.to === null ? 'no response' : span(row.to)}</td></tr>`,
+      `<td>${escaped(row.key)}</td><td>${escaped(row.text)}</td><td class="number">${formatSpan(row.from)}</td><td class="number">${row.to === null ? 'no response' : formatSpan(row.to)}</td></tr>`,
   );
   return `<div class="scroll"><table><thead><tr><th></th><th class="number">client</th><th>on</th><th>operation</th><th class="number">from</th><th class="number">to</th></tr></thead>
 <tbody>${body.join('\n')}</tbody></table></div>`;
 }
 
-function fitted(text: string, width: number): string {
-  const room = Math.floor(width / CHARACTER_WIDTH);
-  return text.length <= room ? text : `${text.slice(0, room - 1)}…`;
+function truncateLabel(text: string, width: number): string {
+  const charactersMax = Math.floor(width / CHARACTER_WIDTH);
+  return text.length <= charactersMax ? text : `${text.slice(0, charactersMax - 1)}…`;
 }
 
 function round(value: number): number {
@@ -158,7 +159,7 @@ function round(value: number): number {
 }
 
 export function escaped(text: string): string {
-  const names: Record<string, string> = {
+  const entities: Record<string, string> = {
     '&': '&amp;',
     '<': '&lt;',
     '>': '&gt;',
@@ -168,7 +169,7 @@ export function escaped(text: string): string {
   // HTML forbids control characters, but a record may contain them.
   return (
     text
-      .replace(/[&<>"']/g, (found) => names[found] as string)
+      .replace(/[&<>"']/g, (character) => entities[character] as string)
       // biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern exists to replace them
       .replace(/[\u0000-\u0008\u000b-\u001f\u007f]/g, '�')
   );

@@ -72,9 +72,9 @@ function logReason(a: LogFact, b: LogFact): string | null {
     }
     return a.offset < b.seen ? 'a record is written before it is read' : null;
   }
-  const shows = a.end === 0 ? 'that the log was empty' : `that the log had no offset ${a.end}`;
-  if (b.type === 'record') return b.offset >= a.end ? `the read found ${shows} yet` : null;
-  return b.seen > a.end ? `one read found ${shows}, and the other read past that point` : null;
+  const observation = a.end === 0 ? 'that the log was empty' : `that the log had no offset ${a.end}`;
+  if (b.type === 'record') return b.offset >= a.end ? `the read found ${observation} yet` : null;
+  return b.seen > a.end ? `one read found ${observation}, and the other read past that point` : null;
 }
 
 function lockReason(a: LockFact, b: LockFact): string | null {

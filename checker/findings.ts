@@ -18,11 +18,11 @@ export function finding(
   operations: readonly Operation[],
   lost: readonly LostHold[] = [],
 ): Finding {
-  const all = [...new Set([...operations, impossible])].sort(inTime);
+  const all = [...new Set([...operations, impossible])].sort(compareByInvocation);
   return { sentences, operations: all, lost, impossible };
 }
 
-export function inTime(a: Operation, b: Operation): number {
+export function compareByInvocation(a: Operation, b: Operation): number {
   return a.invoke - b.invoke || a.line - b.line;
 }
 

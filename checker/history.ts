@@ -121,7 +121,7 @@ const ARG_FIELDS: Readonly<Record<string, readonly string[]>> = {
   lost: ['token'],
 };
 
-const IS_ARRAY =
+const ARRAY_HINT =
   'begins a JSON array, but a history has one JSON object per line; convert it with jq -c ".[]"';
 
 /** Parses a history line by line. */
@@ -133,12 +133,12 @@ export class HistoryReader {
   #baseNs: bigint | null = null;
   #truncated = false;
   /** The last line's `underWaySinceNs`, or null if it has none. */
-  #underWaySince: number | null = null;
-  #tellsUnderWay = false;
+  #inFlightSince: number | null = null;
+  #recordsInFlight = false;
 
   /** Whether the writer records in-flight operations, in which case the history may be cut at any line. */
-  get tellsUnderWay(): boolean {
-    return this.#tellsUnderWay;
+  get recordsInFlight(): boolean {
+    return this.#recordsInFlight;
   }
 
   /** Returns false once the history exceeds the size limit; the caller can then stop reading. */
@@ -154,30 +154,30 @@ export class HistoryReader {
     try {
       json = parseJson(text);
     } catch (error) {
-      if (error instanceof DuplicateFieldError) throw this.#wrong(error.message);
-      if (text.trimStart().startsWith('[')) throw this.#wrong(IS_ARRAY);
-      throw this.#wrong(`is not JSON: ${shortened(text)}`);
+      if (error instanceof DuplicateFieldError) throw this.#lineError(error.message);
+      if (text.trimStart().startsWith('[')) throw this.#lineError(ARRAY_HINT);
+      throw this.#lineError(`is not JSON: ${truncate(text)}`);
     }
-    if (Array.isArray(json)) throw this.#wrong(IS_ARRAY);
-    if (!isObject(json)) throw this.#wrong(`must be a JSON object, not ${shortened(text)}`);
+    if (Array.isArray(json)) throw this.#lineError(ARRAY_HINT);
+    if (!isObject(json)) throw this.#lineError(`must be a JSON object, not ${truncate(text)}`);
     // This field describes the history, not the operation, so it is omitted from reported lines.
     const { underWaySinceNs = null, ...source } = json;
     if (json.op === 'lost') this.#lost.push(this.#lostHold(source));
     else this.#operations.push(this.#operation(source, this.#line));
     this.#refuseUnknown(source, json.op === 'lost' ? LOST_FIELDS : OPERATION_FIELDS);
     if (isObject(json.arg)) this.#refuseUnknown(json.arg, ARG_FIELDS[json.op as string] ?? [], 'arg.');
-    this.#underWaySince = underWaySinceNs === null ? null : this.#time(json, 'underWaySinceNs');
-    this.#tellsUnderWay ||= underWaySinceNs !== null;
+    this.#inFlightSince = underWaySinceNs === null ? null : this.#time(json, 'underWaySinceNs');
+    this.#recordsInFlight ||= underWaySinceNs !== null;
     return true;
   }
 
   finish(): History {
-    const since = this.#underWaySince ?? Number.POSITIVE_INFINITY;
+    const since = this.#inFlightSince ?? Number.POSITIVE_INFINITY;
     const settled = this.#operations.filter(({ invoke }) => invoke < since);
     return {
       // An operation that completed after the cut-off was still in flight at the cut-off.
       operations: settled.map((each) =>
-        each.complete < since || each.outcome === 'unknown' ? each : this.#unanswered(each),
+        each.complete < since || each.outcome === 'unknown' ? each : this.#asInFlight(each),
       ),
       lost: this.#lost,
       truncated: this.#truncated,
@@ -185,15 +185,15 @@ export class HistoryReader {
     };
   }
 
-  #refuseUnknown(json: Json, known: readonly string[], place = ''): void {
-    const unknown = Object.keys(json).find((name) => !known.includes(name));
+  #refuseUnknown(json: Json, allowed: readonly string[], prefix = ''): void {
+    const unknown = Object.keys(json).find((name) => !allowed.includes(name));
     if (unknown === undefined) return;
-    throw this.#wrong(
-      `has the unknown field ${shown(place + unknown)}; known are: ${known.join(', ') || 'none'}`,
+    throw this.#lineError(
+      `has the unknown field ${formatJson(prefix + unknown)}; known are: ${allowed.join(', ') || 'none'}`,
     );
   }
 
-  #unanswered({ source, line }: Operation): Operation {
+  #asInFlight({ source, line }: Operation): Operation {
     return this.#operation({ ...source, completeNs: null, result: null, code: null, definite: false }, line);
   }
 
@@ -212,7 +212,9 @@ export class HistoryReader {
   #operation(json: Json, line: number): Operation {
     const type = OPERATIONS.find((each) => each === json.op);
     if (type === undefined) {
-      throw this.#wrong(`"op" must be one of ${OPERATIONS.join(', ')} or lost, not ${shown(json.op)}`);
+      throw this.#lineError(
+        `"op" must be one of ${OPERATIONS.join(', ')} or lost, not ${formatJson(json.op)}`,
+      );
     }
     const client = this.#count(json, 'client');
     const key = this.#text(json, 'key');
@@ -225,28 +227,28 @@ export class HistoryReader {
   #outcome(json: Json, invoke: number): Pick<Operation, 'outcome' | 'complete' | 'code'> {
     const { definite, code, completeNs } = json;
     if (typeof definite !== 'boolean') {
-      throw this.#wrong(`"definite" must be true or false, not ${shown(definite)}`);
+      throw this.#lineError(`"definite" must be true or false, not ${formatJson(definite)}`);
     }
     if (!definite) {
       for (const name of ['completeNs', 'result', 'code']) {
         if ((json[name] ?? null) === null) continue;
-        throw this.#wrong(
-          `"${name}" must be null where the outcome is unknown ("definite" is false), not ${shown(json[name])}`,
+        throw this.#lineError(
+          `"${name}" must be null where the outcome is unknown ("definite" is false), not ${formatJson(json[name])}`,
         );
       }
       return { outcome: 'unknown', complete: Number.POSITIVE_INFINITY, code: null };
     }
     if ((completeNs ?? null) === null) {
-      throw this.#wrong('"completeNs" is null, so the outcome is unknown: "definite" must be false');
+      throw this.#lineError('"completeNs" is null, so the outcome is unknown: "definite" must be false');
     }
     if (typeof code !== 'number' || !Number.isInteger(code) || code < 0 || code > 255) {
-      throw this.#wrong(`"code" must be a return code, a whole number from 0, not ${shown(code)}`);
+      throw this.#lineError(`"code" must be a return code, a whole number from 0, not ${formatJson(code)}`);
     }
     if (code === 3) {
-      throw this.#wrong('code 3 means in progress, so the outcome is unknown: "definite" must be false');
+      throw this.#lineError('code 3 means in progress, so the outcome is unknown: "definite" must be false');
     }
     const complete = this.#time(json, 'completeNs');
-    if (complete < invoke) throw this.#wrong('"completeNs" is earlier than "invokeNs"');
+    if (complete < invoke) throw this.#lineError('"completeNs" is earlier than "invokeNs"');
     return { outcome: code === 0 ? 'done' : 'refused', complete, code };
   }
 
@@ -257,13 +259,13 @@ export class HistoryReader {
         const arg = this.#object(json, 'arg');
         const { shared = false, owner = null, depth = 1 } = arg;
         if (typeof shared !== 'boolean') {
-          throw this.#wrong(`"arg.shared" must be true or false, not ${shown(shared)}`);
+          throw this.#lineError(`"arg.shared" must be true or false, not ${formatJson(shared)}`);
         }
         if (owner !== null && typeof owner !== 'string' && typeof owner !== 'number') {
-          throw this.#wrong(`"arg.owner" must be a string, not ${shown(owner)}`);
+          throw this.#lineError(`"arg.owner" must be a string, not ${formatJson(owner)}`);
         }
         if (typeof depth !== 'number' || !Number.isInteger(depth) || depth < 1) {
-          throw this.#wrong(`"arg.depth" must be a whole number from 1, not ${shown(depth)}`);
+          throw this.#lineError(`"arg.depth" must be a whole number from 1, not ${formatJson(depth)}`);
         }
         const token = done ? this.#count(this.#object(json, 'result'), 'token', 'result.') : null;
         return { type, shared, owner: String(owner ?? `client ${client}`), depth, token };
@@ -274,9 +276,9 @@ export class HistoryReader {
         const arg = this.#object(json, 'arg');
         const lock = (arg.lock ?? null) === null ? null : this.#text(arg, 'lock', 'arg.');
         const token = (arg.token ?? null) === null ? null : this.#count(arg, 'token', 'arg.');
-        if (lock === null && token !== null) throw this.#wrong('"arg.token" is given without "arg.lock"');
+        if (lock === null && token !== null) throw this.#lineError('"arg.token" is given without "arg.lock"');
         if (lock !== null && token === null && done) {
-          throw this.#wrong('"arg.token" is missing: an append under a lock carries its token');
+          throw this.#lineError('"arg.token" is missing: an append under a lock carries its token');
         }
         const offset = done ? this.#count(this.#object(json, 'result'), 'offset', 'result.') : null;
         return { type, data: this.#data(arg, 'arg.'), lock, token, offset };
@@ -302,63 +304,64 @@ export class HistoryReader {
 
   #records(json: Json): ReadRecord[] {
     if (!Array.isArray(json.result)) {
-      throw this.#wrong(`"result" of a read must be a list of records, not ${shown(json.result)}`);
+      throw this.#lineError(`"result" of a read must be a list of records, not ${formatJson(json.result)}`);
     }
     return json.result.map((each: unknown, index) => {
-      if (!isObject(each)) throw this.#wrong(`"result[${index}]" must be a record, not ${shown(each)}`);
-      const place = `result[${index}].`;
-      const offset = this.#count(each, 'offset', place);
-      return { offset, data: this.#data(each, place) };
+      if (!isObject(each))
+        throw this.#lineError(`"result[${index}]" must be a record, not ${formatJson(each)}`);
+      const prefix = `result[${index}].`;
+      const offset = this.#count(each, 'offset', prefix);
+      return { offset, data: this.#data(each, prefix) };
     });
   }
 
   /** Binary data is base64-encoded. The prefix distinguishes it from a string with the same characters. */
-  #data(json: Json, place: string): string {
-    const data = this.#text(json, 'data', place);
+  #data(json: Json, prefix: string): string {
+    const data = this.#text(json, 'data', prefix);
     if ((json.encoding ?? null) === null) return data;
     if (json.encoding === 'base64') return `base64:${data}`;
-    throw this.#wrong(`"${place}encoding" must be "base64" or absent, not ${shown(json.encoding)}`);
+    throw this.#lineError(`"${prefix}encoding" must be "base64" or absent, not ${formatJson(json.encoding)}`);
   }
 
   #time(json: Json, name: string): number {
     const text = json[name];
     if (typeof text !== 'string' || !/^\d{1,20}$/.test(text)) {
-      throw this.#wrong(`"${name}" must be nanoseconds as a string of digits, not ${shown(text)}`);
+      throw this.#lineError(`"${name}" must be nanoseconds as a string of digits, not ${formatJson(text)}`);
     }
     const atNs = BigInt(text);
     this.#baseNs ??= atNs;
     const relative = Number(atNs - this.#baseNs);
     if (!Number.isSafeInteger(relative)) {
-      throw this.#wrong(`"${name}" is more than 100 days from the first line: is it the same clock?`);
+      throw this.#lineError(`"${name}" is more than 100 days from the first line: is it the same clock?`);
     }
     return relative;
   }
 
-  #count(json: Json, name: string, place = ''): number {
+  #count(json: Json, name: string, prefix = ''): number {
     const value = json[name];
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-    throw this.#wrong(`"${place}${name}" must be a whole number from 0, not ${shown(value)}`);
+    throw this.#lineError(`"${prefix}${name}" must be a whole number from 0, not ${formatJson(value)}`);
   }
 
-  #text(json: Json, name: string, place = ''): string {
+  #text(json: Json, name: string, prefix = ''): string {
     const value = json[name];
     if (typeof value === 'string') return value;
-    throw this.#wrong(`"${place}${name}" must be a string, not ${shown(value)}`);
+    throw this.#lineError(`"${prefix}${name}" must be a string, not ${formatJson(value)}`);
   }
 
-  #value(json: Json, name: string, place = ''): Value {
+  #value(json: Json, name: string, prefix = ''): Value {
     const value = json[name] ?? null;
     if (value === null || typeof value === 'string') return value;
-    throw this.#wrong(`"${place}${name}" must be a string or null, not ${shown(value)}`);
+    throw this.#lineError(`"${prefix}${name}" must be a string or null, not ${formatJson(value)}`);
   }
 
   #object(json: Json, name: string): Json {
     const value = json[name];
     if (isObject(value)) return value;
-    throw this.#wrong(`"${name}" must be a JSON object, not ${shown(value)}`);
+    throw this.#lineError(`"${name}" must be a JSON object, not ${formatJson(value)}`);
   }
 
-  #wrong(problem: string): HistoryError {
+  #lineError(problem: string): HistoryError {
     return new HistoryError(this.#line, problem);
   }
 }
@@ -367,11 +370,11 @@ function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function shown(value: unknown): string {
-  return value === undefined ? 'nothing' : shortened(JSON.stringify(value));
+function formatJson(value: unknown): string {
+  return value === undefined ? 'nothing' : truncate(JSON.stringify(value));
 }
 
-function shortened(text: string): string {
+function truncate(text: string): string {
   return text.length <= 60 ? text : `${text.slice(0, 57)}…`;
 }
 

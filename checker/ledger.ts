@@ -6,35 +6,35 @@
  * - On the history's global clock, two conflicting holders never rely on a lock at the same time.
  */
 
-import { capital, deed, quoted, soWas, span } from './describe.ts';
-import { type Finding, finding, inTime } from './findings.ts';
+import { capitalize, describeOperation, describeRepeat, formatSpan, quote } from './describe.ts';
+import { compareByInvocation, type Finding, finding } from './findings.ts';
 import type { LostHold, Operation } from './history.ts';
 
 type ActionOf<T extends Operation['action']['type']> = Extract<Operation['action'], { type: T }>;
-export type Of<T extends Operation['action']['type']> = Operation & { readonly action: ActionOf<T> };
+export type OperationOf<T extends Operation['action']['type']> = Operation & { readonly action: ActionOf<T> };
 
 export interface LogLedger {
   readonly log: string;
   /** Acknowledged appends by offset. */
-  readonly appends: Map<number, Of<'append'>>;
-  readonly unknown: Of<'append'>[];
-  readonly refused: Of<'append'>[];
+  readonly appends: Map<number, OperationOf<'append'>>;
+  readonly unknown: OperationOf<'append'>[];
+  readonly refused: OperationOf<'append'>[];
   /** Completed reads. A read that failed because the log did not exist counts as a read of an empty log. */
-  readonly reads: Of<'read'>[];
+  readonly reads: OperationOf<'read'>[];
   /** Appends that failed because the log did not exist. Each observed an empty log. */
-  readonly absent: Of<'append'>[];
+  readonly absent: OperationOf<'append'>[];
   /** By offset: the record's data and the first read that returned it. */
-  readonly seen: Map<number, { readonly data: string; readonly read: Of<'read'> }>;
+  readonly seen: Map<number, { readonly data: string; readonly read: OperationOf<'read'> }>;
 }
 
 export interface TokenLedger {
   readonly token: number;
   /** The acquire that first received this token, or null if the history has none. */
-  grant: Of<'acquire'> | null;
+  grant: OperationOf<'acquire'> | null;
   /** The owner's re-entrant acquires. */
-  readonly entries: Of<'acquire'>[];
-  readonly releases: Of<'release'>[];
-  readonly appends: Of<'append'>[];
+  readonly reentries: OperationOf<'acquire'>[];
+  readonly releases: OperationOf<'release'>[];
+  readonly appends: OperationOf<'append'>[];
   /** Appends that were refused because the token was not current, and refused releases by the token's own client. */
   readonly refused: Operation[];
 }
@@ -42,8 +42,8 @@ export interface TokenLedger {
 export interface LockLedger {
   readonly lock: string;
   readonly tokens: Map<number, TokenLedger>;
-  readonly unknownAcquires: Of<'acquire'>[];
-  readonly unknownReleases: Of<'release'>[];
+  readonly unknownAcquires: OperationOf<'acquire'>[];
+  readonly unknownReleases: OperationOf<'release'>[];
   readonly lost: LostHold[];
   /** True if the checker attributed a token to an acquire with unknown outcome. Another choice might also fit. */
   guessed: boolean;
@@ -58,16 +58,16 @@ export interface Ledger {
 
 export function makeLedger(operations: readonly Operation[], lost: readonly LostHold[]): Ledger {
   const builder = new LedgerBuilder();
-  for (const each of [...operations].sort(inTime)) builder.add(each);
+  for (const each of [...operations].sort(compareByInvocation)) builder.add(each);
   for (const each of lost) builder.lock(each.key).lost.push(each);
   builder.finish();
   return builder;
 }
 
-function tokenOf(lock: LockLedger, token: number): TokenLedger {
+function ensureTokenLedger(lock: LockLedger, token: number): TokenLedger {
   let ledger = lock.tokens.get(token);
   if (ledger === undefined) {
-    ledger = { token, grant: null, entries: [], releases: [], appends: [], refused: [] };
+    ledger = { token, grant: null, reentries: [], releases: [], appends: [], refused: [] };
     lock.tokens.set(token, ledger);
   }
   return ledger;
@@ -116,52 +116,52 @@ class LedgerBuilder implements Ledger {
     const { action } = operation;
     switch (action.type) {
       case 'acquire':
-        return this.#acquire(operation as Of<'acquire'>);
+        return this.#acquire(operation as OperationOf<'acquire'>);
       case 'release':
-        return this.#release(operation as Of<'release'>);
+        return this.#release(operation as OperationOf<'release'>);
       case 'append':
-        return this.#append(operation as Of<'append'>);
+        return this.#append(operation as OperationOf<'append'>);
       case 'read':
-        return this.#read(operation as Of<'read'>);
+        return this.#read(operation as OperationOf<'read'>);
       default:
     }
   }
 
-  #acquire(acquire: Of<'acquire'>): void {
+  #acquire(acquire: OperationOf<'acquire'>): void {
     const { action } = acquire;
     const lock = this.lock(acquire.key);
     if (acquire.outcome === 'unknown') lock.unknownAcquires.push(acquire);
     if (action.token === null) return;
-    const token = tokenOf(lock, action.token);
+    const token = ensureTokenLedger(lock, action.token);
     const { grant } = token;
     if (grant === null) token.grant = acquire;
     else if (grant.action.owner !== action.owner || (action.depth === 1 && grant.action.depth === 1)) {
       this.findings.push(
         finding(
           [
-            `Token ${action.token} of lock ${acquire.key} was given out twice: ${deed(grant)}, and ${soWas(acquire, grant)}. Every grant has a token of its own.`,
+            `Token ${action.token} of lock ${acquire.key} was given out twice: ${describeOperation(grant)}, and ${describeRepeat(acquire, grant)}. Every grant has a token of its own.`,
           ],
           acquire,
           [grant],
         ),
       );
-    } else if (action.depth > 1) token.entries.push(acquire);
+    } else if (action.depth > 1) token.reentries.push(acquire);
     else {
-      token.entries.push(grant);
+      token.reentries.push(grant);
       token.grant = acquire;
     }
   }
 
-  #release(release: Of<'release'>): void {
+  #release(release: OperationOf<'release'>): void {
     const lock = this.lock(release.key);
     if (release.outcome === 'unknown') lock.unknownReleases.push(release);
-    else if (release.outcome === 'done') tokenOf(lock, release.action.token).releases.push(release);
+    else if (release.outcome === 'done') ensureTokenLedger(lock, release.action.token).releases.push(release);
     else if (release.code === 2) {
       this.#refused.push({ lock: release.key, token: release.action.token, operation: release });
     }
   }
 
-  #append(append: Of<'append'>): void {
+  #append(append: OperationOf<'append'>): void {
     const log = this.#log(append.key);
     const { lock, token, offset } = append.action;
     if (append.outcome === 'unknown') {
@@ -181,7 +181,7 @@ class LedgerBuilder implements Ledger {
       this.findings.push(
         finding(
           [
-            `Offset ${offset} of log ${append.key} was given out twice: ${deed(other)}, and ${soWas(append, other)} with ${quoted(append.action.data)}. One of the two records is lost.`,
+            `Offset ${offset} of log ${append.key} was given out twice: ${describeOperation(other)}, and ${describeRepeat(append, other)} with ${quote(append.action.data)}. One of the two records is lost.`,
           ],
           append,
           [other],
@@ -190,17 +190,21 @@ class LedgerBuilder implements Ledger {
       return;
     }
     log.appends.set(offset as number, append);
-    if (lock !== null) tokenOf(this.lock(lock), token as number).appends.push(append);
+    if (lock !== null) ensureTokenLedger(this.lock(lock), token as number).appends.push(append);
   }
 
-  #read(read: Of<'read'>): void {
+  #read(read: OperationOf<'read'>): void {
     const log = this.#log(read.key);
     if (read.outcome === 'unknown' || (read.outcome === 'refused' && read.code !== 1)) return;
     log.reads.push(read);
     const { from, limit, records } = read.action;
     if (limit !== null && records.length > limit) {
       this.findings.push(
-        finding([`${capital(deed(read))}: ${records.length} records, but it asked for ${limit}.`], read, []),
+        finding(
+          [`${capitalize(describeOperation(read))}: ${records.length} records, but it asked for ${limit}.`],
+          read,
+          [],
+        ),
       );
     }
     records.forEach(({ offset, data }, index) => {
@@ -208,7 +212,7 @@ class LedgerBuilder implements Ledger {
         this.findings.push(
           finding(
             [
-              `${capital(deed(read))}, but it returned offset ${offset} instead of offset ${from + index}: ${offset > from + index ? 'records are missing between' : 'records are out of order or repeated'}.`,
+              `${capitalize(describeOperation(read))}, but it returned offset ${offset} instead of offset ${from + index}: ${offset > from + index ? 'records are missing between' : 'records are out of order or repeated'}.`,
             ],
             read,
             [log.appends.get(from + index)].filter((each) => each !== undefined),
@@ -222,7 +226,7 @@ class LedgerBuilder implements Ledger {
         this.findings.push(
           finding(
             [
-              `Log ${read.key} changed at offset ${offset}: client ${earlier.read.client} found ${quoted(earlier.data)} there, client ${read.client} found ${quoted(data)}.`,
+              `Log ${read.key} changed at offset ${offset}: client ${earlier.read.client} found ${quote(earlier.data)} there, client ${read.client} found ${quote(data)}.`,
             ],
             read,
             [earlier.read],
@@ -239,19 +243,19 @@ class LedgerBuilder implements Ledger {
       const ledger = this.locks.get(lock)?.tokens.get(token);
       // A client learns its token from the response to its acquire. A rejection before that response concerns a guessed
       // token.
-      const known = [ledger?.grant ?? null, ...(ledger?.entries ?? [])].filter(
+      const priorGrants = [ledger?.grant ?? null, ...(ledger?.reentries ?? [])].filter(
         (each) => each !== null && each.complete < operation.invoke,
       );
       // A shared token can never append, and only the holder can release, so other rejections prove nothing.
-      const says = known.some((each) =>
+      const isConclusive = priorGrants.some((each) =>
         operation.action.type === 'append'
           ? each?.action.shared === false
           : each?.client === operation.client,
       );
       // A handle that has lost its lock rejects calls locally, which proves nothing about the servers.
       const { lost } = this.lock(lock);
-      const gaveUp = lost.some((each) => each.token === token && each.heldUntil <= operation.complete);
-      if (says && !gaveUp) ledger?.refused.push(operation);
+      const wasLost = lost.some((each) => each.token === token && each.heldUntil <= operation.complete);
+      if (isConclusive && !wasLost) ledger?.refused.push(operation);
     }
   }
 }
@@ -263,20 +267,20 @@ class LedgerBuilder implements Ledger {
  * An exclusive holder may re-enter in shared mode, but a shared holder may not re-enter in exclusive mode.
  */
 function firstGrant(lock: LockLedger, token: TokenLedger): void {
-  const { grant, entries } = token;
+  const { grant, reentries } = token;
   if (grant === null || grant.action.depth === 1) return;
-  const answered = [grant, ...entries];
-  const exclusive = answered.find(({ action }) => !action.shared);
+  const completed = [grant, ...reentries];
+  const exclusive = completed.find(({ action }) => !action.shared);
   const at = lock.unknownAcquires.findIndex(
     ({ action, invoke }) =>
       action.owner === grant.action.owner &&
       !(action.shared && exclusive !== undefined) &&
-      answered.every(({ complete }) => invoke <= complete),
+      completed.every(({ complete }) => invoke <= complete),
   );
   const [unknown] = at < 0 ? [] : lock.unknownAcquires.splice(at, 1);
   const first = unknown ?? exclusive ?? grant;
   token.grant = first;
-  entries.splice(0, entries.length, ...answered.filter((each) => each !== first));
+  reentries.splice(0, reentries.length, ...completed.filter((each) => each !== first));
   if (unknown !== undefined) lock.guessed = true;
 }
 
@@ -291,19 +295,21 @@ export function ledgerFindings(ledger: Ledger): Finding[] {
 /** Finds reads that return a different record than the one acknowledged at that offset. */
 function contentFindings(log: LogLedger): Finding[] {
   const findings: Finding[] = [];
-  const offsets = new Map<string, Of<'append'>>();
+  const offsets = new Map<string, OperationOf<'append'>>();
   for (const append of log.appends.values()) offsets.set(append.action.data, append);
   for (const [offset, { data, read }] of log.seen) {
     const append = log.appends.get(offset);
     if (append === undefined || append.action.data === data) continue;
     const origin = offsets.get(data);
-    const moved =
+    const originNote =
       origin === undefined
         ? ''
-        : ` ${capital(quoted(data))} was acknowledged at offset ${origin.action.offset} (client ${origin.client}).`;
+        : ` ${capitalize(quote(data))} was acknowledged at offset ${origin.action.offset} (client ${origin.client}).`;
     findings.push(
       finding(
-        [`${capital(deed(append))}, but client ${read.client} found ${quoted(data)} there.${moved}`],
+        [
+          `${capitalize(describeOperation(append))}, but client ${read.client} found ${quote(data)} there.${originNote}`,
+        ],
         read,
         origin === undefined ? [append] : [append, origin],
       ),
@@ -313,11 +319,11 @@ function contentFindings(log: LogLedger): Finding[] {
 }
 
 interface Hold {
-  readonly grant: Of<'acquire'>;
+  readonly grant: OperationOf<'acquire'>;
   readonly token: number;
   /** The end of the hold, or the completion time of the grant if the end is unknown. */
   readonly until: number;
-  readonly ended: Of<'release'> | LostHold | null;
+  readonly ended: OperationOf<'release'> | LostHold | null;
 }
 
 /**
@@ -327,14 +333,14 @@ interface Hold {
 function overlapFindings(lock: LockLedger): Finding[] {
   const findings: Finding[] = [];
   const longest: { exclusive: Hold | null; shared: Hold | null } = { exclusive: null, shared: null };
-  for (const hold of holdsOf(lock)) {
+  for (const hold of knownHolds(lock)) {
     const { shared } = hold.grant.action;
     for (const other of shared ? [longest.exclusive] : [longest.exclusive, longest.shared]) {
       if (other !== null && hold.grant.complete < other.until) findings.push(overlap(lock.lock, other, hold));
     }
     const mode = shared ? 'shared' : 'exclusive';
-    const so = longest[mode];
-    if (so === null || hold.until > so.until) longest[mode] = hold;
+    const current = longest[mode];
+    if (current === null || hold.until > current.until) longest[mode] = hold;
   }
   return findings;
 }
@@ -346,19 +352,19 @@ function overlapFindings(lock: LockLedger): Finding[] {
  * If the history shows neither, the holder crashed, and the hold covers only the instant of the grant. If its token was
  * also rejected, there is no hold: the client was paused, and its lease may have expired before it saw the grant.
  */
-function holdsOf(lock: LockLedger): Hold[] {
+function knownHolds(lock: LockLedger): Hold[] {
   const holds: Hold[] = [];
   const unknown = Map.groupBy(lock.unknownReleases, ({ action }) => action.token);
   const lost = Map.groupBy(lock.lost, ({ token }) => token);
-  for (const { token, grant: first, entries, releases, refused } of lock.tokens.values()) {
+  for (const { token, grant: first, reentries, releases, refused } of lock.tokens.values()) {
     if (first === null) continue;
     // The first response that the holder received. The initial acquire may never have completed.
-    const grant = entries.reduce((a, b) => (b.complete < a.complete ? b : a), first);
+    const grant = reentries.reduce((a, b) => (b.complete < a.complete ? b : a), first);
     // Any client that knows the token can request a release, so only the holder's own requests count. A client whose
     // token was rejected still sends a release, although it no longer relies on the lock.
-    const own =
+    const ownReleases =
       refused.length > 0 ? [] : (unknown.get(token) ?? []).filter(({ client }) => client === grant.client);
-    const last = [...releases, ...own].sort(inTime)[entries.length];
+    const last = [...releases, ...ownReleases].sort(compareByInvocation)[reentries.length];
     const ends: (readonly [number, Hold['ended']])[] = last === undefined ? [] : [[last.invoke, last]];
     for (const each of lost.get(token) ?? []) ends.push([each.heldUntil, each]);
     const [end] = ends.sort(([a], [b]) => a - b);
@@ -372,17 +378,17 @@ function holdsOf(lock: LockLedger): Hold[] {
 }
 
 function overlap(lock: string, first: Hold, second: Hold): Finding {
-  const togetherNs = Math.min(first.until, second.until) - second.grant.complete;
-  const lasted = togetherNs > 0 ? ` for ${span(togetherNs)}` : '';
+  const overlapNs = Math.min(first.until, second.until) - second.grant.complete;
+  const durationText = overlapNs > 0 ? ` for ${formatSpan(overlapNs)}` : '';
   const isLost = (each: Hold['ended']): each is LostHold => each !== null && 'heldUntil' in each;
   const end = isLost(first.ended) ? 'until its deadline' : 'until it requested the release';
   const ends = [first.ended, second.ended];
   return finding(
     [
-      `Lock ${lock} had two holders at once${lasted}: client ${first.grant.client} (token ${first.token}) relied on it ${end}, and client ${second.grant.client} was granted it with token ${second.token} before that.`,
+      `Lock ${lock} had two holders at once${durationText}: client ${first.grant.client} (token ${first.token}) relied on it ${end}, and client ${second.grant.client} was granted it with token ${second.token} before that.`,
     ],
     second.grant,
-    [first.grant, ...ends.filter((each): each is Of<'release'> => each !== null && !isLost(each))],
+    [first.grant, ...ends.filter((each): each is OperationOf<'release'> => each !== null && !isLost(each))],
     ends.filter(isLost),
   );
 }

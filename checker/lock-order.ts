@@ -5,23 +5,23 @@
  */
 
 import { READ_RECORDS_DEFAULT } from '../core/base/limits.ts';
-import { capital, deed, span } from './describe.ts';
+import { capitalize, describeOperation, formatSpan } from './describe.ts';
 import { Facts } from './facts.ts';
-import { type Finding, finding, inTime } from './findings.ts';
+import { compareByInvocation, type Finding, finding } from './findings.ts';
 import type { Operation } from './history.ts';
-import type { Ledger, LockLedger, LogLedger, Of, TokenLedger } from './ledger.ts';
+import type { Ledger, LockLedger, LogLedger, OperationOf, TokenLedger } from './ledger.ts';
 import { Precedence } from './precedence.ts';
 
 /** A hypothesis about the operations with unknown outcome: which of them took effect, and with which results. */
 export interface Assumption {
   /** By log and offset: the append that is assumed to have written the record. */
-  readonly records: ReadonlyMap<string, ReadonlyMap<number, Of<'append'>>>;
+  readonly records: ReadonlyMap<string, ReadonlyMap<number, OperationOf<'append'>>>;
   /** By lock and token: the acquire assumed to have received the token. An acquire with line 0 is synthetic. */
-  readonly grants: ReadonlyMap<string, ReadonlyMap<number, Of<'acquire'>>>;
+  readonly grants: ReadonlyMap<string, ReadonlyMap<number, OperationOf<'acquire'>>>;
 }
 
 /** Returns the violation under this assumption, or null if all operations can be linearized. */
-export function contradiction(ledger: Ledger, assumption: Assumption): Finding | null {
+export function findViolation(ledger: Ledger, assumption: Assumption): Finding | null {
   return new LockOrder(ledger, assumption).finding();
 }
 
@@ -41,7 +41,7 @@ class LockOrder {
 
   constructor(ledger: Ledger, assumption: Assumption) {
     this.#assumption = assumption;
-    const assumedUses = new Map<string, Map<number, Of<'append'>[]>>();
+    const assumedUses = new Map<string, Map<number, OperationOf<'append'>[]>>();
     for (const log of ledger.logs.values()) this.#log(log, assumedUses);
     for (const lock of ledger.locks.values()) this.#lock(lock, assumedUses.get(lock.lock) ?? new Map());
   }
@@ -53,17 +53,17 @@ class LockOrder {
     if (placement.type === 'late') {
       let best: Operation[] | null = null;
       for (const chain of placement.chains) {
-        const way = this.#direct(this.#named(chain));
-        if (best === null || way.length < best.length) best = way;
+        const path = this.#shortenChain(this.#toOperations(chain));
+        if (best === null || path.length < best.length) best = path;
       }
       return this.#lateFinding(best as Operation[]);
     }
     let best: Operation[] | null = null;
-    for (const circle of placement.circles) {
-      const way = this.#directCircle(this.#named(circle));
-      if (best === null || way.length < best.length) best = way;
+    for (const cycle of placement.cycles) {
+      const path = this.#shortenCycle(this.#toOperations(cycle));
+      if (best === null || path.length < best.length) best = path;
     }
-    return this.#circleFinding(best as Operation[]);
+    return this.#cycleFinding(best as Operation[]);
   }
 
   // --- nodes and edges ----------------------------------------------------------------------------------------------
@@ -78,7 +78,7 @@ class LockOrder {
     return node;
   }
 
-  #joint(): number {
+  #addVirtualNode(): number {
     this.#operations.push(null);
     return this.#precedence.add();
   }
@@ -87,15 +87,15 @@ class LockOrder {
     if (first !== second) this.#precedence.edge(this.#node(first), this.#node(second));
   }
 
-  #log(log: LogLedger, assumedUses: Map<string, Map<number, Of<'append'>[]>>): void {
-    const records = new Map<number, Of<'append'>>(log.appends);
+  #log(log: LogLedger, assumedUses: Map<string, Map<number, OperationOf<'append'>[]>>): void {
+    const records = new Map<number, OperationOf<'append'>>(log.appends);
     for (const [offset, append] of this.#assumption.records.get(log.log) ?? []) {
       records.set(offset, append);
-      const shown = log.seen.get(offset);
-      if (shown !== undefined) this.#evidence.set(append, shown.read);
+      const observed = log.seen.get(offset);
+      if (observed !== undefined) this.#evidence.set(append, observed.read);
       const { lock, token } = append.action;
       if (lock === null || token === null) continue;
-      const uses = assumedUses.get(lock) ?? new Map<number, Of<'append'>[]>();
+      const uses = assumedUses.get(lock) ?? new Map<number, OperationOf<'append'>[]>();
       uses.set(token, [...(uses.get(token) ?? []), append]);
       assumedUses.set(lock, uses);
     }
@@ -114,23 +114,25 @@ class LockOrder {
     };
     for (const append of log.absent) view(append, 0, 0);
     for (const read of log.reads) {
-      const { from, limit, records: shown } = read.action;
+      const { from, limit, records: observed } = read.action;
       if (read.outcome === 'refused') view(read, 0, 0);
       else {
-        const seen = shown.length === 0 ? 0 : from + shown.length;
+        const seen = observed.length === 0 ? 0 : from + observed.length;
         view(
           read,
           seen,
-          shown.length < (limit ?? READ_RECORDS_DEFAULT) ? from + shown.length : Number.POSITIVE_INFINITY,
+          observed.length < (limit ?? READ_RECORDS_DEFAULT)
+            ? from + observed.length
+            : Number.POSITIVE_INFINITY,
         );
       }
     }
   }
 
-  #lock(lock: LockLedger, assumedUses: ReadonlyMap<number, readonly Of<'append'>[]>): void {
+  #lock(lock: LockLedger, assumedUses: ReadonlyMap<number, readonly OperationOf<'append'>[]>): void {
     const assumedGrants = this.#assumption.grants.get(lock.lock);
     const numbers = new Set([...lock.tokens.keys(), ...assumedUses.keys()]);
-    const empty = { grant: null, entries: [], releases: [], appends: [], refused: [] };
+    const empty = { grant: null, reentries: [], releases: [], appends: [], refused: [] };
     const tokens = [...numbers]
       .sort((a, b) => a - b)
       .map((token) => {
@@ -140,86 +142,90 @@ class LockOrder {
       })
       // A token that was neither granted nor accepted adds no constraint.
       .filter((each) => each.grant !== null);
-    const overs: { node: number; shared: boolean }[] = [];
+    const endNodes: { node: number; shared: boolean }[] = [];
     let last: Operation | null = null;
     for (const { ledger, grant, appends } of tokens) {
       if (grant === null) continue;
       const use = appends[0] ?? ledger.releases[0];
       if (ledger.grant === null && use !== undefined) this.#evidence.set(grant, use);
       const shared = grant.action.shared;
-      if (shared) this.#shared(lock, grant, [...appends, ...ledger.entries]);
-      const over = this.#token({ lock, ledger, grant, appends });
+      if (shared) this.#shared(lock, grant, [...appends, ...ledger.reentries]);
+      const endNode = this.#token({ lock, ledger, grant, appends });
       if (last !== null) this.#edge(last, grant);
       last = grant;
       // Shared holds may overlap until the next exclusive grant.
-      const conflicting = shared ? overs.filter((each) => !each.shared) : overs;
+      const conflicting = shared ? endNodes.filter((each) => !each.shared) : endNodes;
       for (const { node } of conflicting) this.#precedence.edge(node, this.#node(grant));
-      const left = shared ? overs.filter((each) => each.shared) : [];
-      overs.splice(0, overs.length, ...left, { node: over, shared });
+      const remaining = shared ? endNodes.filter((each) => each.shared) : [];
+      endNodes.splice(0, endNodes.length, ...remaining, { node: endNode, shared });
     }
   }
 
   /** A shared holder can neither append nor re-enter in exclusive mode. */
-  #shared(lock: LockLedger, grant: Operation, uses: readonly (Of<'append'> | Of<'acquire'>)[]): void {
+  #shared(
+    lock: LockLedger,
+    grant: Operation,
+    uses: readonly (OperationOf<'append'> | OperationOf<'acquire'>)[],
+  ): void {
     const use = uses.find(({ action }) => action.type === 'append' || !action.shared);
     if (use === undefined) return;
-    const [how, rule] =
+    const [modeText, rule] =
       use.action.type === 'append'
         ? ['', 'Only an exclusive token may append.']
         : [' exclusively', 'Only an exclusive holder may do that.'];
-    const sentence = `${capital(deed(use))}${how}, but that token holds lock ${lock.lock} shared. ${rule}`;
-    this.#findings.push(this.#made([sentence], use, [grant, use]));
+    const sentence = `${capitalize(describeOperation(use))}${modeText}, but that token holds lock ${lock.lock} shared. ${rule}`;
+    this.#findings.push(this.#buildFinding([sentence], use, [grant, use]));
   }
 
   /** Orders all operations of one token. Returns the virtual node after which the token is invalid. */
-  #token(of: {
+  #token(context: {
     readonly lock: LockLedger;
     readonly ledger: TokenLedger;
-    readonly grant: Of<'acquire'>;
-    readonly appends: readonly Of<'append'>[];
+    readonly grant: OperationOf<'acquire'>;
+    readonly appends: readonly OperationOf<'append'>[];
   }): number {
-    const { lock, ledger, grant, appends } = of;
+    const { lock, ledger, grant, appends } = context;
     const { token, releases, refused } = ledger;
     const shared = grant.action.shared;
     const fact = { lock: lock.lock, token, shared };
-    const over = this.#joint();
-    const end = this.#releases(of);
+    const endNode = this.#addVirtualNode();
+    const end = this.#releases(context);
     this.#facts.add(grant, { type: 'grant', ...fact });
-    this.#precedence.edge(this.#node(grant), over);
-    for (const use of [...ledger.entries, ...appends, ...releases]) {
+    this.#precedence.edge(this.#node(grant), endNode);
+    for (const use of [...ledger.reentries, ...appends, ...releases]) {
       this.#facts.add(use, { type: use === end ? 'end' : 'use', ...fact });
       this.#edge(grant, use);
-      this.#precedence.edge(this.#node(use), over);
+      this.#precedence.edge(this.#node(use), endNode);
       if (end !== null) this.#edge(use, end);
     }
     for (const refusal of refused) {
       this.#facts.add(refusal, { type: 'refusal', ...fact });
       this.#evidence.set(refusal, grant);
-      this.#precedence.edge(over, this.#node(refusal));
+      this.#precedence.edge(endNode, this.#node(refusal));
     }
-    return over;
+    return endNode;
   }
 
   /**
    * Returns the release that ended a token, or null. A token ends when it has as many releases as acquires. Each
    * acquire precedes its release.
    */
-  #releases(of: {
+  #releases(context: {
     readonly lock: LockLedger;
     readonly ledger: TokenLedger;
-    readonly grant: Of<'acquire'>;
-  }): Of<'release'> | null {
-    const { lock, ledger, grant } = of;
+    readonly grant: OperationOf<'acquire'>;
+  }): OperationOf<'release'> | null {
+    const { lock, ledger, grant } = context;
     const releases = [...ledger.releases].sort((a, b) => a.complete - b.complete || a.line - b.line);
     if (releases.length === 0) return null;
-    const entries = this.#entriesFor(releases, of);
+    const entries = this.#entriesFor(releases, context);
     if (releases.length > entries.length) {
       const times = entries.length === 1 ? 'once' : `${entries.length} times`;
       const last = releases.at(-1) as Operation;
       this.#findings.push(
         finding(
           [
-            `Token ${ledger.token} of lock ${lock.lock} was acquired ${times}, but released ${releases.length} times: ${deed(last)} although the token was no longer valid.`,
+            `Token ${ledger.token} of lock ${lock.lock} was acquired ${times}, but released ${releases.length} times: ${describeOperation(last)} although the token was no longer valid.`,
           ],
           last,
           [...entries, ...releases],
@@ -234,7 +240,7 @@ class LockOrder {
       this.#edge(entry, release);
       this.#facts.pair(entry, release, 'a lock is acquired before it is released');
     });
-    return releases.length === entries.length ? (releases.at(-1) as Of<'release'>) : null;
+    return releases.length === entries.length ? (releases.at(-1) as OperationOf<'release'>) : null;
   }
 
   /**
@@ -245,95 +251,99 @@ class LockOrder {
    * permits more orders.
    */
   #entriesFor(
-    releases: readonly Of<'release'>[],
-    of: { readonly lock: LockLedger; readonly ledger: TokenLedger; readonly grant: Of<'acquire'> },
-  ): Of<'acquire'>[] {
-    const { lock, ledger, grant } = of;
-    const known = [grant, ...ledger.entries];
+    releases: readonly OperationOf<'release'>[],
+    context: {
+      readonly lock: LockLedger;
+      readonly ledger: TokenLedger;
+      readonly grant: OperationOf<'acquire'>;
+    },
+  ): OperationOf<'acquire'>[] {
+    const { lock, ledger, grant } = context;
+    const acknowledged = [grant, ...ledger.reentries];
     const unknown = lock.unknownAcquires
       .filter(({ action }) => action.depth > 1 && action.owner === grant.action.owner)
-      .sort(inTime);
+      .sort(compareByInvocation);
     for (let count = unknown.length; count > 0; count--) {
-      const entries = [...known, ...unknown.slice(0, count)].sort(inTime);
-      const inTimeFor = (release: Of<'release'>, index: number): boolean => {
+      const entries = [...acknowledged, ...unknown.slice(0, count)].sort(compareByInvocation);
+      const hasPriorAcquire = (release: OperationOf<'release'>, index: number): boolean => {
         const entry = entries[index + 1] ?? entries[releases.length - 1];
         return entry !== undefined && entry.invoke <= release.complete;
       };
-      if (releases.every(inTimeFor)) return entries;
+      if (releases.every(hasPriorAcquire)) return entries;
     }
-    return known.sort(inTime);
+    return acknowledged.sort(compareByInvocation);
   }
 
   // --- explanations -------------------------------------------------------------------------------------------------
 
-  #named(nodes: readonly number[]): Operation[] {
+  #toOperations(nodes: readonly number[]): Operation[] {
     return nodes.map((node) => this.#operations[node] ?? null).filter((each) => each !== null);
   }
 
   /** Shortens a chain to the fewest steps such that each step follows from one rule. */
-  #direct(chain: readonly Operation[]): Operation[] {
-    const way = [chain[0] as Operation];
+  #shortenChain(chain: readonly Operation[]): Operation[] {
+    const path = [chain[0] as Operation];
     for (let at = 0; at < chain.length - 1; ) {
       let next = chain.length - 1;
       while (next > at + 1 && this.#facts.reason(chain[at] as Operation, chain[next] as Operation) === null) {
         next--;
       }
-      way.push(chain[next] as Operation);
+      path.push(chain[next] as Operation);
       at = next;
     }
-    return way;
+    return path;
   }
 
-  #directCircle(circle: readonly Operation[]): Operation[] {
-    let best = [...circle];
-    for (let start = 0; start < circle.length; start++) {
-      const turned = [...circle.slice(start), ...circle.slice(0, start)];
-      const way = this.#direct([...turned, turned[0] as Operation]).slice(0, -1);
-      if (way.length < best.length) best = way;
+  #shortenCycle(cycle: readonly Operation[]): Operation[] {
+    let best = [...cycle];
+    for (let start = 0; start < cycle.length; start++) {
+      const rotated = [...cycle.slice(start), ...cycle.slice(0, start)];
+      const path = this.#shortenChain([...rotated, rotated[0] as Operation]).slice(0, -1);
+      if (path.length < best.length) best = path;
     }
     return best;
   }
 
-  #lateFinding(way: readonly Operation[]): Finding {
-    const first = way[0] as Operation;
-    const last = way.at(-1) as Operation;
-    const gap = span(first.invoke - last.complete);
+  #lateFinding(path: readonly Operation[]): Finding {
+    const first = path[0] as Operation;
+    const last = path.at(-1) as Operation;
+    const gap = formatSpan(first.invoke - last.complete);
     const sentences = [
-      `${capital(deed(last))}. That ended ${gap} before this began: ${deed(first)}.`,
-      `But they must have happened in the opposite order: ${this.#steps(way)}.`,
+      `${capitalize(describeOperation(last))}. That ended ${gap} before this began: ${describeOperation(first)}.`,
+      `But they must have happened in the opposite order: ${this.#steps(path)}.`,
     ];
-    return this.#made(sentences, first, way);
+    return this.#buildFinding(sentences, first, path);
   }
 
   /** Builds a finding and adds the evidence for its operations. */
-  #made(sentences: readonly string[], impossible: Operation, way: readonly Operation[]): Finding {
-    const shown = [...sentences];
-    const operations = [...way];
+  #buildFinding(sentences: readonly string[], impossible: Operation, path: readonly Operation[]): Finding {
+    const observed = [...sentences];
+    const operations = [...path];
     for (const operation of operations) {
       const evidence = this.#evidence.get(operation);
       if (evidence === undefined || operations.includes(evidence)) continue;
       operations.push(evidence);
       if (operation.outcome !== 'unknown') continue;
-      shown.push(
-        `Client ${operation.client} got no response to its ${operation.action.type}, but it took effect: ${deed(evidence)}.`,
+      observed.push(
+        `Client ${operation.client} got no response to its ${operation.action.type}, but it took effect: ${describeOperation(evidence)}.`,
       );
     }
-    return finding(shown, impossible, operations);
+    return finding(observed, impossible, operations);
   }
 
-  #circleFinding(way: readonly Operation[]): Finding {
-    const last = way.reduce((a, b) => (inTime(a, b) < 0 ? b : a));
-    const steps = way.map((from, index) => this.#step(from, way[(index + 1) % way.length] as Operation));
+  #cycleFinding(path: readonly Operation[]): Finding {
+    const last = path.reduce((a, b) => (compareByInvocation(a, b) < 0 ? b : a));
+    const steps = path.map((from, index) => this.#step(from, path[(index + 1) % path.length] as Operation));
     const order =
-      way.length === 2
+      path.length === 2
         ? `The first must have come before the second, since ${steps[0]}; and the second before the first, since ${steps[1]}.`
         : `Each must have come before the next, and the last before the first: ${steps.join('; ')}.`;
-    const deeds = way.map((each, index) => `(${index + 1}) ${deed(each)}`);
-    return this.#made([`${deeds.join('; ')}.`, order], last, way);
+    const descriptions = path.map((each, index) => `(${index + 1}) ${describeOperation(each)}`);
+    return this.#buildFinding([`${descriptions.join('; ')}.`, order], last, path);
   }
 
-  #steps(way: readonly Operation[]): string {
-    const steps = way.slice(1).map((next, index) => this.#step(way[index] as Operation, next));
+  #steps(path: readonly Operation[]): string {
+    const steps = path.slice(1).map((next, index) => this.#step(path[index] as Operation, next));
     return [...new Set(steps)].join('; ');
   }
 

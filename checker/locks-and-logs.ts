@@ -14,7 +14,7 @@
  */
 
 import { CHECK_FILLINGS_MAX } from '../core/base/limits.ts';
-import { capital, deed, quoted } from './describe.ts';
+import { capitalize, describeOperation, quote } from './describe.ts';
 import { type Finding, finding, smallest } from './findings.ts';
 import type { Operation } from './history.ts';
 import {
@@ -23,9 +23,9 @@ import {
   type LogLedger,
   ledgerFindings,
   makeLedger,
-  type Of,
+  type OperationOf,
 } from './ledger.ts';
-import { type Assumption, contradiction } from './lock-order.ts';
+import { type Assumption, findViolation } from './lock-order.ts';
 import type { Partition } from './partitions.ts';
 
 export type LockVerdict =
@@ -37,47 +37,48 @@ export type LockVerdict =
 interface Gap {
   readonly log: LogLedger;
   readonly offset: number;
-  readonly candidates: readonly Of<'append'>[];
+  readonly candidates: readonly OperationOf<'append'>[];
 }
 
-type Grants = Map<string, Map<number, Of<'acquire'>>>;
+type Grants = Map<string, Map<number, OperationOf<'acquire'>>>;
 
 /** Checks one partition. Yields between assignments. */
-export function* judgeLocks(partition: Partition): Generator<void, LockVerdict> {
+export function* checkLocks(partition: Partition): Generator<void, LockVerdict> {
   const ledger = makeLedger(partition.operations, partition.lost);
   const gaps: Gap[] = [];
   const findings = ledgerFindings(ledger);
-  for (const log of ledger.logs.values()) findings.push(...gapsOf(log, gaps));
+  for (const log of ledger.logs.values()) findings.push(...collectGaps(log, gaps));
   const direct = smallest(findings);
   if (direct !== null) return { type: 'not-linearizable', finding: direct };
   // Try the gaps with the fewest candidates first, to keep the search tree small.
   gaps.sort((a, b) => a.candidates.length - b.candidates.length || a.offset - b.offset);
-  const search = new FillingSearch(ledger, gaps);
+  const search = new AssignmentSearch(ledger, gaps);
   return yield* search.run();
 }
 
 // --- unacknowledged offsets -----------------------------------------------------------------------------------------
 
-function gapsOf(log: LogLedger, gaps: Gap[]): Finding[] {
-  const open = openOffsets(log);
+function collectGaps(log: LogLedger, gaps: Gap[]): Finding[] {
+  const open = unacknowledgedOffsets(log);
   const byData = Map.groupBy(log.unknown, ({ action }) => action.data);
   const findings: Finding[] = [];
-  const shown = new Map<string, number[]>();
+  const offsetsByData = new Map<string, number[]>();
   const found: Gap[] = [];
-  const bounds = open.length === 0 ? null : boundsOf(log);
+  const bounds = open.length === 0 ? null : candidateFilter(log);
   for (const offset of open) {
     const record = log.seen.get(offset);
     let candidates = log.unknown;
     if (record !== undefined) {
       candidates = byData.get(record.data) ?? [];
-      shown.set(record.data, [...(shown.get(record.data) ?? []), offset]);
+      offsetsByData.set(record.data, [...(offsetsByData.get(record.data) ?? []), offset]);
     }
-    const likely = candidates.filter((each) => bounds?.(each, offset) ?? true);
+    const plausible = candidates.filter((each) => bounds?.(each, offset) ?? true);
     // If no candidate is plausible, keep them all, so that the ordering test explains why none fits.
-    found.push({ log, offset, candidates: likely.length > 0 ? likely : candidates });
+    found.push({ log, offset, candidates: plausible.length > 0 ? plausible : candidates });
   }
-  for (const [data, offsets] of shown) {
-    if ((byData.get(data)?.length ?? 0) < offsets.length) findings.push(unexplained(log, data, offsets));
+  for (const [data, offsets] of offsetsByData) {
+    if ((byData.get(data)?.length ?? 0) < offsets.length)
+      findings.push(unexplainedRecord(log, data, offsets));
   }
   if (findings.length === 0 && open.length > log.unknown.length) {
     const missing = open.find((offset) => !log.seen.has(offset));
@@ -88,7 +89,7 @@ function gapsOf(log: LogLedger, gaps: Gap[]): Finding[] {
 }
 
 /** Returns the offsets that must have been written, but that no acknowledged append has. */
-function openOffsets(log: LogLedger): number[] {
+function unacknowledgedOffsets(log: LogLedger): number[] {
   let length = 0;
   for (const offset of log.appends.keys()) length = Math.max(length, offset + 1);
   for (const offset of log.seen.keys()) length = Math.max(length, offset + 1);
@@ -109,22 +110,22 @@ function openOffsets(log: LogLedger): number[] {
  *
  * The filter rejects only what the full test would reject.
  */
-function boundsOf(log: LogLedger): (append: Of<'append'>, offset: number) => boolean {
-  const known = [...log.appends.values()].sort((a, b) => offsetOf(a) - offsetOf(b));
-  const shownBy = new Map<number, number>();
-  const showing = (offset: number, complete: number): void => {
-    shownBy.set(offset, Math.min(shownBy.get(offset) ?? Number.POSITIVE_INFINITY, complete));
+function candidateFilter(log: LogLedger): (append: OperationOf<'append'>, offset: number) => boolean {
+  const acknowledged = [...log.appends.values()].sort((a, b) => offsetOf(a) - offsetOf(b));
+  const observedAt = new Map<number, number>();
+  const recordObservation = (offset: number, complete: number): void => {
+    observedAt.set(offset, Math.min(observedAt.get(offset) ?? Number.POSITIVE_INFINITY, complete));
   };
-  for (const append of known) showing(offsetOf(append), append.complete);
+  for (const append of acknowledged) recordObservation(offsetOf(append), append.complete);
   for (const read of log.reads) {
     const last = read.action.records.at(-1);
-    if (last !== undefined) showing(last.offset, read.complete);
+    if (last !== undefined) recordObservation(last.offset, read.complete);
   }
-  const offsets = [...shownBy.keys()].sort((a, b) => b - a);
+  const offsets = [...observedAt.keys()].sort((a, b) => b - a);
   const deadlines: { readonly offset: number; readonly complete: number }[] = [];
   let earliest = Number.POSITIVE_INFINITY;
   for (const offset of offsets) {
-    earliest = Math.min(earliest, shownBy.get(offset) as number);
+    earliest = Math.min(earliest, observedAt.get(offset) as number);
     deadlines.push({ offset, complete: earliest });
   }
   return (append, offset) => {
@@ -133,9 +134,9 @@ function boundsOf(log: LogLedger): (append: Of<'append'>, offset: number) => boo
     if (deadline !== undefined && append.invoke > deadline) return false;
     const { lock, token } = append.action;
     if (lock === null || token === null) return true;
-    const place = lastIndex(known, (each) => offsetOf(each) < offset);
-    const before = known[place]?.action;
-    const after = known[place + 1]?.action;
+    const position = lastIndex(acknowledged, (each) => offsetOf(each) < offset);
+    const before = acknowledged[position]?.action;
+    const after = acknowledged[position + 1]?.action;
     if (before?.lock === lock && before.token !== null && before.token > token) return false;
     return !(after?.lock === lock && after.token !== null && after.token < token);
   };
@@ -156,34 +157,38 @@ function lastIndex<T>(list: readonly T[], holds: (item: T) => boolean): number {
   return low - 1;
 }
 
-function offsetOf(append: Of<'append'>): number {
+function offsetOf(append: OperationOf<'append'>): number {
   return append.action.offset as number;
 }
 
 /** Reports a record that a read returned but no append explains. */
-function unexplained(log: LogLedger, data: string, offsets: readonly number[]): Finding {
+function unexplainedRecord(log: LogLedger, data: string, offsets: readonly number[]): Finding {
   const offset = offsets[0] as number;
   const { read } = log.seen.get(offset) as { read: Operation };
-  const same = (each: Of<'append'>): boolean => each.action.data === data;
+  const same = (each: OperationOf<'append'>): boolean => each.action.data === data;
   const acknowledged = [...log.appends.values()].filter(same);
   const refused = log.refused.filter(same);
   const unknown = log.unknown.filter(same);
-  const where = `Client ${read.client} found ${quoted(data)} in log ${log.log} at offset ${offset}`;
+  const where = `Client ${read.client} found ${quote(data)} in log ${log.log} at offset ${offset}`;
   if (acknowledged.length > 0 || unknown.length > 0) {
     const reads = offsets.map((each) => (log.seen.get(each) as { read: Operation }).read);
-    const also = [...acknowledged.map(offsetOf), ...offsets.slice(1)];
+    const otherOffsets = [...acknowledged.map(offsetOf), ...offsets.slice(1)];
     const times = acknowledged.length + unknown.length;
     return finding(
       [
-        `${where}, and it is at offset ${also.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
+        `${where}, and it is at offset ${otherOffsets.join(' and ')} too, but it was appended only ${times === 1 ? 'once' : `${times} times`}: the record is repeated.`,
       ],
       reads.at(-1) as Operation,
       [...acknowledged, ...unknown, ...reads],
     );
   }
-  const [no] = refused;
-  if (no !== undefined) {
-    return finding([`${where}, but ${deed(no)}. A refused append must leave nothing.`], read, [no]);
+  const [refusal] = refused;
+  if (refusal !== undefined) {
+    return finding(
+      [`${where}, but ${describeOperation(refusal)}. A refused append must leave nothing.`],
+      read,
+      [refusal],
+    );
   }
   return finding([`${where}, but no client appended it.`], read, []);
 }
@@ -191,15 +196,16 @@ function unexplained(log: LogLedger, data: string, offsets: readonly number[]): 
 /** Reports an offset that no append can have written, although later offsets exist. */
 function missingRecord(log: LogLedger, offset: number): Finding {
   const later = [...log.appends.values()].filter((each) => offsetOf(each) >= offset);
-  const shows = later.reduce<Of<'append'> | null>(
+  const nextAppend = later.reduce<OperationOf<'append'> | null>(
     (best, each) => (best === null || offsetOf(each) < offsetOf(best) ? each : best),
     null,
   );
   const witness =
-    shows ?? (log.reads.find(({ action }) => (action.records.at(-1)?.offset ?? -1) >= offset) as Operation);
+    nextAppend ??
+    (log.reads.find(({ action }) => (action.records.at(-1)?.offset ?? -1) >= offset) as Operation);
   return finding(
     [
-      `${capital(deed(witness))}, but no append is left that can have written offset ${offset}. (Offsets count from 0, and a history begins with empty logs.)`,
+      `${capitalize(describeOperation(witness))}, but no append is left that can have written offset ${offset}. (Offsets count from 0, and a history begins with empty logs.)`,
     ],
     witness,
     [],
@@ -208,10 +214,10 @@ function missingRecord(log: LogLedger, offset: number): Finding {
 
 // --- the search -----------------------------------------------------------------------------------------------------
 
-class FillingSearch {
+class AssignmentSearch {
   readonly #ledger: Ledger;
   readonly #gaps: readonly Gap[];
-  readonly #records = new Map<string, Map<number, Of<'append'>>>();
+  readonly #records = new Map<string, Map<number, OperationOf<'append'>>>();
   readonly #used = new Set<Operation>();
   #tried = 0;
   #steps = 0;
@@ -232,22 +238,22 @@ class FillingSearch {
     if (choices.length > CHECK_FILLINGS_MAX) return { type: 'too-many-fillings' };
     const found = yield* this.#fill(0);
     if (found) return { type: 'linearizable' };
-    const wrong =
+    const violation =
       this.#first ?? (this.#stuck === null ? null : missingRecord(this.#stuck.log, this.#stuck.offset));
-    if (wrong === null || this.#inexact || this.#over()) return { type: 'too-many-fillings' };
-    return { type: 'not-linearizable', finding: wrong };
+    if (violation === null || this.#inexact || this.#isExhausted()) return { type: 'too-many-fillings' };
+    return { type: 'not-linearizable', finding: violation };
   }
 
-  #over(): boolean {
+  #isExhausted(): boolean {
     return this.#tried >= CHECK_FILLINGS_MAX || this.#steps >= CHECK_FILLINGS_MAX * 100;
   }
 
   *#fill(at: number): Generator<void, boolean> {
     // Fill single-candidate gaps iteratively, because recursion could overflow the stack.
     const filled: {
-      readonly records: Map<number, Of<'append'>>;
+      readonly records: Map<number, OperationOf<'append'>>;
       readonly offset: number;
-      readonly append: Of<'append'>;
+      readonly append: OperationOf<'append'>;
     }[] = [];
     let next = at;
     let fits = true;
@@ -260,7 +266,7 @@ class FillingSearch {
         this.#stuck ??= this.#gaps[next] as Gap;
         break;
       }
-      const records = this.#recordsOf(log.log);
+      const records = this.#assumedRecords(log.log);
       records.set(offset, append);
       this.#used.add(append);
       filled.push({ records, offset, append });
@@ -277,7 +283,7 @@ class FillingSearch {
   *#choose(at: number): Generator<void, boolean> {
     const gap = this.#gaps[at];
     if (gap === undefined) return yield* this.#test();
-    const records = this.#recordsOf(gap.log.log);
+    const records = this.#assumedRecords(gap.log.log);
     const candidates = [...gap.candidates].sort(
       (a, b) => (a.action.token ?? 0) - (b.action.token ?? 0) || a.invoke - b.invoke,
     );
@@ -286,7 +292,7 @@ class FillingSearch {
       if (this.#used.has(append)) continue;
       tried = true;
       this.#steps++;
-      if (this.#over()) return false;
+      if (this.#isExhausted()) return false;
       records.set(gap.offset, append);
       this.#used.add(append);
       if (yield* this.#fill(at + 1)) return true;
@@ -297,8 +303,8 @@ class FillingSearch {
     return false;
   }
 
-  #recordsOf(log: string): Map<number, Of<'append'>> {
-    const records = this.#records.get(log) ?? new Map<number, Of<'append'>>();
+  #assumedRecords(log: string): Map<number, OperationOf<'append'>> {
+    const records = this.#records.get(log) ?? new Map<number, OperationOf<'append'>>();
     this.#records.set(log, records);
     return records;
   }
@@ -307,9 +313,9 @@ class FillingSearch {
     this.#tried++;
     yield;
     const grants: Grants = new Map();
-    const wrong = this.#grant(grants);
+    const violation = this.#grant(grants);
     const assumption: Assumption = { records: this.#records, grants };
-    const found = wrong ?? contradiction(this.#ledger, assumption);
+    const found = violation ?? findViolation(this.#ledger, assumption);
     if (found === null) return true;
     this.#first ??= found;
     return false;
@@ -326,14 +332,17 @@ class FillingSearch {
       }
     }
     for (const lock of this.#ledger.locks.values()) {
-      const handed = this.#grantOf(lock, assumed.get(lock.lock) ?? new Map());
-      if (!(handed instanceof Map)) return handed;
-      grants.set(lock.lock, handed);
+      const assigned = this.#assignTokens(lock, assumed.get(lock.lock) ?? new Map());
+      if (!(assigned instanceof Map)) return assigned;
+      grants.set(lock.lock, assigned);
     }
     return null;
   }
 
-  #grantOf(lock: LockLedger, assumed: ReadonlyMap<number, Operation>): Map<number, Of<'acquire'>> | Finding {
+  #assignTokens(
+    lock: LockLedger,
+    assumed: ReadonlyMap<number, Operation>,
+  ): Map<number, OperationOf<'acquire'>> | Finding {
     const open = new Map<number, { readonly witness: Operation; readonly exclusive: boolean }>();
     for (const [token, { grant, appends, releases }] of lock.tokens) {
       const witness = appends[0] ?? assumed.get(token) ?? releases[0];
@@ -343,35 +352,36 @@ class FillingSearch {
     for (const [token, witness] of assumed) {
       if (!lock.tokens.has(token)) open.set(token, { witness, exclusive: true });
     }
-    const told = toldOf(lock);
-    if (told === null) return new Map([...open.keys()].map((token) => [token, untoldGrant(lock.lock)]));
-    const handed = new Map<number, Of<'acquire'>>();
+    const evidence = findSuccessfulOperation(lock);
+    if (evidence === null)
+      return new Map([...open.keys()].map((token) => [token, syntheticGrant(lock.lock)]));
+    const assigned = new Map<number, OperationOf<'acquire'>>();
     const free = [...lock.unknownAcquires];
     for (const [token, { witness, exclusive }] of [...open].sort(([a], [b]) => a - b)) {
-      const fitting = free.filter(({ action }) => !exclusive || !action.shared);
-      const [acquire] = fitting;
+      const eligible = free.filter(({ action }) => !exclusive || !action.shared);
+      const [acquire] = eligible;
       if (acquire === undefined || acquire.invoke > witness.complete) {
-        return ungranted(lock.lock, witness, told);
+        return ungrantedFinding(lock.lock, witness, evidence);
       }
-      const alike = ({ action }: Of<'acquire'>): boolean =>
+      const isEquivalent = ({ action }: OperationOf<'acquire'>): boolean =>
         action.depth === 1 && action.shared === acquire.action.shared;
-      if (!fitting.every(alike)) this.#inexact = true;
+      if (!eligible.every(isEquivalent)) this.#inexact = true;
       free.splice(free.indexOf(acquire), 1);
-      handed.set(token, acquire);
+      assigned.set(token, acquire);
     }
-    return handed;
+    return assigned;
   }
 }
 
 /** Returns a successful acquire or release, which proves that the history records this lock's operations. */
-function toldOf({ tokens }: LockLedger): Operation | null {
-  for (const { grant, entries, releases } of tokens.values())
+function findSuccessfulOperation({ tokens }: LockLedger): Operation | null {
+  for (const { grant, reentries: entries, releases } of tokens.values())
     for (const each of [grant, ...entries, ...releases]) if (each?.outcome === 'done') return each;
   return null;
 }
 
 /** A placeholder grant for histories that record only the logs. It has no line and no time bounds. */
-function untoldGrant(lock: string): Of<'acquire'> {
+function syntheticGrant(lock: string): OperationOf<'acquire'> {
   return {
     line: 0,
     client: 0,
@@ -386,7 +396,7 @@ function untoldGrant(lock: string): Of<'acquire'> {
 }
 
 /** Reports a token that was used but never granted. `evidence` shows that the history records this lock. */
-function ungranted(lock: string, witness: Operation, told: Operation): Finding {
-  const sentence = `${capital(deed(witness))}, but no client was granted that token of lock ${lock}.`;
-  return finding([sentence], witness, [told]);
+function ungrantedFinding(lock: string, witness: Operation, evidence: Operation): Finding {
+  const sentence = `${capitalize(describeOperation(witness))}, but no client was granted that token of lock ${lock}.`;
+  return finding([sentence], witness, [evidence]);
 }

@@ -19,7 +19,7 @@ const NAMES_SHOWN = 3;
 
 export function partitions(history: History): Partition[] {
   const registers = new Map<string, Partition>();
-  const groups = new Groups();
+  const groups = new UnionFind();
   const others: Operation[] = [];
   for (const operation of history.operations) {
     const { action, key } = operation;
@@ -67,18 +67,18 @@ function groupName(members: readonly string[]): string {
       .sort();
   const parts = (['lock', 'log'] as const)
     .map((kind) => {
-      const found = names(kind);
-      if (found.length === 0) return '';
-      const shown = found.slice(0, NAMES_SHOWN).join(', ');
-      const more = found.length > NAMES_SHOWN ? ` and ${found.length - NAMES_SHOWN} more` : '';
-      return `${kind}${found.length > 1 ? 's' : ''} ${shown}${more}`;
+      const matches = names(kind);
+      if (matches.length === 0) return '';
+      const listed = matches.slice(0, NAMES_SHOWN).join(', ');
+      const more = matches.length > NAMES_SHOWN ? ` and ${matches.length - NAMES_SHOWN} more` : '';
+      return `${kind}${matches.length > 1 ? 's' : ''} ${listed}${more}`;
     })
     .filter((part) => part !== '');
   return parts.join(' with ');
 }
 
 /** Union-find over names, with path halving. */
-class Groups {
+class UnionFind {
   readonly #parents = new Map<string, string>();
 
   root(name: string): string {

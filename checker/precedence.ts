@@ -15,7 +15,7 @@ export type Placement =
   /** In each chain, every operation must precede the next, but the first was invoked after the last completed. */
   | { readonly type: 'late'; readonly chains: readonly (readonly number[])[] }
   /** In each cycle, every operation must precede the next, and the last must precede the first. */
-| { readonly type: 'cycle'; readonly circles: readonly (readonly number[])[] };
+  | { readonly type: 'cycle'; readonly cycles: readonly (readonly number[])[] };
 
 /** The maximum number of violations to trace back. The shortest is reported. */
 const TRACED_MAX = 200;
@@ -42,12 +42,13 @@ export class Precedence {
 
   place(): Placement {
     const count = this.#after.length;
-    const missing = new Uint32Array(count);
-    for (const nexts of this.#after) for (const next of nexts) missing[next] = (missing[next] as number) + 1;
+    const inDegree = new Uint32Array(count);
+    for (const successors of this.#after)
+      for (const next of successors) inDegree[next] = (inDegree[next] as number) + 1;
     const points = Float64Array.from(this.#invokes);
     const from = new Int32Array(count).fill(-1);
     const queue: number[] = [];
-    for (let node = 0; node < count; node++) if (missing[node] === 0) queue.push(node);
+    for (let node = 0; node < count; node++) if (inDegree[node] === 0) queue.push(node);
     for (let head = 0; head < queue.length; head++) {
       const node = queue[head] as number;
       const point = points[node] as number;
@@ -56,11 +57,11 @@ export class Precedence {
           points[next] = point;
           from[next] = node;
         }
-        missing[next] = (missing[next] as number) - 1;
-        if (missing[next] === 0) queue.push(next);
+        inDegree[next] = (inDegree[next] as number) - 1;
+        if (inDegree[next] === 0) queue.push(next);
       }
     }
-    if (queue.length < count) return { type: 'cycle', circles: this.#circles(missing) };
+    if (queue.length < count) return { type: 'cycle', cycles: this.#cycles(inDegree) };
     const late: number[] = [];
     for (let node = 0; node < count; node++) {
       if ((points[node] as number) > (this.#completes[node] as number)) late.push(node);
@@ -71,31 +72,34 @@ export class Precedence {
   }
 
   /** Returns the shortest cycle through each of the first nodes that the topological sort left over. */
-  #circles(missing: Uint32Array): number[][] {
-    const circles: number[][] = [];
+  #cycles(inDegree: Uint32Array): number[][] {
+    const cycles: number[][] = [];
     let tried = 0;
-    for (let start = 0; start < missing.length && tried < TRACED_MAX; start++) {
-      if (missing[start] === 0) continue;
+    for (let start = 0; start < inDegree.length && tried < TRACED_MAX; start++) {
+      if (inDegree[start] === 0) continue;
       tried++;
-      const circle = this.#wayBack(start, missing);
-      if (circle !== null) circles.push(circle);
+      const cycle = this.#shortestCycle(start, inDegree);
+      if (cycle !== null) cycles.push(cycle);
     }
-    assert(circles.length > 0 || tried === TRACED_MAX, 'the topological sort left nodes over, but none is on a cycle');
-    return circles.length > 0 ? circles : [this.#anyCircle(missing)];
+    assert(
+      cycles.length > 0 || tried === TRACED_MAX,
+      'the topological sort left nodes over, but none is on a cycle',
+    );
+    return cycles.length > 0 ? cycles : [this.#anyCycle(inDegree)];
   }
 
-  #wayBack(start: number, missing: Uint32Array): number[] | null {
+  #shortestCycle(start: number, inDegree: Uint32Array): number[] | null {
     const from = new Map<number, number>();
     const queue = [start];
     for (let head = 0; head < queue.length; head++) {
       const node = queue[head] as number;
       for (const next of this.#after[node] as number[]) {
         if (next === start) {
-          const way = [node];
-          for (let at = node; at !== start; ) way.push((at = from.get(at) as number));
-          return way.reverse();
+          const path = [node];
+          for (let at = node; at !== start; ) path.push((at = from.get(at) as number));
+          return path.reverse();
         }
-        if (missing[next] === 0 || from.has(next)) continue;
+        if (inDegree[next] === 0 || from.has(next)) continue;
         from.set(next, node);
         queue.push(next);
       }
@@ -104,10 +108,11 @@ export class Precedence {
   }
 
   /** Every leftover node has a leftover predecessor, so walking backwards must revisit a node. */
-  #anyCircle(missing: Uint32Array): number[] {
+  #anyCycle(inDegree: Uint32Array): number[] {
     const before = new Map<number, number>();
-    this.#after.forEach((nexts, node) => {
-      if (missing[node] !== 0) for (const next of nexts) if (missing[next] !== 0) before.set(next, node);
+    this.#after.forEach((successors, node) => {
+      if (inDegree[node] !== 0)
+        for (const next of successors) if (inDegree[next] !== 0) before.set(next, node);
     });
     const seen = new Set<number>();
     let at = before.keys().next().value as number;
@@ -115,10 +120,10 @@ export class Precedence {
       seen.add(at);
       at = before.get(at) as number;
     }
-    const circle = [at];
+    const cycle = [at];
     for (let node = before.get(at) as number; node !== at; node = before.get(node) as number)
-      circle.push(node);
-    return circle.reverse();
+      cycle.push(node);
+    return cycle.reverse();
   }
 }
 

@@ -38,7 +38,7 @@ export abstract class HistoryRecorder {
 
   protected abstract nowNs(): string;
   /** Receives an operation's line at invocation. Returns a callback for its final line. */
-  protected abstract begin(begun: OperationLine): (ended: OperationLine) => void;
+  protected abstract begin(invocation: OperationLine): (completion: OperationLine) => void;
   protected abstract addLost(line: LostLine): void;
 
   newClient(): number {
@@ -49,9 +49,9 @@ export abstract class HistoryRecorder {
    * Runs an operation and records its line. `result` converts the value of `run` into the line's result. Rethrows the
    * operation's error.
    */
-  async record<T>(asked: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
+  async record<T>(request: Asked, run: () => Promise<T>, result: (value: T) => unknown): Promise<T> {
     const line = {
-      ...asked,
+      ...request,
       invokeNs: this.nowNs(),
       completeNs: null,
       result: null,
@@ -66,8 +66,8 @@ export abstract class HistoryRecorder {
       return value;
     } catch (error) {
       // A definite error without a code means that the client sent nothing. The history uses code 5 for that.
-      const isKnown = error instanceof BrambleError && error.definite;
-      end(isKnown ? { ...line, completeNs: this.nowNs(), code: error.code ?? 5, definite: true } : line);
+      const isDefinite = error instanceof BrambleError && error.definite;
+      end(isDefinite ? { ...line, completeNs: this.nowNs(), code: error.code ?? 5, definite: true } : line);
       throw error;
     }
   }

@@ -14,10 +14,10 @@
  */
 
 import type { Value } from './history.ts';
-import { isLook, type RegisterOperation } from './register-steps.ts';
+import { isReadOnly, type RegisterOperation } from './register-steps.ts';
 import { searchRegister } from './registers.ts';
 
-export interface RegisterCore {
+export interface RegisterCounterexample {
   /** In invocation order. */
   readonly operations: readonly RegisterOperation[];
   /** The operation at which the violation appears. */
@@ -33,24 +33,24 @@ export class RegisterShrinker {
    * All relevant operations: those invoked before the violating operation completed. A write among them that completed
    * later is optional.
    */
-  readonly #whole: readonly RegisterOperation[];
+  readonly #relevant: readonly RegisterOperation[];
   readonly #writersByValue = new Map<Value, RegisterOperation[]>();
   readonly #statesMax: number;
-  best: RegisterCore;
+  best: RegisterCounterexample;
 
   constructor(operations: readonly RegisterOperation[], at: RegisterOperation, statesMax: number) {
-    const whole: RegisterOperation[] = [];
+    const relevant: RegisterOperation[] = [];
     for (const each of operations) {
       if (each.invoke > at.complete) continue;
-      if (each.complete <= at.complete) whole.push(each);
-      else if (!isLook(each.step)) whole.push({ ...each, complete: Number.POSITIVE_INFINITY });
+      if (each.complete <= at.complete) relevant.push(each);
+      else if (!isReadOnly(each.step)) relevant.push({ ...each, complete: Number.POSITIVE_INFINITY });
     }
-    whole.sort((a, b) => a.invoke - b.invoke);
-    this.#whole = whole;
+    relevant.sort((a, b) => a.invoke - b.invoke);
+    this.#relevant = relevant;
     this.#statesMax = statesMax;
-    this.best = { operations: whole, at };
-    for (const each of whole) {
-      if (isLook(each.step)) continue;
+    this.best = { operations: relevant, at };
+    for (const each of relevant) {
+      if (isReadOnly(each.step)) continue;
       const writers = this.#writersByValue.get(each.step.value);
       if (writers === undefined) this.#writersByValue.set(each.step.value, [each]);
       else writers.push(each);
@@ -59,19 +59,19 @@ export class RegisterShrinker {
 
   *shrink(): Generator<void, void> {
     // Conflicting operations are usually close together, so try suffixes of doubling size first.
-    for (let size = WINDOW_START; size < this.#whole.length; size *= 2) {
-      if (yield* this.#try(this.#whole.slice(-size))) break;
+    for (let size = WINDOW_START; size < this.#relevant.length; size *= 2) {
+      if (yield* this.#try(this.#relevant.slice(-size))) break;
     }
     for (let chunk = this.best.operations.length >> 1; chunk >= 1; ) {
-      let left = false;
+      let hasShrunk = false;
       for (let from = 0; from < this.best.operations.length; ) {
         const { operations } = this.best;
         const rest = [...operations.slice(0, from), ...operations.slice(from + chunk)];
-        if (yield* this.#try(rest)) left = true;
+        if (yield* this.#try(rest)) hasShrunk = true;
         else from += chunk;
       }
       if (chunk > 1) chunk >>= 1;
-      else if (!left) return;
+      else if (!hasShrunk) return;
     }
   }
 
@@ -81,42 +81,44 @@ export class RegisterShrinker {
    */
   *#try(part: readonly RegisterOperation[]): Generator<void, boolean> {
     yield;
-    const honest = this.#honest(part);
-    if (honest.length === 0 || honest.length >= this.best.operations.length) return false;
-    const search = searchRegister(honest, this.#statesMax);
+    const selfContained = this.#selfContained(part);
+    if (selfContained.length === 0 || selfContained.length >= this.best.operations.length) return false;
+    const search = searchRegister(selfContained, this.#statesMax);
     for (let step = search.next(); ; step = search.next()) {
       if (step.done !== true) continue;
       if (step.value.type !== 'not-linearizable') return false;
-      this.best = { operations: honest, at: step.value.at };
+      this.best = { operations: selfContained, at: step.value.at };
       return true;
     }
   }
 
   /** Returns `part` without the operations that may have observed a write outside it. */
-  #honest(part: readonly RegisterOperation[]): readonly RegisterOperation[] {
-    for (let kept = part; ; ) {
-      const inside = new Set(kept);
-      const overwrittenBefore = overwriting(kept);
-      const next = kept.filter((each) => !this.#mayHaveSeen(each, inside, overwrittenBefore(each.invoke)));
-      if (next.length === kept.length) return kept;
-      kept = next;
+  #selfContained(part: readonly RegisterOperation[]): readonly RegisterOperation[] {
+    for (let remaining = part; ; ) {
+      const inside = new Set(remaining);
+      const overwrittenBefore = overwriteHorizon(remaining);
+      const next = remaining.filter(
+        (each) => !this.#mayHaveObserved(each, inside, overwrittenBefore(each.invoke)),
+      );
+      if (next.length === remaining.length) return remaining;
+      remaining = next;
     }
   }
 
   /** Whether the operation may have observed a write outside the subset. */
-  #mayHaveSeen(
-    seer: RegisterOperation,
+  #mayHaveObserved(
+    reader: RegisterOperation,
     inside: ReadonlySet<RegisterOperation>,
     overwrittenBefore: number,
   ): boolean {
-    if (seer.step.type === 'write') return false;
+    if (reader.step.type === 'write') return false;
     const possible = (writer: RegisterOperation): boolean =>
-      writer.invoke <= seer.complete && writer.complete >= overwrittenBefore && !inside.has(writer);
-    if (seer.step.type !== 'read-not') {
-      return this.#writersByValue.get(seer.step.expect)?.some(possible) ?? false;
+      writer.invoke <= reader.complete && writer.complete >= overwrittenBefore && !inside.has(writer);
+    if (reader.step.type !== 'read-not') {
+      return this.#writersByValue.get(reader.step.expect)?.some(possible) ?? false;
     }
     for (const [value, writers] of this.#writersByValue) {
-      if (value !== seer.step.expect && writers.some(possible)) return true;
+      if (value !== reader.step.expect && writers.some(possible)) return true;
     }
     return false;
   }
@@ -126,9 +128,9 @@ export class RegisterShrinker {
  * Returns a function that maps a time to the latest invocation of a write that had definitely completed by then. Any
  * write that completed before that invocation has been overwritten.
  */
-function overwriting(part: readonly RegisterOperation[]): (time: number) => number {
+function overwriteHorizon(part: readonly RegisterOperation[]): (time: number) => number {
   const writes = part
-    .filter((each) => !isLook(each.step) && each.complete !== Number.POSITIVE_INFINITY)
+    .filter((each) => !isReadOnly(each.step) && each.complete !== Number.POSITIVE_INFINITY)
     .sort((a, b) => a.complete - b.complete);
   const latest: number[] = [];
   let highest = Number.NEGATIVE_INFINITY;

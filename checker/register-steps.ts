@@ -52,6 +52,6 @@ export function registerOperations(operations: readonly Operation[]): RegisterOp
   return steps;
 }
 
-export function isLook(step: RegisterStep): step is Extract<RegisterStep, { type: 'read' | 'read-not' }> {
+export function isReadOnly(step: RegisterStep): step is Extract<RegisterStep, { type: 'read' | 'read-not' }> {
   return step.type === 'read' || step.type === 'read-not';
 }

@@ -26,7 +26,7 @@
 
 import { assert } from '../core/base/assert.ts';
 import type { Value } from './history.ts';
-import { isLook, type RegisterOperation } from './register-steps.ts';
+import { isReadOnly, type RegisterOperation } from './register-steps.ts';
 
 export type RegisterVerdict =
   | { readonly type: 'linearizable' }
@@ -47,9 +47,9 @@ interface Configuration {
 
 interface Pass {
   /** The maximum number of configurations retained after an event. */
-  readonly keep: number;
+  readonly configurationsMax: number;
   /** Whether the pass prunes unlikely configurations. */
-  readonly hurried: boolean;
+  readonly isHeuristic: boolean;
 }
 
 /**
@@ -60,11 +60,11 @@ export function* searchRegister(
   operations: readonly RegisterOperation[],
   statesMax: number,
 ): Generator<void, RegisterVerdict> {
-  const events = eventsOf(operations);
+  const events = sortedEvents(operations);
   const passes: readonly Pass[] = [
-    { keep: 32, hurried: true },
-    { keep: 1_024, hurried: true },
-    { keep: statesMax, hurried: false },
+    { configurationsMax: 32, isHeuristic: true },
+    { configurationsMax: 1_024, isHeuristic: true },
+    { configurationsMax: statesMax, isHeuristic: false },
   ];
   for (const pass of passes) {
     const search = new RegisterSearch(operations, pass, statesMax);
@@ -80,14 +80,14 @@ export function* searchRegister(
       yield;
     }
     if (stuck === null) return { type: 'linearizable' };
-    if (pass.hurried && (search.leftOut || stuck === 'too-many')) continue;
+    if (pass.isHeuristic && (search.hasPruned || stuck === 'too-many')) continue;
     return stuck === 'too-many' ? { type: 'too-many-states' } : { type: 'not-linearizable', at: stuck };
   }
   return { type: 'too-many-states' };
 }
 
 /** Returns the events in time order. Invocations precede returns with the same time. */
-function eventsOf(operations: readonly RegisterOperation[]): { at: number; returns: boolean }[] {
+function sortedEvents(operations: readonly RegisterOperation[]): { at: number; returns: boolean }[] {
   const events: { at: number; time: number; returns: boolean }[] = [];
   operations.forEach(({ invoke, complete }, at) => {
     events.push({ at, time: invoke, returns: false });
@@ -107,7 +107,7 @@ interface Node {
   readonly signature: string;
 }
 
-interface Way {
+interface Expansion {
   readonly target: number;
   readonly seen: Set<string>;
   readonly found: Configuration[];
@@ -119,12 +119,12 @@ class RegisterSearch {
   readonly #pass: Pass;
   readonly #statesMax: number;
   /** The in-flight operations, by kind. Those with unknown outcome never return and are never removed. */
-  readonly #looks = new Set<number>();
+  readonly #reads = new Set<number>();
   readonly #writes = new Set<number>();
   readonly #unknowns: number[] = [];
   #configurations: Configuration[];
   /** Whether a heuristic pass pruned anything, in which case its failure proves nothing. */
-  leftOut = false;
+  hasPruned = false;
 
   constructor(operations: readonly RegisterOperation[], pass: Pass, statesMax: number) {
     const numbers = new Map<Value, number>();
@@ -132,13 +132,13 @@ class RegisterSearch {
       if (step.type !== 'write' && !numbers.has(step.expect)) numbers.set(step.expect, numbers.size);
     }
     // Values that no operation expects are interchangeable and share one number.
-    const numberOf = (value: Value): number => numbers.get(value) ?? numbers.size;
-    this.#configurations = [{ value: numberOf(null), looked: [], written: [], covered: [], used: [] }];
+    const intern = (value: Value): number => numbers.get(value) ?? numbers.size;
+    this.#configurations = [{ value: intern(null), looked: [], written: [], covered: [], used: [] }];
     this.#nodes = operations.map(({ step, complete }) => {
-      const expect = step.type === 'write' ? -1 : numberOf(step.expect);
-      const value = isLook(step) ? -1 : numberOf(step.value);
+      const expect = step.type === 'write' ? -1 : intern(step.expect);
+      const value = isReadOnly(step) ? -1 : intern(step.value);
       const unknown = complete === Number.POSITIVE_INFINITY;
-      assert(!unknown || !isLook(step), 'a read with unknown outcome must have been filtered out');
+      assert(!unknown || !isReadOnly(step), 'a read with unknown outcome must have been filtered out');
       return { type: step.type, expect, value, unknown, signature: `${expect}>${value}` };
     });
     this.#pass = pass;
@@ -152,7 +152,7 @@ class RegisterSearch {
       else this.#writes.add(at);
       return;
     }
-    this.#looks.add(at);
+    this.#reads.add(at);
     this.#configurations = this.#configurations.map((each) =>
       fits(node, each.value) ? { ...each, looked: withNumber(each.looked, at) } : each,
     );
@@ -161,26 +161,28 @@ class RegisterSearch {
   /** Processes an operation's return. Returns whether some order still explains all responses. */
   return(at: number): boolean | 'too-many' {
     let found: Configuration[] = [];
-    const attempts = this.#pass.hurried && this.#unknowns.length > 0 ? [false, true] : [true];
+    const attempts = this.#pass.isHeuristic && this.#unknowns.length > 0 ? [false, true] : [true];
     for (const unknowns of attempts) {
       if (found.length > 0) {
-        this.leftOut = true;
+        this.hasPruned = true;
         break;
       }
       // Tracks the configurations visited for this return, so that each is expanded once.
-      const way: Way = { target: at, seen: new Set(), found: [], unknowns };
+      const expansion: Expansion = { target: at, seen: new Set(), found: [], unknowns };
       for (const configuration of this.#configurations) {
         const placed = withoutNumber(configuration, at);
-        if (placed !== null) way.found.push(placed);
+        if (placed !== null) expansion.found.push(placed);
         // A covered write may be linearized where it was covered, or last.
-        if (placed === null || configuration.covered.includes(at)) this.#extend(configuration, false, way);
-        if (way.seen.size > this.#statesMax || way.found.length > this.#statesMax) return 'too-many';
+        if (placed === null || configuration.covered.includes(at))
+          this.#extend(configuration, false, expansion);
+        if (expansion.seen.size > this.#statesMax || expansion.found.length > this.#statesMax)
+          return 'too-many';
       }
-      found = way.found;
+      found = expansion.found;
     }
-    this.#looks.delete(at);
+    this.#reads.delete(at);
     this.#writes.delete(at);
-    this.#configurations = this.#kept(strongest(found));
+    this.#configurations = this.#prune(removeSubsumed(found));
     return this.#configurations.length > 0;
   }
 
@@ -188,55 +190,55 @@ class RegisterSearch {
    * A heuristic pass prefers the configurations that assume the fewest unknown writes, and then those that have
    * linearized the most operations.
    */
-  #kept(configurations: Configuration[]): Configuration[] {
-    if (configurations.length <= this.#pass.keep) return configurations;
-    this.leftOut = true;
+  #prune(configurations: Configuration[]): Configuration[] {
+    if (configurations.length <= this.#pass.configurationsMax) return configurations;
+    this.hasPruned = true;
     const placed = ({ looked, covered }: Configuration): number => looked.length + covered.length;
     return configurations
       .sort((a, b) => a.used.length - b.used.length || placed(b) - placed(a))
-      .slice(0, this.#pass.keep);
+      .slice(0, this.#pass.configurationsMax);
   }
 
   /**
    * Tries every sequence of writes after `from` until the target is linearized. `unseen` means that the last write is
    * only useful if an operation observes it, and none has yet.
    */
-  #extend(from: Configuration, unseen: boolean, way: Way): void {
-    const { target, seen } = way;
+  #extend(from: Configuration, unseen: boolean, expansion: Expansion): void {
+    const { target, seen } = expansion;
     if (seen.size > this.#statesMax) return;
-    const key = `${unseen ? '!' : ''}${keyOf(from)}`;
+    const key = `${unseen ? '!' : ''}${configurationKey(from)}`;
     if (seen.has(key)) return;
     seen.add(key);
     for (const at of this.#writes) {
-      if (at !== target && !from.written.includes(at)) this.#place(from, at, unseen, way);
+      if (at !== target && !from.written.includes(at)) this.#place(from, at, unseen, expansion);
     }
     const tried = new Set<string>();
-    for (const at of way.unknowns ? this.#unknowns : []) {
+    for (const at of expansion.unknowns ? this.#unknowns : []) {
       const { signature } = this.#node(at);
       // Of several equivalent unknown writes, try only the earliest.
       if (tried.has(signature) || from.used.includes(at)) continue;
       tried.add(signature);
-      this.#place(from, at, unseen, way);
+      this.#place(from, at, unseen, expansion);
     }
     if (this.#node(target).value < 0) return;
     const last = this.#apply(from, target, unseen);
     if (last === null) return;
     const done = withoutNumber(last.next, target);
     assert(done !== null, 'a write that was linearized is missing from its configuration');
-    way.found.push(done);
+    expansion.found.push(done);
   }
 
-  #place(from: Configuration, at: number, unseen: boolean, way: Way): void {
+  #place(from: Configuration, at: number, unseen: boolean, expansion: Expansion): void {
     const applied = this.#apply(from, at, unseen);
     if (applied === null) return;
     const node = this.#node(at);
     const stillUnseen = (node.type === 'write' || node.unknown) && !applied.wasSeen;
-    const placed = withoutNumber(applied.next, way.target);
+    const placed = withoutNumber(applied.next, expansion.target);
     // The target is linearized because its expected value appeared or because it has just been covered. A covered
     // target may still come last.
-    if (placed !== null && !stillUnseen) way.found.push(placed);
-    if (placed !== null && !applied.next.covered.includes(way.target)) return;
-    this.#extend(applied.next, stillUnseen, way);
+    if (placed !== null && !stillUnseen) expansion.found.push(placed);
+    if (placed !== null && !applied.next.covered.includes(expansion.target)) return;
+    this.#extend(applied.next, stillUnseen, expansion);
   }
 
   /** Returns the configuration after one more write, or null if the write is not allowed here. */
@@ -249,8 +251,8 @@ class RegisterSearch {
     const blind = node.type === 'write';
     if (blind ? unseen : node.expect !== from.value) return null;
     let looked = from.looked;
-    for (const look of this.#looks) {
-      if (fits(this.#node(look), node.value) && !looked.includes(look)) looked = withNumber(looked, look);
+    for (const read of this.#reads) {
+      if (fits(this.#node(read), node.value) && !looked.includes(read)) looked = withNumber(looked, read);
     }
     let covered = from.covered;
     // A swap observes the previous value, so it cannot cover another write.
@@ -291,7 +293,7 @@ function withoutNumber(configuration: Configuration, at: number): Configuration 
   return null;
 }
 
-function keyOf({ value, looked, written, covered, used }: Configuration): string {
+function configurationKey({ value, looked, written, covered, used }: Configuration): string {
   return `${value}|${written.join()}|${looked.join()}|${covered.join()}|${used.join()}`;
 }
 
@@ -302,25 +304,25 @@ function keyOf({ value, looked, written, covered, used }: Configuration): string
 const COMPARED_MAX = 128;
 
 /** Drops duplicate and subsumed configurations. */
-function strongest(configurations: readonly Configuration[]): Configuration[] {
+function removeSubsumed(configurations: readonly Configuration[]): Configuration[] {
   if (configurations.length === 1) return [...configurations];
-  const different = new Map(configurations.map((each) => [keyOf(each), each]));
+  const unique = new Map(configurations.map((each) => [configurationKey(each), each]));
   const groups = new Map<string, Configuration[]>();
-  for (const each of different.values()) {
+  for (const each of unique.values()) {
     const key = `${each.value}|${each.written.join()}`;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [each]);
     else if (group.length >= COMPARED_MAX) group.push(each);
-    else if (!group.some((other) => allowsAsMuch(other, each))) {
-      const kept = group.filter((other) => !allowsAsMuch(each, other));
-      kept.push(each);
-      groups.set(key, kept);
+    else if (!group.some((other) => subsumes(other, each))) {
+      const prune = group.filter((other) => !subsumes(each, other));
+      prune.push(each);
+      groups.set(key, prune);
     }
   }
   return [...groups.values()].flat();
 }
 
-function allowsAsMuch(strong: Configuration, weak: Configuration): boolean {
+function subsumes(strong: Configuration, weak: Configuration): boolean {
   return (
     includesAll(strong.looked, weak.looked) &&
     includesAll(strong.covered, weak.covered) &&
@@ -328,6 +330,6 @@ function allowsAsMuch(strong: Configuration, weak: Configuration): boolean {
   );
 }
 
-function includesAll(many: readonly number[], few: readonly number[]): boolean {
-  return few.length <= many.length && few.every((each) => many.includes(each));
+function includesAll(superset: readonly number[], subset: readonly number[]): boolean {
+  return subset.length <= superset.length && subset.every((each) => superset.includes(each));
 }

@@ -26,14 +26,14 @@ import {
 const EXITS = { linearizable: EXIT.fine, 'not-linearizable': EXIT.no, unknown: EXIT.unknown } as const;
 
 /** How long the check runs before it yields to the event loop, for Ctrl-C and the progress line. */
-const TURN_MS = 50;
+const YIELD_INTERVAL_MS = 50;
 
 export async function check(context: Context): Promise<number> {
   const { positionals, folder, output, settings } = context;
   const name = positionals[0] as string;
   const history = await readFile(context, name);
   const timeoutMs = settings.number('timeout') ?? CHECK_TIMEOUT_MS;
-  const verdict = await judged(context, history, timeoutMs);
+  const verdict = await checkWithProgress(context, history, timeoutMs);
   const page = settings.text('html');
   if (page !== null) {
     const path = fromFolder(folder, page);
@@ -100,7 +100,7 @@ async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): 
     JSON.parse(rest);
   } catch {
     // This history records its in-flight operations, so it is consistent without the partial last line.
-    if (reader.tellsUnderWay) return;
+    if (reader.recordsInFlight) return;
     throw new HistoryError(
       lines + 1,
       'is incomplete. Is the history still being written? Stop the writer first: missing operations would look like a violation',
@@ -109,23 +109,23 @@ async function readLines(stream: NodeJS.ReadableStream, reader: HistoryReader): 
   reader.add(rest);
 }
 
-async function judged(context: Context, history: History, timeoutMs: number): Promise<Verdict> {
+async function checkWithProgress(context: Context, history: History, timeoutMs: number): Promise<Verdict> {
   const { output } = context;
   const steps = judge(history, { clock: nodeClock, timeoutMs });
   const startedAt = nodeClock.now();
-  let turnAt = startedAt;
+  let yieldedAt = startedAt;
   for (let step = steps.next(); ; step = steps.next()) {
     if (step.done === true) {
       output.progress('');
       return step.value;
     }
     const now = nodeClock.now();
-    if (now - turnAt < TURN_MS) continue;
+    if (now - yieldedAt < YIELD_INTERVAL_MS) continue;
     output.progress(
       `Checking ${history.operations.length} operations … ${Math.round((now - startedAt) / 1_000)} s`,
     );
     await new Promise<void>((resolve) => nodeClock.soon(resolve));
-    turnAt = nodeClock.now();
+    yieldedAt = nodeClock.now();
   }
 }
 
@@ -150,9 +150,9 @@ async function print({ output }: Context, verdict: Verdict, timeoutMs: number): 
       if (finding === null) return;
       const bold = (text: string): string => output.colour('bold', text);
       const count = finding.operations.length + finding.lost.length;
-      const those = count === 1 ? 'This one' : `These ${count}`;
-const wrong = count === 1 ? 'cannot be linearized' : 'cannot be linearized together';
-      await output.line(`\n${those} of ${operations} operations ${wrong}:\n`);
+      const subject = count === 1 ? 'This one' : `These ${count}`;
+      const predicate = count === 1 ? 'cannot be linearized' : 'cannot be linearized together';
+      await output.line(`\n${subject} of ${operations} operations ${predicate}:\n`);
       for (const line of timeline(finding, bold)) await output.line(line);
     }
   }

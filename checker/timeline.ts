@@ -7,8 +7,8 @@
  *     ✗      3  get → "a"     7 ms     8 ms                    ├─┤
  */
 
-import { label, span } from './describe.ts';
-import { type Finding, inTime } from './findings.ts';
+import { formatSpan, label } from './describe.ts';
+import { compareByInvocation, type Finding } from './findings.ts';
 import type { LostHold, Operation } from './history.ts';
 
 const BAR_WIDTH = 32;
@@ -27,14 +27,14 @@ export interface Row {
 }
 
 /** Returns the rows of a finding, and the time of its last known event. */
-export function rowsOf({ operations, lost, impossible }: Finding): {
+export function timelineRows({ operations, lost, impossible }: Finding): {
   readonly rows: readonly Row[];
   readonly end: number;
 } {
-  const begins = [...operations.map(({ invoke }) => invoke), ...lost.map(({ heldUntil }) => heldUntil)];
-  const start = Math.min(...begins);
-  const known = operations.map(({ complete }) => complete).filter(Number.isFinite);
-  const end = Math.max(...begins, ...known) - start;
+  const starts = [...operations.map(({ invoke }) => invoke), ...lost.map(({ heldUntil }) => heldUntil)];
+  const start = Math.min(...starts);
+  const completions = operations.map(({ complete }) => complete).filter(Number.isFinite);
+  const end = Math.max(...starts, ...completions) - start;
   const row = (each: Operation): Row => ({
     client: each.client,
     text: label(each),
@@ -53,18 +53,18 @@ export function rowsOf({ operations, lost, impossible }: Finding): {
     kind: 'lost',
     key: each.key,
   });
-  const rows = [...[...operations].sort(inTime).map(row), ...lost.map(lostRow)];
+  const rows = [...[...operations].sort(compareByInvocation).map(row), ...lost.map(lostRow)];
   return { rows: rows.sort((a, b) => a.from - b.from), end };
 }
 
 export function timeline(finding: Finding, emphasize: (text: string) => string = (text) => text): string[] {
-  const { rows, end } = rowsOf(finding);
+  const { rows, end } = timelineRows(finding);
   const cells = rows.map((row) => [
     row.impossible ? '✗' : ' ',
     String(row.client),
-    fitted(row.text),
-    span(row.from),
-    row.to === null ? '?' : span(row.to),
+    truncateLabel(row.text),
+    formatSpan(row.from),
+    row.to === null ? '?' : formatSpan(row.to),
   ]);
   const head = [' ', 'client', 'operation', 'from', 'to'];
   const widths = head.map((title, column) =>
@@ -86,14 +86,14 @@ export function timeline(finding: Finding, emphasize: (text: string) => string =
 }
 
 function bar({ from, to }: Row, end: number): string {
-  const place = (time: number): number => (end === 0 ? 0 : Math.round((time / end) * (BAR_WIDTH - 1)));
-  const first = place(from);
+  const column = (time: number): number => (end === 0 ? 0 : Math.round((time / end) * (BAR_WIDTH - 1)));
+  const first = column(from);
   if (to === null) return `${' '.repeat(first)}├${'╌'.repeat(Math.max(0, BAR_WIDTH - 1 - first))}▷`;
-  const last = place(to);
+  const last = column(to);
   if (last === first) return `${' '.repeat(first)}│`;
   return `${' '.repeat(first)}├${'─'.repeat(last - first - 1)}┤`;
 }
 
-function fitted(text: string): string {
+function truncateLabel(text: string): string {
   return text.length <= OPERATION_WIDTH_MAX ? text : `${text.slice(0, OPERATION_WIDTH_MAX - 1)}…`;
 }

@@ -6,12 +6,12 @@
 import type { Client } from '../core/client/client.ts';
 import type { Raft } from '../core/raft/raft.ts';
 import type { Machine } from '../core/state-machine/machine.ts';
-import { BackupKeeper } from './clients/backup-client.ts';
+import { BackupClient } from './clients/backup-client.ts';
 import { useCoursework } from './clients/coursework.ts';
 import { publish, subscribe } from './clients/log-recreator.ts';
-import { runErrands } from './clients/rare-operations.ts';
+import { runRareOperations } from './clients/rare-operations.ts';
 import type { Recorder } from './clients/recorder.ts';
-import { Crowd } from './clients/shared-client.ts';
+import { SharedClient } from './clients/shared-client.ts';
 import { readStale } from './clients/stale-reader.ts';
 import { Watcher } from './clients/watcher.ts';
 import { Upgrade } from './scenarios/upgrade.ts';
@@ -36,7 +36,7 @@ export interface ExtrasOptions {
   readonly events: Events;
   readonly recorder: Recorder;
   readonly servers: readonly ServerProcess[];
-  readonly people: ClientProcess;
+  readonly clientProcess: ClientProcess;
   readonly administer: (work: (client: Client) => Promise<void>) => void;
   readonly fail: (problem: string) => void;
 }
@@ -45,9 +45,9 @@ export class Extras {
   readonly name: (typeof EXTRAS)[number];
   readonly #options: ExtrasOptions;
   readonly #upgrade: Upgrade | null;
-  readonly #backups: BackupKeeper | null;
+  readonly #backups: BackupClient | null;
   #watcher: Watcher | null = null;
-  #crowd: Crowd | null = null;
+  #sharedClient: SharedClient | null = null;
   /** The extra client process, which is killed once the regular clients finish. Null if there is none. */
   #life: Life | null = null;
 
@@ -55,7 +55,7 @@ export class Extras {
     this.#options = options;
     this.name = EXTRAS[options.seed % EXTRAS.length] as (typeof EXTRAS)[number];
     this.#upgrade = this.name === 'upgrade' ? new Upgrade(options) : null;
-    this.#backups = this.name === 'errands' ? new BackupKeeper() : null;
+    this.#backups = this.name === 'errands' ? new BackupClient() : null;
   }
 
   watch(node: string, raft: Raft): void {
@@ -64,46 +64,49 @@ export class Extras {
   }
 
   begin(): void {
-    const { people, recorder, servers } = this.#options;
+    const { clientProcess, recorder, servers } = this.#options;
     switch (this.name) {
       case 'watcher':
         this.#startProcess((life, host) => {
-          this.#watcher = new Watcher('open', people.connect(life, host));
+          this.#watcher = new Watcher('open', clientProcess.connect(life, host));
           return this.#watcher.watch();
         });
         this.#life = this.#startProcess(async (life, host) => {
-          await Promise.all([publish(people.connect(life, host)), subscribe(people.connect(life, host))]);
+          await Promise.all([
+            publish(clientProcess.connect(life, host)),
+            subscribe(clientProcess.connect(life, host)),
+          ]);
         });
         break;
       case 'errands':
         this.#life = this.#startProcess(async (life, host) => {
           await Promise.all([
-            runErrands(people.connect(life, host)),
-            this.#backups?.work(people.connect(life, host)),
+            runRareOperations(clientProcess.connect(life, host)),
+            this.#backups?.work(clientProcess.connect(life, host)),
           ]);
         });
         break;
       case 'coursework':
         this.#life = this.#startProcess((life, host) =>
-          useCoursework({ open: () => people.open(life, host), recorder, servers }),
+          useCoursework({ open: () => clientProcess.open(life, host), recorder, servers }),
         );
         break;
       case 'stale':
         this.#life = this.#startProcess((life, host) =>
           readStale(
-            people.connect(life, host),
-            servers.map(({ address }) => people.connect(life, host, [address]).client),
+            clientProcess.connect(life, host),
+            servers.map(({ address }) => clientProcess.connect(life, host, [address]).client),
           ),
         );
         break;
       case 'crowd':
         this.#life = this.#startProcess((life, host) => {
-          this.#crowd = new Crowd(
-            () => people.connect(life, host),
+          this.#sharedClient = new SharedClient(
+            () => clientProcess.connect(life, host),
             recorder,
             (forMs) => this.#suspend(life, forMs),
           );
-          return this.#crowd.work();
+          return this.#sharedClient.work();
         });
         break;
       case 'upgrade':
@@ -133,24 +136,24 @@ export class Extras {
 
   /** Stops the extra process. The shared client keeps running until it has no pending work. */
   end(): void {
-    if (this.#crowd !== null) this.#crowd.stop();
-    else this.leave();
+    if (this.#sharedClient !== null) this.#sharedClient.stop();
+    else this.kill();
   }
 
-  leave(): void {
+  kill(): void {
     if (this.#life !== null) this.#life.dead = true;
   }
 
   /** Describes what is still pending after the faults have healed, or returns null. */
   pending(leader: ServerProcess | null): string | null {
-    if (this.#upgrade?.isOver(leader) === false) return 'the cluster version is not raised';
+    if (this.#upgrade?.isFinished(leader) === false) return 'the cluster version is not raised';
     const machine = leader?.server?.inside.machine;
-    const left = machine === undefined ? 'no leader' : (this.#crowd?.leaves(machine) ?? null);
-    return this.#crowd === null || left === null ? null : `the shared client has leaked ${left}`;
+    const leaked = machine === undefined ? 'no leader' : (this.#sharedClient?.findLeak(machine) ?? null);
+    return this.#sharedClient === null || leaked === null ? null : `the shared client has leaked ${leaked}`;
   }
 
   /** Describes the state that the watcher has not observed yet, or returns null. */
-  lacks(machine: Machine): string | null {
-    return this.#watcher?.lacks(machine) ?? null;
+  unobserved(machine: Machine): string | null {
+    return this.#watcher?.unobserved(machine) ?? null;
   }
 }

@@ -32,19 +32,19 @@ export interface RunOptions {
 }
 
 /** The context for scenarios that run after all faults have healed. */
-export interface QuietTime {
+export interface ScenarioContext {
   readonly events: Events;
   readonly network: Network;
   readonly servers: readonly ServerProcess[];
   readonly snapshotAfterEntries: number;
   /** The client process through which a scenario connects its own clients. */
-  readonly people: ClientProcess;
+  readonly clientProcess: ClientProcess;
   /** Runs `work` with a dedicated admin client. A failure of `work` does not fail the run. */
   readonly administer: (work: (client: Client) => Promise<void>) => void;
   /** Null while there is no leader. */
   readonly leader: () => ServerProcess | null;
   /** Advances time until `done` returns true, for at most `forMs`. Returns the last result of `done`. */
-  readonly pass: (forMs: number, done: () => boolean) => Steps<boolean>;
+  readonly advance: (forMs: number, done: () => boolean) => Steps<boolean>;
   readonly fail: (problem: string) => void;
 }
 

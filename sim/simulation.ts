@@ -12,18 +12,18 @@ import { SEGMENT_BYTES } from '../core/base/limits.ts';
 import { Prng } from '../core/base/prng.ts';
 import type { Client } from '../core/client/client.ts';
 import { newClusterKey } from '../core/wire/keys.ts';
-import { agreed, difference, positions } from './checks/agreement.ts';
-import { PromisesToClients } from './checks/client-guarantees.ts';
+import { convergedMembers, describeProgress, findDivergence } from './checks/agreement.ts';
+import { ClientGuarantees } from './checks/client-guarantees.ts';
 import { Invariants } from './checks/invariants.ts';
-import { Loyalty } from './checks/leader-stability.ts';
-import { drawHabits } from './clients/client-profile.ts';
+import { LeaderStability } from './checks/leader-stability.ts';
+import { drawProfile } from './clients/client-profile.ts';
 import { Recorder } from './clients/recorder.ts';
-import { Pool } from './clients/semaphore.ts';
+import { Semaphore } from './clients/semaphore.ts';
 import { Extras } from './extras.ts';
 import { Nemesis } from './faults/nemesis.ts';
-import { drawFaults, type Fault, type FaultKind, SPARE_FAULTS } from './faults/schedule.ts';
-import type { QuietTime, Run, RunOptions, Steps } from './run.ts';
-import { afterwards, atTheEnd } from './scenarios/after-faults.ts';
+import { drawFaults, FALLBACK_FAULTS, type Fault, type FaultKind } from './faults/schedule.ts';
+import type { Run, RunOptions, ScenarioContext, Steps } from './run.ts';
+import { runConvergedScenarios, runSlowScenarios } from './scenarios/after-faults.ts';
 import { Eavesdropper } from './scenarios/eavesdropper.ts';
 import { loseReleases } from './scenarios/lost-release.ts';
 import { ClientProcess } from './world/client-process.ts';
@@ -44,7 +44,7 @@ const HEALING_MS_MAX = 60_000;
  * A watcher must observe the last change within this time. It allows for two unresponsive servers, but not for waiting
  * until the next poll.
  */
-const NEWS_MS_MAX = 6_500;
+const WATCH_DELAY_MS_MAX = 6_500;
 
 export function simulate(options: RunOptions & { readonly settle: () => void }): Run {
   const steps = new Simulation(options).run();
@@ -61,8 +61,8 @@ export class Simulation {
   readonly #network: Network;
   readonly #eavesdropper: Eavesdropper;
   readonly #invariants: Invariants;
-  readonly #promises: PromisesToClients;
-  readonly #loyalty = new Loyalty((problem) => this.#fail(problem));
+  readonly #guarantees: ClientGuarantees;
+  readonly #leaderStability = new LeaderStability((problem) => this.#fail(problem));
   readonly #recorder: Recorder;
   readonly #world: World;
   readonly #servers: ServerProcess[] = [];
@@ -82,7 +82,7 @@ export class Simulation {
     this.#eavesdropper = new Eavesdropper(this.#network);
     this.#recorder = new Recorder(this.#events);
     this.#invariants = new Invariants((problem) => this.#fail(problem));
-    this.#promises = new PromisesToClients(this.#events, this.#invariants, (problem) => this.#fail(problem));
+    this.#guarantees = new ClientGuarantees(this.#events, this.#invariants, (problem) => this.#fail(problem));
     this.#drifts = prng.chance(0.5);
     this.#faults = drawFaults(prng.fork(), { fromMs: 200, toMs: WORK_MS - 500 }, options.kinds ?? null);
     const hasBacklog = this.#faults.some(({ kind }) => kind === 'backlog');
@@ -111,7 +111,7 @@ export class Simulation {
       events: this.#events,
       recorder: this.#recorder,
       servers: this.#servers,
-      people: this.#clients[0] as ClientProcess,
+      clientProcess: this.#clients[0] as ClientProcess,
       administer: (work) => this.#administer(work),
       fail: (problem) => this.#fail(problem),
     });
@@ -136,45 +136,45 @@ export class Simulation {
   }
 
   /** Most runs have three servers, since a run with five takes nearly twice the time. */
-  get #founders(): number {
+  get #initialMemberCount(): number {
     return this.#options.seed % 6 === 0 ? 5 : 3;
   }
 
   #makeServers(): void {
-    const peers = Array.from({ length: this.#founders }, (_, index) => ({
+    const peers = Array.from({ length: this.#initialMemberCount }, (_, index) => ({
       id: `n${index + 1}`,
       address: `10.0.0.${index + 1}:7700`,
     }));
     // One extra server joins when an administrator adds it.
     for (let number = 1; number <= peers.length + 1; number++) {
-      const founds = number <= peers.length;
+      const isInitialMember = number <= peers.length;
       const server: ServerProcess = new ServerProcess({
         world: this.#world,
         node: `n${number}`,
         address: `10.0.0.${number}:7700`,
-        peers: founds ? peers : [],
-        join: founds ? [] : peers.map((peer) => peer.address),
+        peers: isInitialMember ? peers : [],
+        join: isInitialMember ? [] : peers.map((peer) => peer.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),
         onRecovered: (storage) =>
-          watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.saves(server)),
+          watchDisk(server.node, storage, this.#invariants, () => this.#nemesis?.onSnapshotSave(server)),
         onDamage: (error) => this.#fail(`${server.node} reports a corrupt disk: ${error.message}`),
-        afterEvent: () => this.#look(server),
+        afterEvent: () => this.#checkServer(server),
         onEndpoint: (endpoint) => {
           watchEndpoint(endpoint, (message) => {
             if (server.server === null) return;
             this.#invariants.sent(server.server.inside.raft, message);
             this.#nemesis?.sent(server, message);
           });
-          this.#promises.watchAnswers(server.node, endpoint, {
+          this.#guarantees.watchResponses(server.node, endpoint, {
             inside: () => server.server?.inside ?? null,
             servers: () => this.#servers.flatMap((each) => each.server?.inside ?? []),
           });
         },
         onServer: ({ inside: { raft } }) => {
-          this.#promises.watchReads(server.node, raft);
-          const hangs = (): boolean => server.disk.stalledUntil > this.#events.now;
-          this.#loyalty.watch(server.node, raft, { isFull: () => server.isDiskFull, hangs });
+          this.#guarantees.watchReads(server.node, raft);
+          const isSyncBlocked = (): boolean => server.disk.stalledUntil > this.#events.now;
+          this.#leaderStability.watch(server.node, raft, { isFull: () => server.isDiskFull, isSyncBlocked });
           this.#extras.watch(server.node, raft);
         },
         onFailure: (error) => this.#fail(`${server.node} failed: ${(error as Error).stack ?? String(error)}`),
@@ -184,35 +184,35 @@ export class Simulation {
     }
   }
 
-  #look(server: ServerProcess): void {
+  #checkServer(server: ServerProcess): void {
     if (server.server === null) return;
     const { raft, machine } = server.server.inside;
-    this.#promises.issued(machine.tokensIssued);
-    this.#promises.served(server.node, machine);
-    this.#promises.passedOn(server.node, server.server.inside);
+    this.#guarantees.recordIssuedTokens(machine.tokensIssued);
+    this.#guarantees.checkFairness(server.node, machine);
+    this.#guarantees.checkExpiry(server.node, server.server.inside);
     const before = this.#invariants.leaders;
     this.#invariants.check(server.node, raft, this.#events.now);
     if (this.#invariants.leaders !== before) this.#nemesis?.moment('election', server);
   }
 
   #makeClients(): void {
-    const habits = drawHabits(this.#prng);
+    const profile = drawProfile(this.#prng);
     const count = this.#prng.between(2, 5);
-    const pool = new Pool();
+    const semaphore = new Semaphore();
     const ends = new Map<string, number>();
     for (let number = 1; number <= count; number++) {
       const client: ClientProcess = new ClientProcess({
         world: this.#world,
         host: `10.1.0.${number}`,
         recorder: this.#recorder,
-        habits,
-        pool,
+        profile,
+        semaphore,
         ends,
         servers: this.#servers.map((server) => server.address),
         prng: this.#prng.fork(),
         rate: this.#rate(),
         onGranted: () => this.#nemesis?.moment('grant', client),
-        onDeadline: (handle, clock) => this.#promises.believed(handle, clock),
+        onDeadline: (handle, clock) => this.#guarantees.checkDeadline(handle, clock),
         onFailure: (error) =>
           this.#fail(`client ${number} failed: ${(error as Error).stack ?? String(error)}`),
       });
@@ -223,13 +223,13 @@ export class Simulation {
   *run(): Steps<Run> {
     const faults = this.#faults;
     try {
-      yield* this.#found();
+      yield* this.#bootstrap();
       yield* this.#options.releasesOnly === true ? this.#loseReleases() : this.#runAll();
     } catch (error) {
-      if (error instanceof Stop) this.#fail(error.message);
+      if (error instanceof RunAborted) this.#fail(error.message);
       else this.#fail((error as Error).stack ?? String(error));
     }
-    const verdict = this.#failure === null ? this.#judge() : null;
+    const verdict = this.#failure === null ? this.#checkLinearizability() : null;
     return {
       seed: this.#options.seed,
       failure: this.#failure,
@@ -241,7 +241,7 @@ export class Simulation {
       entries: this.#invariants.committed,
       operations: this.#recorder.operations,
       unknown: this.#recorder.unknown,
-      faults: this.#met(),
+      faults: this.#faultCounts(),
       schedule: faults,
       history: this.#recorder.lines,
     };
@@ -251,31 +251,31 @@ export class Simulation {
     const startedAt = this.#events.now;
     const prepared = this.#faults.map((fault) => ({ ...fault, atMs: fault.atMs + startedAt }));
     const chosen = this.#options.faults;
-    this.#prepare(prepared.filter((_, index) => chosen == null || chosen.includes(index)));
+    this.#startNemesis(prepared.filter((_, index) => chosen == null || chosen.includes(index)));
     for (const client of this.#clients) client.start();
     this.#extras.begin();
     yield* this.#work(startedAt);
-    yield* this.#goHome();
-    yield* this.#serveOneMore();
-    yield* this.#eavesdropper.replay(this.#quiet);
-    yield* afterwards(this.#options.seed, this.#quiet);
-    yield* this.#tryMore(yield* this.#agree());
+    yield* this.#drainClients();
+    yield* this.#checkLiveness();
+    yield* this.#eavesdropper.replay(this.#context);
+    yield* runSlowScenarios(this.#options.seed, this.#context);
+    yield* this.#runFinalScenarios(yield* this.#awaitConvergence());
   }
 
   *#loseReleases(): Steps {
-    this.#prepare([]);
-    yield* loseReleases(this.#options.seed, this.#quiet);
-    yield* this.#agree();
+    this.#startNemesis([]);
+    yield* loseReleases(this.#options.seed, this.#context);
+    yield* this.#awaitConvergence();
   }
 
-  #met(): ReadonlyMap<FaultKind, number> {
-    const met = new Map<FaultKind, number>(this.#nemesis?.met);
-    if (this.#drifts) met.set('clock-drift', 1);
-    return met;
+  #faultCounts(): ReadonlyMap<FaultKind, number> {
+    const faultCounts = new Map<FaultKind, number>(this.#nemesis?.faultCounts);
+    if (this.#drifts) faultCounts.set('clock-drift', 1);
+    return faultCounts;
   }
 
   /** Advances time until `done` returns true, for at most `forMs`. A violation aborts the run immediately. */
-  *#pass(forMs: number, done: () => boolean = () => false): Steps<boolean> {
+  *#advance(forMs: number, done: () => boolean = () => false): Steps<boolean> {
     const until = this.#events.now + forMs;
     while (!done()) {
       if (!this.#events.step(until)) {
@@ -286,38 +286,39 @@ export class Simulation {
         yield;
         this.#events.finish();
       }
-      if (this.#failure !== null) throw new Stop(this.#failure);
+      if (this.#failure !== null) throw new RunAborted(this.#failure);
     }
     return true;
   }
 
   /** Bootstraps the cluster with all servers but the last, then creates the logs. */
-  *#found(): Steps {
-    for (const server of this.#servers.slice(0, this.#founders)) server.start();
+  *#bootstrap(): Steps {
+    for (const server of this.#servers.slice(0, this.#initialMemberCount)) server.start();
     const missing = ['ledger', 'open'];
-    const make = (): void =>
+    const createLogs = (): void =>
       this.#administer(async (client) => {
         for (const log of [...missing]) {
-          const made = client.logs.create(log, log === 'ledger' ? { guard: 'ledger' } : {});
-          await made.catch((error: unknown) => {
+          const creation = client.logs.create(log, log === 'ledger' ? { guard: 'ledger' } : {});
+          await creation.catch((error: unknown) => {
             if (!(error instanceof RefusedError) || error.reason !== 'log-exists') throw error;
           });
           missing.shift();
         }
       });
     for (let tries = 0; tries < 10 && missing.length > 0; tries++) {
-      make();
-      yield* this.#pass(3_000, () => missing.length === 0);
+      createLogs();
+      yield* this.#advance(3_000, () => missing.length === 0);
     }
-    if (missing.length > 0) throw new Stop(`the cluster did not bootstrap within 30 s: ${positions(this.#servers)}`);
+    if (missing.length > 0)
+      throw new RunAborted(`the cluster did not bootstrap within 30 s: ${describeProgress(this.#servers)}`);
   }
 
   /** Runs `work` with a dedicated admin client. */
   #administer(work: (client: Client) => Promise<void>, done: () => void = () => {}): void {
-    const one = this.#clients[0] as ClientProcess;
+    const clientProcess = this.#clients[0] as ClientProcess;
     const life = new Life('administrator');
     this.#events.soon(life, () => {
-      const { client } = one.connect(life);
+      const { client } = clientProcess.connect(life);
       work(client)
         // An admin request may fail. The checks cover only its effect on the cluster.
         .catch(() => {})
@@ -328,7 +329,7 @@ export class Simulation {
     });
   }
 
-  #prepare(faults: readonly Fault[]): void {
+  #startNemesis(faults: readonly Fault[]): void {
     this.#nemesis = new Nemesis(
       {
         world: this.#world,
@@ -348,96 +349,101 @@ export class Simulation {
   /** Runs the workload until the faults have ended and the minimum coverage is reached. */
   *#work(startedAt: number): Steps {
     const nemesis = this.#nemesis as Nemesis;
-    yield* this.#pass(startedAt + WORK_MS - this.#events.now);
+    yield* this.#advance(startedAt + WORK_MS - this.#events.now);
     // Inject the fallback faults if too few scheduled faults found a target.
-    for (const fault of this.#options.faults?.length === 0 ? [] : SPARE_FAULTS) {
-      if (nemesis.met.size >= FAULT_KINDS_MIN) break;
-      yield* this.#pass(WORK_MS_MAX, () => nemesis.leader !== null);
-      nemesis.strike(fault);
-      yield* this.#pass(fault.forMs);
+    for (const fault of this.#options.faults?.length === 0 ? [] : FALLBACK_FAULTS) {
+      if (nemesis.faultCounts.size >= FAULT_KINDS_MIN) break;
+      yield* this.#advance(WORK_MS_MAX, () => nemesis.leader !== null);
+      nemesis.inject(fault);
+      yield* this.#advance(fault.forMs);
     }
     nemesis.heal();
-    yield* this.#pass(WORK_MS_MAX, () => this.#invariants.committed >= ENTRIES_MIN);
+    yield* this.#advance(WORK_MS_MAX, () => this.#invariants.committed >= ENTRIES_MIN);
     if (this.#invariants.leaders < LEADERS_MIN) {
       const { leader } = nemesis;
       leader?.kill();
-      yield* this.#pass(WORK_MS_MAX, () => this.#invariants.leaders >= LEADERS_MIN);
+      yield* this.#advance(WORK_MS_MAX, () => this.#invariants.leaders >= LEADERS_MIN);
       leader?.start();
     }
   }
 
-  *#goHome(): Steps {
+  *#drainClients(): Steps {
     for (const client of this.#clients) client.stop();
     this.#extras.end();
-    if (!(yield* this.#pass(HEALING_MS_MAX, () => this.#clients.every((client) => !client.isWorking))))
-      throw new Stop('clients were still busy a minute after all faults healed');
+    if (!(yield* this.#advance(HEALING_MS_MAX, () => this.#clients.every((client) => !client.isWorking))))
+      throw new RunAborted('clients were still busy a minute after all faults healed');
     const pending = (): string | null => this.#extras.pending(this.#nemesis?.leader ?? null);
-    if (!(yield* this.#pass(HEALING_MS_MAX, () => pending() === null)))
-      throw new Stop(`a minute after all faults healed, ${pending()}`);
-    this.#extras.leave();
+    if (!(yield* this.#advance(HEALING_MS_MAX, () => pending() === null)))
+      throw new RunAborted(`a minute after all faults healed, ${pending()}`);
+    this.#extras.kill();
   }
 
   /** Liveness: a new client must be served after the faults have healed. */
-  *#serveOneMore(): Steps {
+  *#checkLiveness(): Steps {
     let isServed = false;
-    const ask = (): void =>
+    const tryPut = (): void =>
       this.#administer(
         async (client) => {
           await client.kv.put('home', 'yes');
           isServed = true;
         },
         () => {
-          if (!isServed) this.#events.after(100, null, ask);
+          if (!isServed) this.#events.after(100, null, tryPut);
         },
       );
-    ask();
-    if (!(yield* this.#pass(HEALING_MS_MAX, () => isServed)))
-      throw new Stop(`a minute after all faults healed, a new client is still not served: ${positions(this.#servers)}`);
+    tryPut();
+    if (!(yield* this.#advance(HEALING_MS_MAX, () => isServed)))
+      throw new RunAborted(
+        `a minute after all faults healed, a new client is still not served: ${describeProgress(this.#servers)}`,
+      );
   }
 
-  get #quiet(): QuietTime {
+  get #context(): ScenarioContext {
     return {
       events: this.#events,
       network: this.#network,
-      people: this.#clients[0] as ClientProcess,
+      clientProcess: this.#clients[0] as ClientProcess,
       servers: this.#servers,
       snapshotAfterEntries: this.#world.snapshotAfterEntries,
       administer: (work) => this.#administer(work),
       leader: () => this.#nemesis?.leader ?? null,
-      pass: (forMs, done) => this.#pass(forMs, done),
+      advance: (forMs, done) => this.#advance(forMs, done),
       fail: (problem) => this.#fail(problem),
     };
   }
 
   /** Waits until all members have applied the leader's whole log, and compares them. Returns the members. */
-  *#agree(): Steps<readonly ServerProcess[]> {
-    const found = () => agreed(this.#servers, this.#nemesis?.leader ?? null);
-    if (!(yield* this.#pass(HEALING_MS_MAX, () => found() !== null)))
-      throw new Stop(`the servers had not converged a minute after all faults healed: ${positions(this.#servers)}`);
-    const members = found() as readonly ServerProcess[];
+  *#awaitConvergence(): Steps<readonly ServerProcess[]> {
+    const bootstrap = () => convergedMembers(this.#servers, this.#nemesis?.leader ?? null);
+    if (!(yield* this.#advance(HEALING_MS_MAX, () => bootstrap() !== null)))
+      throw new RunAborted(
+        `the servers had not converged a minute after all faults healed: ${describeProgress(this.#servers)}`,
+      );
+    const members = bootstrap() as readonly ServerProcess[];
     yield* this.#compare(members);
     return members;
   }
 
   /** Runs the optional checks and scenarios that require a converged cluster. */
-  *#tryMore(members: readonly ServerProcess[]): Steps {
+  *#runFinalScenarios(members: readonly ServerProcess[]): Steps {
     const { machine } = this.#nemesis!.leader!.server!.inside;
-    const lacks = (): string | null => this.#extras.lacks(machine);
-    if (!(yield* this.#pass(NEWS_MS_MAX, () => lacks() === null)))
-      throw new Stop(`a watcher has still not observed ${lacks()}`);
+    const unobserved = (): string | null => this.#extras.unobserved(machine);
+    if (!(yield* this.#advance(WATCH_DELAY_MS_MAX, () => unobserved() === null)))
+      throw new RunAborted(`a watcher has still not observed ${unobserved()}`);
     const { seed } = this.#options;
-    if (yield* atTheEnd({ seed, extra: this.#extras.name, members }, this.#quiet)) yield* this.#agree();
+    if (yield* runConvergedScenarios({ seed, extra: this.#extras.name, members }, this.#context))
+      yield* this.#awaitConvergence();
   }
 
   *#compare(servers: readonly ServerProcess[]): Steps {
     let written = 0;
     for (const { storage } of servers) void storage?.filesWritten().then(() => written++);
-    yield* this.#pass(10_000, () => written === servers.length);
-    const differs = difference(servers);
-    if (differs !== null) throw new Stop(differs);
+    yield* this.#advance(10_000, () => written === servers.length);
+    const divergence = findDivergence(servers);
+    if (divergence !== null) throw new RunAborted(divergence);
   }
 
-  #judge(): Verdict {
+  #checkLinearizability(): Verdict {
     const verdict = checkHistory(readHistory(this.#recorder.lines));
     if (verdict.verdict === 'not-linearizable')
       this.#fail(`the history is not linearizable: ${verdict.partition}: ${verdict.why.join(' ')}`);
@@ -445,4 +451,4 @@ export class Simulation {
   }
 }
 
-class Stop extends Error {}
+class RunAborted extends Error {}

@@ -13,10 +13,10 @@ import { decodeSnapshotPayload } from '../../core/wire/peer-codec.ts';
 import { decodeMachine, encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import { mount } from '../world/mounted.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
-import { differs, NEVER } from './history.ts';
+import { mismatch, NEVER } from './history.ts';
 import { latestStart, Model } from './model.ts';
-import { entriesDiffer, entriesOf } from './operations/reads.ts';
-import { noteExpiry } from './operations/writes.ts';
+import { entriesDiffer, modelEntries } from './operations/reads.ts';
+import { recordExpiry } from './operations/writes.ts';
 import type { User } from './user.ts';
 import type { Workload } from './workload.ts';
 
@@ -56,25 +56,25 @@ async function copy(client: Client): Promise<Backup> {
 
 /** Takes a backup and checks that it is a consistent snapshot of all keys and logs. Returns null if the call fails. */
 export async function takeBackup(user: User): Promise<Backup | null> {
-  const { isCalm } = user.workload;
-  let taken: Backup | null = null;
+  const { isFaultFree } = user.workload;
+  let captured: Backup | null = null;
   const run = async (): Promise<number> => {
-    taken = await copy(user.client);
-    return taken.index;
+    captured = await copy(user.client);
+    return captured.index;
   };
-  const call = await user.call(['backup'], run, { refusals: isCalm ? [] : ['history-trimmed'] });
-  if (taken === null) return null;
-  const { image, records } = taken as Backup;
+  const call = await user.call(['backup'], run, { refusals: isFaultFree ? [] : ['history-trimmed'] });
+  if (captured === null) return null;
+  const { image, records } = captured as Backup;
   user.observe(call, (model) => {
     const bound = [...model.keys].flatMap(([key, { token }]) => (token === 0 ? [] : key)).sort();
     const problem =
-      differs(model.revision, image.revision) ??
-      entriesDiffer(entriesOf(model, ''), image.entries) ??
-      differs(
+      mismatch(model.revision, image.revision) ??
+      entriesDiffer(modelEntries(model, ''), image.entries) ??
+      mismatch(
         bound,
         image.boundKeys.map(({ key }) => key),
       ) ??
-      differs(
+      mismatch(
         [...model.logs.keys()].sort(),
         image.logs.map(({ name }) => name),
       );
@@ -88,7 +88,7 @@ export async function takeBackup(user: User): Promise<Backup | null> {
     }
     return null;
   });
-  return taken;
+  return captured;
 }
 
 /** Writes the backup to the disk of the workload's only server. Returns the model of what clients must find there. */
@@ -135,17 +135,17 @@ export async function restore(workload: Workload, backup: Backup): Promise<Model
     machine: encodeMachine({ ...image, logs }),
   });
   await storage.close();
-  for (const { key } of backup.image.keyExpiries) noteExpiry(workload, key, 0, NEVER);
-  return modelOf(backup, image);
+  for (const { key } of backup.image.keyExpiries) recordExpiry(workload, key, 0, NEVER);
+  return restoredModel(backup, image);
 }
 
 /** The content comes from the backup. Only the revisions come from the restored state, which chooses them. */
-function modelOf({ image, records }: Backup, restored: MachineImage): Model {
+function restoredModel({ image, records }: Backup, restored: MachineImage): Model {
   const model = new Model();
   model.revision = restored.revision;
   for (const { key, value } of image.entries) {
     const revision = restored.entries.find((entry) => entry.key === key)?.revision ?? 0;
-    const expiry = image.keyExpiries.some((one) => one.key === key) ? { expiresMs: 0 } : {};
+    const expiry = image.keyExpiries.some((item) => item.key === key) ? { expiresMs: 0 } : {};
     if (!image.boundKeys.some((bound) => bound.key === key))
       model.keys.set(key, { value, revision, token: 0, ...expiry });
   }

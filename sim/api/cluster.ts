@@ -49,7 +49,7 @@ export class Cluster {
   readonly terms = new Set<number>();
   readonly #environment: Environment;
   readonly #world: World;
-  readonly #founders: number;
+  readonly #initialMembers: number;
   readonly #lives: Life[] = [];
   #version: number;
   #sockets = 0;
@@ -58,7 +58,7 @@ export class Cluster {
     const { events, prng, log, fail } = environment;
     this.#environment = environment;
     this.#version = plan.version;
-    this.#founders = plan.servers;
+    this.#initialMembers = plan.servers;
     this.network = new Network(events, prng.fork());
     this.clock = new DriftingClock(events, this.newLife('simulation'), { rate: 1, origin: 0 });
     this.#world = {
@@ -150,9 +150,14 @@ export class Cluster {
       keys: clientKeyRing(simulatedCrypto, this.#world.key, role),
     });
     observer.onClientEndpoint?.(endpoint);
-    const founders = this.servers.slice(0, this.#founders).map(({ address }) => address);
-    const first = prng.between(0, founders.length);
-    return { endpoint, clock, entropy, servers: [...founders.slice(first), ...founders.slice(0, first)] };
+    const initialMembers = this.servers.slice(0, this.#initialMembers).map(({ address }) => address);
+    const first = prng.between(0, initialMembers.length);
+    return {
+      endpoint,
+      clock,
+      entropy,
+      servers: [...initialMembers.slice(first), ...initialMembers.slice(0, first)],
+    };
   }
 
   /** Waits until `isDone` returns true, for at most `forMs`. Returns whether it did. */

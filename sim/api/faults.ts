@@ -3,46 +3,46 @@
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
 import type { Prng } from '../../core/base/prng.ts';
-import { FINE } from '../world/network.ts';
+import { HEALTHY } from '../world/network.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import type { Fault } from './plan.ts';
 import type { User } from './user.ts';
 import type { Workload } from './workload.ts';
 
 export class Faults {
-  readonly struck: Fault[] = [];
+  readonly injected: Fault[] = [];
   readonly #workload: Workload;
   readonly #prng: Prng;
   readonly #reverts = new Set<() => void>();
-  #left: number;
+  #remaining: number;
 
   constructor(workload: Workload) {
     this.#workload = workload;
     this.#prng = workload.environment.prng.fork();
-    this.#left = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
+    this.#remaining = workload.plan.faults.length === 0 ? 0 : this.#prng.between(1, 4);
   }
 
   /** Called when a user begins a call. `isFencedRetry`: the library may retry it in a new session, without its lock. */
-  maybeStrike(user: User, isFencedRetry: boolean): void {
+  maybeInject(user: User, isFencedRetry: boolean): void {
     const { plan, cluster, environment } = this.#workload;
     const prng = this.#prng;
     const sleeps = isFencedRetry && plan.faults.includes('client-sleeps');
-    if (this.#left === 0 || !(sleeps || prng.chance(3 / (plan.users * plan.callsPerUser)))) return;
-    this.#left -= 1;
+    if (this.#remaining === 0 || !(sleeps || prng.chance(3 / (plan.users * plan.callsPerUser)))) return;
+    this.#remaining -= 1;
     const fault = sleeps ? 'client-sleeps' : prng.pick(plan.faults);
-    const isOfClient = fault === 'lost-response' || fault === 'client-sleeps';
-    const cancel = cluster.clock.after(isOfClient ? 0 : prng.fraction() * 2 * plan.syncMs[1], () => {
+    const isClientFault = fault === 'lost-response' || fault === 'client-sleeps';
+    const cancel = cluster.clock.after(isClientFault ? 0 : prng.fraction() * 2 * plan.syncMs[1], () => {
       this.#reverts.delete(revert);
       const server = (prng.chance(0.6) ? cluster.leader : null) ?? prng.pick(cluster.servers);
-      environment.log?.(`fault: ${fault} of ${isOfClient ? user.life.name : server.node}`);
-      this.struck.push(fault);
-      this.#strike(fault, server, user);
+      environment.log?.(`fault: ${fault} of ${isClientFault ? user.life.name : server.node}`);
+      this.injected.push(fault);
+      this.#inject(fault, server, user);
     });
     const revert = (): void => cancel.cancel();
     this.#reverts.add(revert);
   }
 
-  #strike(fault: Fault, server: ServerProcess, user: User): void {
+  #inject(fault: Fault, server: ServerProcess, user: User): void {
     const { cluster, environment } = this.#workload;
     const { events } = environment;
     const { network, servers } = cluster;
@@ -78,7 +78,7 @@ export class Faults {
           corrupt: 0.02,
           delayMs: prng.pick([0, 30]),
         };
-        return this.#revertAfter(2 * forMs, () => (network.conditions = FINE));
+        return this.#revertAfter(2 * forMs, () => (network.conditions = HEALTHY));
       case 'small-packets':
         // The cluster must work on such a path, so this fault is never reverted.
         network.datagramBytesMax = prng.pick([528, 1_192]);
@@ -146,7 +146,7 @@ export class Faults {
 
   /** Reverts all faults now. */
   heal(): void {
-    this.#left = 0;
+    this.#remaining = 0;
     for (const revert of this.#reverts) revert();
   }
 }

@@ -28,7 +28,7 @@ export interface Step {
 }
 
 /** Returns null if the model explains all steps, or else the step at which the longest explanation ends. */
-export function judge(initial: Model, steps: readonly Step[]): string | null {
+export function checkSteps(initial: Model, steps: readonly Step[]): string | null {
   const numbers = new Map(steps.map((step, number) => [step, number]));
   /** The states from which no order succeeds, keyed by the remaining steps. */
   const deadEnds = new Map<string, Set<string>>();
@@ -36,20 +36,20 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
   let furthest = { toMs: Number.NEGATIVE_INFINITY, problem: '' };
 
   const search = (model: Model, given: readonly Step[]): boolean => {
-    const left = withoutReads(model, given);
-    const [due] = left;
+    const remaining = withoutReads(model, given);
+    const [due] = remaining;
     if (due === undefined || due.toMs === NEVER) return true;
-    const position = (): string => left.map((step) => numbers.get(step)).join();
+    const position = (): string => remaining.map((step) => numbers.get(step)).join();
     if (deadEnds.size > 0 && deadEnds.get(position())?.has(model.fingerprint()) === true) return false;
     const groups = new Set<unknown>();
-    const lowest = Math.min(...left.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)));
-    for (const step of left) {
+    const lowest = Math.min(...remaining.map(({ token = NEVER, toMs }) => (toMs === NEVER ? NEVER : token)));
+    for (const step of remaining) {
       if ((step.token ?? 0) > lowest) continue;
       if (step.isRead || step.fromMs > due.toMs || groups.has(step.group)) continue;
       if (step.group !== undefined) groups.add(step.group);
       if (++tries > TRIES_MAX) return false;
       const next = model.copy();
-      const others = (): Step[] => left.filter((other) => other !== step);
+      const others = (): Step[] => remaining.filter((other) => other !== step);
       if (step.apply(next) === null && search(next, others())) return true;
     }
     const isAhead = (due.token ?? 0) > lowest;
@@ -68,22 +68,22 @@ export function judge(initial: Model, steps: readonly Step[]): string | null {
 
 /** Applies every read that is valid now. A read changes nothing, so this never excludes an order. */
 function withoutReads(model: Model, steps: readonly Step[]): Step[] {
-  const left: Step[] = [];
+  const remaining: Step[] = [];
   for (const step of steps) {
-    const isPossible = step.isRead && step.fromMs <= (left[0]?.toMs ?? NEVER);
-    if (!isPossible || step.apply(model) !== null) left.push(step);
+    const isPossible = step.isRead && step.fromMs <= (remaining[0]?.toMs ?? NEVER);
+    if (!isPossible || step.apply(model) !== null) remaining.push(step);
   }
-  return left;
+  return remaining;
 }
 
 /** Returns null if both are equal as JSON, or else a message with both. */
-export function differs(expected: unknown, actual: unknown): string | null {
+export function mismatch(expected: unknown, actual: unknown): string | null {
   if (JSON.stringify(expected) === JSON.stringify(actual)) return null;
-  return `expected ${shown(expected)}, got ${shown(actual)}`;
+  return `expected ${abbreviate(expected)}, got ${abbreviate(actual)}`;
 }
 
 /** Formats a value as JSON with long strings truncated. */
-export function shown(value: unknown): string {
+export function abbreviate(value: unknown): string {
   const short = (_: string, part: unknown): unknown => {
     if (part instanceof Uint8Array) return `${part.length} bytes`;
     return typeof part === 'string' && part.length > 32 ? `${part.slice(0, 12)}…(${part.length})` : part;

@@ -2,7 +2,7 @@
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { RECORD_BYTES_MAX, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
-import { agreed, difference, positions } from '../checks/agreement.ts';
+import { convergedMembers, describeProgress, findDivergence } from '../checks/agreement.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { acquireLease, Leases } from './operations/leases.ts';
 import { forceRelease } from './operations/locks.ts';
@@ -27,7 +27,7 @@ export async function eventually<T>(
     if (user.clock.now() > untilMs) {
       const outcome = call.type === 'ok' ? JSON.stringify(call.value) : `${call.type}: ${call.reason}`;
       throw new Error(
-        `after a minute without faults, ${call.label} is still ${outcome}; ${positions(user.workload.cluster.servers)}`,
+        `after a minute without faults, ${call.label} is still ${outcome}; ${describeProgress(user.workload.cluster.servers)}`,
       );
     }
     await user.clock.pause(pauseMs);
@@ -48,7 +48,7 @@ export async function reuseLease(user: User): Promise<void> {
   const { workload } = user;
   const leases = workload
     .part(Leases)
-    .all.filter(({ name, tenure }) => name !== undefined && tenure !== null);
+    .all.filter(({ name, grantRecord }) => name !== undefined && grantRecord !== null);
   if (leases.length === 0 || workload.has('many-grants') || workload.cluster.version < CLUSTER_VERSION)
     return;
   const lease = user.prng.pick(leases);
@@ -111,13 +111,13 @@ export async function streamRecords(user: User): Promise<void> {
 /** All members catch up, and then have the same state and the same files. */
 export async function converge(user: User): Promise<void> {
   const { cluster } = user.workload;
-  const members = (): readonly ServerProcess[] | null => agreed(cluster.servers, cluster.leader);
+  const members = (): readonly ServerProcess[] | null => convergedMembers(cluster.servers, cluster.leader);
   for (let isSettled = false; !isSettled; ) {
     if (!(await cluster.until(() => members() !== null, RECOVERY_MS)))
       throw new Error(
-        `after a minute without faults the servers have not converged: ${positions(cluster.servers)}`,
+        `after a minute without faults the servers have not converged: ${describeProgress(cluster.servers)}`,
       );
-    const applied = positions(cluster.servers);
+    const applied = describeProgress(cluster.servers);
     let writing = 0;
     for (const { storage } of members() ?? []) {
       writing += 1;
@@ -126,9 +126,9 @@ export async function converge(user: User): Promise<void> {
     if (!(await cluster.until(() => writing === 0, RECOVERY_MS)))
       throw new Error('after a minute without faults a server has not written its files');
     // An expiry or a trim may have been applied meanwhile.
-    isSettled = positions(cluster.servers) === applied;
+    isSettled = describeProgress(cluster.servers) === applied;
   }
-  const problem = difference(members() ?? []);
+  const problem = findDivergence(members() ?? []);
   if (problem !== null) throw new Error(problem);
 }
 
@@ -145,16 +145,14 @@ export async function restartAfterTrims(user: User): Promise<void> {
     await eventually(user, () => perform(user, trimLog('jobs', offset)));
   }
   await converge(user);
-  const server = user.prng.pick(agreed(cluster.servers, cluster.leader) ?? []);
+  const server = user.prng.pick(convergedMembers(cluster.servers, cluster.leader) ?? []);
   const before = server.storage?.counters.bytesWritten ?? 0;
-  workload.isCalm = false;
+  workload.isFaultFree = false;
   server.stop();
   await cluster.until(() => !server.isUp, RECOVERY_MS);
   server.start();
   await converge(user);
   const after = server.storage?.counters.bytesWritten ?? 0;
   if (after > before + 2 * rounds * recordBytes)
-    throw new Error(
-      `${server.node} wrote ${after} bytes at its restart, and ${before} in total before it`,
-    );
+    throw new Error(`${server.node} wrote ${after} bytes at its restart, and ${before} in total before it`);
 }

@@ -55,18 +55,18 @@ export class Model {
   keys = new Map<string, Entry>();
   logs = new Map<string, Log>();
   grants = new Map<number, Grant>();
-  answers = new Map<string, { readonly request: number; readonly result: Result }>();
+  cachedResults = new Map<string, { readonly request: number; readonly result: Result }>();
   /** The highest sequence number with a cached result, by client id. */
   sequences = new Map<string, number>();
   changes: readonly KvChange[] = [];
 
   copy(): Model {
-    const { keys, logs, grants, answers, sequences } = this;
+    const { keys, logs, grants, cachedResults, sequences } = this;
     return Object.assign(new Model(), this, {
       keys: new Map(keys),
       logs: new Map(logs),
       grants: new Map(grants),
-      answers: new Map(answers),
+      answers: new Map(cachedResults),
       sequences: new Map(sequences),
     });
   }
@@ -88,11 +88,11 @@ export class Model {
     const highest = this.sequences.get(clientId) ?? 0;
     if (sequence <= highest - SEQUENCE_WINDOW) return 'sequence-too-old';
     const key = idempotencyKey ?? `${sequence}@${clientId}`;
-    const first = this.answers.get(key);
+    const first = this.cachedResults.get(key);
     if (first !== undefined) return first.request === request ? first.result : 'key-of-another-request';
     const result = execute();
     if (FENCE_REASONS.includes(result)) return result;
-    this.answers.set(key, { request, result });
+    this.cachedResults.set(key, { request, result });
     this.sequences.set(clientId, Math.max(highest, sequence));
     return result;
   }
@@ -153,16 +153,16 @@ export class Model {
     let bytes = utf8Bytes(value);
     for (const [other, entry] of this.keys) if (other !== key) bytes += utf8Bytes(entry.value);
     if (bytes > VALUES_BYTES_MAX) return 'values-full';
-    this.keys.set(key, { value, revision: this.#note(key, value), token: 0 });
+    this.keys.set(key, { value, revision: this.#recordChange(key, value), token: 0 });
     return this.revision;
   }
 
   remove(key: string): number {
     this.keys.delete(key);
-    return this.#note(key, null);
+    return this.#recordChange(key, null);
   }
 
-  #note(key: string, value: string | null): number {
+  #recordChange(key: string, value: string | null): number {
     this.revision += 1;
     this.changes = [...this.changes, { key, value, revision: this.revision }];
     return this.revision;

@@ -1,6 +1,6 @@
 /**
- * What one seed of the API simulation does. Each seed draws a small subset of the operations, sizes and faults (swarm
- * testing: Groce et al., ISSTA 2012). A seed is then cheap, and a few features meet each other often.
+ * The plan for one seed of the API simulation. Each seed draws a small subset of the operations, sizes and faults
+ * (swarm testing: Groce et al., ISSTA 2012), which keeps it cheap and makes its few features interact often.
  */
 
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
@@ -108,7 +108,7 @@ export function drawPlan(prng: Prng, isSmall: boolean): Plan {
 }
 
 /** Whether the plan is free of faults. Every call must then get a definite result from the state machine. */
-export function isCalm({ faults, disks, upgrade, features }: Plan): boolean {
-  const isOperated = features.includes('members') || features.includes('injected-faults');
-  return faults.length === 0 && disks === 'ample' && upgrade !== 'rolling' && !isOperated;
+export function isFaultFree({ faults, disks, upgrade, features }: Plan): boolean {
+  const hasOperatorFaults = features.includes('members') || features.includes('injected-faults');
+  return faults.length === 0 && disks === 'ample' && upgrade !== 'rolling' && !hasOperatorFaults;
 }

@@ -9,12 +9,12 @@
 import { CLUSTER_VERSION } from '../../core/base/cluster-version.ts';
 import { FILES_LOCK, RESERVE_BYTES_MAX, SPACE_CHECK_MS } from '../../core/base/limits.ts';
 import { Prng } from '../../core/base/prng.ts';
-import { agreed } from '../checks/agreement.ts';
+import { convergedMembers } from '../checks/agreement.ts';
 import { Events } from '../world/events.ts';
 import { type Backup, restore, takeBackup } from './backups.ts';
 import { Cluster, type Environment, type Observer } from './cluster.ts';
 import { Faults } from './faults.ts';
-import { judge } from './history.ts';
+import { checkSteps } from './history.ts';
 import {
   converge,
   eventually,
@@ -30,11 +30,11 @@ import { FILE } from './operations/coursework.ts';
 import { close } from './operations/locks.ts';
 import { raiseVersion } from './operations/operator.ts';
 import { createLog, drawCreateLog, single } from './operations/requests.ts';
-import { operationsOf } from './operations/table.ts';
+import { weightedOperations } from './operations/table.ts';
 import { perform } from './operations/writes.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import { User } from './user.ts';
-import { type Held, LOGS, Workload } from './workload.ts';
+import { type IssuedValues, LOGS, Workload } from './workload.ts';
 
 /** No run needs this much simulated time, unless a call never returns. */
 const RUN_MS_MAX = 590_000;
@@ -85,7 +85,7 @@ export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOp
   const timed = log && ((line: string): void => log(`${events.now.toFixed(3).padStart(10)} ${line}`));
   log?.(`${isSmall ? 'small' : 'real'} limits, ${JSON.stringify(plan)}`);
   events.soon(null, () => {
-    liveAll({ events, prng, observer, log: timed ?? null, fail }, plan, counts).then(
+    runIncarnations({ events, prng, observer, log: timed ?? null, fail }, plan, counts).then(
       () => (isDone = true),
       (error: Error) => fail(error.constructor === Error ? error.message : `${error.stack}`),
     );
@@ -107,10 +107,10 @@ export function simulateApi({ seed, settle, isSmall, log, observer = {} }: ApiOp
 }
 
 /** Runs the original cluster, and then one restored cluster for each restore. */
-async function liveAll(environment: Environment, first: Plan, counts: Counts): Promise<void> {
-  const held: Held = { tokens: [], revision: 0, clientIds: [], cursors: [] };
+async function runIncarnations(environment: Environment, first: Plan, counts: Counts): Promise<void> {
+  const issued: IssuedValues = { tokens: [], revision: 0, clientIds: [], cursors: [] };
   let backup: Backup | null = null;
-  for (let life = 0; life <= first.restores; life++) {
+  for (let incarnation = 0; incarnation <= first.restores; incarnation++) {
     const restored: Partial<Plan> = {
       servers: 1,
       upgrade: 'done',
@@ -118,22 +118,26 @@ async function liveAll(environment: Environment, first: Plan, counts: Counts): P
       callsPerUser: 6,
     };
     const plan: Plan = backup === null ? first : { ...first, ...restored };
-    const workload: Workload = new Workload(environment, plan, new Cluster(environment, plan), held);
+    const workload: Workload = new Workload(environment, plan, new Cluster(environment, plan), issued);
     const model = backup === null ? new Model() : await restore(workload, backup);
     if (backup === null) model.createLog(FILE, FILES_LOCK, {});
     // No number that a client may still hold may be issued again.
-    model.lastToken = Math.max(0, ...held.tokens.map(({ token }) => token));
+    model.lastToken = Math.max(0, ...issued.tokens.map(({ token }) => token));
     const lowest = Math.min(
       model.revision + 1,
       ...Array.from(model.keys.values(), ({ revision }) => revision),
     );
-    if (lowest <= held.revision) throw new Error(`a restore uses revision ${lowest} again`);
+    if (lowest <= issued.revision) throw new Error(`a restore uses revision ${lowest} again`);
     const faults = new Faults(workload);
-    const taken: Backup | null = await live(workload, faults, backup === null && plan.restores > 0);
-    backup ??= taken;
-    count(counts, workload, [...faults.struck, ...(life > 0 ? ['restore'] : [])]);
+    const captured: Backup | null = await runIncarnation(
+      workload,
+      faults,
+      backup === null && plan.restores > 0,
+    );
+    backup ??= captured;
+    count(counts, workload, [...faults.injected, ...(incarnation > 0 ? ['restore'] : [])]);
     workload.cluster.end();
-    const problem = [() => judge(model, workload.steps), ...workload.checks].reduce<string | null>(
+    const problem = [() => checkSteps(model, workload.steps), ...workload.checks].reduce<string | null>(
       (found, check) => found ?? check(),
       null,
     );
@@ -149,7 +153,11 @@ function count(counts: Counts, { cluster, outcomes }: Workload, faults: Iterable
   for (const kind of faults) counts.faults[kind] = (counts.faults[kind] ?? 0) + 1;
 }
 
-async function live(workload: Workload, faults: Faults, needsBackup: boolean): Promise<Backup | null> {
+async function runIncarnation(
+  workload: Workload,
+  faults: Faults,
+  needsBackup: boolean,
+): Promise<Backup | null> {
   const { plan, cluster } = workload;
   const first = await prepare(workload);
   const users = [
@@ -169,13 +177,13 @@ async function live(workload: Workload, faults: Faults, needsBackup: boolean): P
   await eventually(auditor, () => perform(auditor, single(auditor, { put: 'b', value: workload.text(0) })));
   await reuseLease(auditor);
   if (plan.restartsAfterTrims && cluster.version === CLUSTER_VERSION) await restartAfterTrims(auditor);
-  let taken = backup;
-  for (let tries = 0; needsBackup && taken === null; tries++) {
+  let captured = backup;
+  for (let tries = 0; needsBackup && captured === null; tries++) {
     if (tries === 10) throw new Error('no backup succeeds');
-    taken = await takeBackup(auditor);
+    captured = await takeBackup(auditor);
   }
   await converge(auditor);
-  return taken;
+  return captured;
 }
 
 /** Starts the servers, creates the logs, and limits the disks. Returns the first user. */
@@ -183,15 +191,15 @@ async function prepare(workload: Workload): Promise<User> {
   const { plan, cluster, environment } = workload;
   const { prng } = environment;
   for (const server of cluster.servers.slice(0, plan.servers)) server.start();
-  const isReady = (): boolean => agreed(cluster.servers, cluster.leader) !== null;
+  const isReady = (): boolean => convergedMembers(cluster.servers, cluster.leader) !== null;
   if (workload.has('observers')) {
     // A client that connects before the cluster has bootstrapped must be served as soon as possible.
-    const { isCalm } = workload;
-    workload.isCalm = false;
+    const { isFaultFree } = workload;
+    workload.isFaultFree = false;
     const early = new User(workload, 'early');
     await eventually(early, () => early.call(['logs.list'], () => early.client.logs.list()));
     await early.client.close();
-    workload.isCalm = isCalm;
+    workload.isFaultFree = isFaultFree;
   }
   if (!(await cluster.until(isReady, 30_000))) throw new Error('the cluster did not bootstrap');
   if (prng.chance(plan.servers === 1 ? 0.5 : 1)) cluster.servers[plan.servers]?.start();
@@ -215,8 +223,8 @@ async function prepare(workload: Workload): Promise<User> {
 async function work(user: User, faults: Faults): Promise<void> {
   const { workload, prng, clock } = user;
   const { plan, outcomes } = workload;
-  const operations = operationsOf(plan);
-  user.onCall = (isFencedRetry) => faults.maybeStrike(user, isFencedRetry);
+  const operations = weightedOperations(plan);
+  user.onCall = (isFencedRetry) => faults.maybeInject(user, isFencedRetry);
   for (let calls = 0; calls < plan.callsPerUser && outcomes.unknown < UNKNOWN_MAX; calls++) {
     await clock.pause(prng.fraction() * plan.pauseMs);
     await prng.pick(operations)(user);
@@ -235,7 +243,7 @@ async function operate(user: User, faults: Faults, needsBackup: boolean): Promis
   if (plan.raises) {
     await pause();
     const call = await raiseVersion(user);
-    const isDue = call.type === 'ok' && plan.upgrade === 'done' && workload.isCalm;
+    const isDue = call.type === 'ok' && plan.upgrade === 'done' && workload.isFaultFree;
     user.check(call, isDue && cluster.version < CLUSTER_VERSION ? 'the version is not raised' : null);
   }
   await upgrading;

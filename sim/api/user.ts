@@ -11,7 +11,7 @@ import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { AskingRole } from '../../core/wire/keys.ts';
 import { DriftingClock } from '../world/clock.ts';
 import type { Life } from '../world/events.ts';
-import { type Step, shown } from './history.ts';
+import { abbreviate, type Step } from './history.ts';
 import type { Model } from './model.ts';
 import type { Workload } from './workload.ts';
 
@@ -77,14 +77,14 @@ export class User {
 
   /** `what`: the name of the call and its arguments, for messages. */
   async call<T>(
-    what: readonly unknown[],
+    description: readonly unknown[],
     run: () => Promise<T>,
     options: CallOptions = {},
   ): Promise<Call<T>> {
     const { workload } = this;
     const { log, fail } = workload.environment;
     const { needs = 1, refusals = [], isFencedRetry = false } = options;
-    const label = `${this.life.name} ${what[0]}(${what.slice(1).map(shown).join(', ')})`;
+    const label = `${this.life.name} ${description[0]}(${description.slice(1).map(abbreviate).join(', ')})`;
     const version = workload.cluster.version;
     const fromMs = workload.now();
     log?.(label);
@@ -92,14 +92,14 @@ export class User {
     let outcome: Outcome<T>;
     try {
       outcome = { type: 'ok', value: await run() };
-      log?.(`${label} = ${shown(outcome.value)}`);
+      log?.(`${label} = ${abbreviate(outcome.value)}`);
       if (workload.cluster.version < needs) fail(`${label} succeeded below cluster version ${needs}`);
     } catch (error) {
       log?.(`${label} threw ${String(error)}`);
-      const known = this.#classify(error, { needs, refusals, version });
-      if (known === null)
+      const classified = this.#classify(error, { needs, refusals, version });
+      if (classified === null)
         fail(`${label} must not throw ${error instanceof BrambleError ? error : (error as Error).stack}`);
-      outcome = known ?? { type: 'unknown', reason: 'none' };
+      outcome = classified ?? { type: 'unknown', reason: 'none' };
     }
     workload.outcomes[outcome.type] += 1;
     return { ...outcome, label, fromMs, toMs: workload.now() };
@@ -117,7 +117,7 @@ export class User {
     const failedIf = (isJustified: boolean): Outcome<never> | null =>
       isJustified ? { type: 'failed', reason } : null;
     if (reason === 'internal-error' || reason === 'damaged') return null;
-    if (!definite) return workload.isCalm ? null : { type: 'unknown', reason };
+    if (!definite) return workload.isFaultFree ? null : { type: 'unknown', reason };
     if (call.refusals.includes(reason)) return { type: 'refused', reason };
     if (error instanceof UsageError) return null;
     switch (reason) {
@@ -135,7 +135,7 @@ export class User {
     }
     if (error instanceof RefusedError && code !== CODES.unavailable && code !== CODES.sessionEnded)
       return null;
-    return failedIf(error instanceof LockLostError || !workload.isCalm);
+    return failedIf(error instanceof LockLostError || !workload.isFaultFree);
   }
 
   /**
@@ -149,9 +149,9 @@ export class User {
   /** Records a step that changes the model. */
   change(step: Omit<Step, 'isRead'>): Step {
     const { label, fromMs, toMs, group, token, apply } = step;
-    const noted = { label, fromMs, toMs, group, token, apply, isRead: false };
-    this.workload.steps.push(noted);
-    return noted;
+    const recorded = { label, fromMs, toMs, group, token, apply, isRead: false };
+    this.workload.steps.push(recorded);
+    return recorded;
   }
 
   /** Fails the run unless `problem` is null. */

@@ -4,14 +4,14 @@ import { RECORD_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/base/limits.ts';
 import type { Fence } from '../../core/state-machine/commands.ts';
 import type { Cluster, Environment } from './cluster.ts';
 import type { Step } from './history.ts';
-import { type Feature, isCalm, type Plan } from './plan.ts';
+import { type Feature, isFaultFree, type Plan } from './plan.ts';
 
 export const KEYS = ['a', 'b', 'dir/a', 'dir/b', 'count'];
 export const LOGS = ['events', 'ledger', 'queue'];
 export const LOCKS = ['x', 'y'];
 
 /** Numbers and cursors that clients got from a cluster, and may still use after it was restored. */
-export interface Held {
+export interface IssuedValues {
   readonly tokens: Fence[];
   /** The highest revision that a write returned. */
   revision: number;
@@ -36,7 +36,7 @@ export class Workload {
   readonly environment: Environment;
   readonly plan: Plan;
   readonly cluster: Cluster;
-  readonly held: Held;
+  readonly issued: IssuedValues;
   readonly steps: Step[] = [];
   /** Checks that need the whole history. Each returns a problem, or null. */
   readonly checks: (() => string | null)[] = [];
@@ -46,17 +46,17 @@ export class Workload {
   readonly offsets = new Map<string, number>();
   /** How many calls had each kind of outcome. */
   readonly outcomes = { ok: 0, refused: 0, failed: 0, unknown: 0 };
-  isCalm: boolean;
+  isFaultFree: boolean;
   readonly #parts = new Map<unknown, unknown>();
   #numbers = 0;
   #lastMs = 0;
 
-  constructor(environment: Environment, plan: Plan, cluster: Cluster, held: Held) {
+  constructor(environment: Environment, plan: Plan, cluster: Cluster, issued: IssuedValues) {
     this.environment = environment;
     this.plan = plan;
     this.cluster = cluster;
-    this.held = held;
-    this.isCalm = isCalm(plan);
+    this.issued = issued;
+    this.isFaultFree = isFaultFree(plan);
   }
 
   has(feature: Feature): boolean {

@@ -10,7 +10,7 @@ import { encodeMachine } from '../../core/wire/snapshot-codec.ts';
 import { DATA, type ServerProcess } from '../world/server-process.ts';
 
 /** Returns the members once the leader is serving and all of them have applied its entire log, or null until then. */
-export function agreed(
+export function convergedMembers(
   servers: readonly ServerProcess[],
   leader: ServerProcess | null,
 ): readonly ServerProcess[] | null {
@@ -23,7 +23,7 @@ export function agreed(
 }
 
 /** Describes a divergence between two servers, or returns null. All servers must have flushed their files. */
-export function difference(servers: readonly ServerProcess[]): string | null {
+export function findDivergence(servers: readonly ServerProcess[]): string | null {
   const states = servers.map(({ server }) => encodeMachine(server!.inside.machine.image()));
   const [first] = servers as [ServerProcess];
   const { logs } = first.server!.inside.machine.logsAfter('', LOGS_MAX);
@@ -37,11 +37,11 @@ export function difference(servers: readonly ServerProcess[]): string | null {
       return `${other.node} has the files ${files.join(', ')}, and the logs are ${names.join(', ')}`;
     for (const { id, name, start } of logs) {
       const path = `${DATA}/files/${name}`;
-      const [here, there] = [first.disk.read(path), other.disk.read(path)];
+      const [expected, actual] = [first.disk.read(path), other.disk.read(path)];
       // Segment boundaries differ between servers and files/ has only the last segment, so compare suffixes.
       const isWhole = start === 0 && !hasSegments(first, id) && !hasSegments(other, id);
-      const size = isWhole ? undefined : Math.min(here?.length ?? 0, there?.length ?? 0);
-      if (here === null || there === null || !equalBytes(last(here, size), last(there, size)))
+      const size = isWhole ? undefined : Math.min(expected?.length ?? 0, actual?.length ?? 0);
+      if (expected === null || actual === null || !equalBytes(last(expected, size), last(actual, size)))
         return `file ${name} differs between ${first.node} and ${other.node}`;
     }
   }
@@ -57,12 +57,12 @@ function last(bytes: Uint8Array, size = bytes.length): Uint8Array {
 }
 
 /** Describes each server's progress, for error messages. */
-export function positions(servers: readonly ServerProcess[]): string {
-  const each = servers.map(({ node, server }) => {
+export function describeProgress(servers: readonly ServerProcess[]): string {
+  const descriptions = servers.map(({ node, server }) => {
     if (server === null) return `${node} is down`;
     const { raft, appliedIndex } = server.inside;
     const { term, role, log, commitIndex } = raft;
     return `${node} ${role} in term ${term}, log ${log.snapshotIndex}-${log.lastIndex}, committed ${commitIndex}, applied ${appliedIndex}`;
   });
-  return each.join('; ');
+  return descriptions.join('; ');
 }

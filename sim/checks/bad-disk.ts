@@ -15,14 +15,14 @@ import type { Operation } from '../../core/state-machine/commands.ts';
 import { decodeCommand } from '../../core/wire/command-codec.ts';
 
 /** The time allowed for a leader to detect the problem, even on a slow disk with several fsyncs per entry. */
-const NOTICED_MS = 800;
+const DETECTION_MS = 800;
 /** A leader retries a failed leadership transfer after five seconds. */
-const AGAIN_MS = 5_000 + NOTICED_MS;
+const TRANSFER_RETRY_MS = 5_000 + DETECTION_MS;
 /** A longer gap between two `ready` calls means that the process was paused. */
-const LOOK_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
+const SAMPLE_GAP_MS_MAX = ELECTION_TIMEOUT_CEILING_MS / 2;
 
 /** The maximum number of heartbeat responses that may wait for one write. */
-const HELD_ANSWERS_MAX = 10;
+const QUEUED_RESPONSES_MAX = 10;
 
 /** The operations that a leader refuses while its disk has no room for them. */
 const GROWING: ReadonlySet<string> = new Set<Operation['type']>(['acquire', 'append', 'kv-put', 'kv-cas']);
@@ -31,16 +31,16 @@ export interface BadDiskOptions {
   readonly node: string;
   readonly isFull: () => boolean;
   /** Whether fsync is currently blocked. A series of slow fsyncs is not a stall, whatever their total duration. */
-  readonly hangs: () => boolean;
+  readonly isSyncBlocked: () => boolean;
   readonly fail: (problem: string) => void;
 }
 
-export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskOptions): void {
+export function watchBadDisk(raft: Raft, { node, isFull, isSyncBlocked, fail }: BadDiskOptions): void {
   const ready = raft.ready.bind(raft);
   const transferTo = raft.transferTo.bind(raft);
   const propose = raft.propose.bind(raft);
   const persisted = raft.persisted.bind(raft);
-  let lookedAt = Number.NEGATIVE_INFINITY;
+  let sampledAt = Number.NEGATIVE_INFINITY;
   /**
    * `waitsSince`: start of the wait for a write, with none completed since. `fullSince`: when the disk filled up.
    * `badSince`: when a leadership transfer became due.
@@ -48,50 +48,54 @@ export function watchBadDisk(raft: Raft, { node, isFull, hangs, fail }: BadDiskO
   let waitsSince = 0;
   let fullSince = 0;
   let badSince = 0;
-  let heldAnswers = 0;
-  let stood = false;
-  let handedOverAt = Number.NEGATIVE_INFINITY;
+  let queuedResponses = 0;
+  let wasCampaigning = false;
+  let transferredAt = Number.NEGATIVE_INFINITY;
   raft.transferTo = (to, now, options) => {
-    handedOverAt = now;
+    transferredAt = now;
     // A leader transfers immediately only if its own disk is stalled.
     if (options.atOnce && (raft.progress(to)?.disk.stalledMs ?? 0) >= STALL_LIMIT_MS)
       fail(`${node} transfers leadership to ${to}, whose disk is stalled as well`);
     return transferTo(to, now, options);
   };
-  raft.persisted = (news, now) => {
+  raft.persisted = (update, now) => {
     waitsSince = now;
-    heldAnswers = 0;
-    persisted(news, now);
+    queuedResponses = 0;
+    persisted(update, now);
   };
   raft.propose = (type, data) => {
     // Space may have been freed since the last sample.
-    if (isFull() && lookedAt - fullSince > NOTICED_MS && type === 'command' && isGrowing(data))
+    if (isFull() && sampledAt - fullSince > DETECTION_MS && type === 'command' && isGrowing(data))
       fail(`${node} accepts a write that adds data although its disk is full`);
     return propose(type, data);
   };
   raft.ready = (now) => {
     const result = ready(now);
     for (const { message, followsWrite } of result.messages)
-      if (followsWrite && message.body.type === 'heartbeat-reply') heldAnswers += 1;
-    if (heldAnswers > HELD_ANSWERS_MAX)
+      if (followsWrite && message.body.type === 'heartbeat-reply') queuedResponses += 1;
+    if (queuedResponses > QUEUED_RESPONSES_MAX)
       fail(
-        `${node} has queued ${heldAnswers} heartbeat responses behind a stalled write, and each heartbeat adds one`,
+        `${node} has queued ${queuedResponses} heartbeat responses behind a stalled write, and each heartbeat adds one`,
       );
-    const goesOn = now - lookedAt <= LOOK_MS_MAX;
-    const leadsOn = raft.role === 'leader' && goesOn;
-    lookedAt = now;
-    if (!goesOn || raft.durableIndex === raft.log.lastIndex) waitsSince = now;
-    const stands = raft.role === 'pre-candidate' || raft.role === 'candidate';
-    if (stands && !stood && hangs() && !isFull() && now - waitsSince > STALL_LIMIT_MS + NOTICED_MS)
+    const isContinuous = now - sampledAt <= SAMPLE_GAP_MS_MAX;
+    const isStillLeader = raft.role === 'leader' && isContinuous;
+    sampledAt = now;
+    if (!isContinuous || raft.durableIndex === raft.log.lastIndex) waitsSince = now;
+    const isCampaigning = raft.role === 'pre-candidate' || raft.role === 'candidate';
+    if (
+      isCampaigning &&
+      !wasCampaigning &&
+      isSyncBlocked() &&
+      !isFull() &&
+      now - waitsSince > STALL_LIMIT_MS + DETECTION_MS
+    )
       fail(`${node} campaigns although its disk is stalled`);
-    stood = stands;
-    if (!leadsOn || !isFull()) fullSince = now;
+    wasCampaigning = isCampaigning;
+    if (!isStillLeader || !isFull()) fullSince = now;
     const isStalled = now - waitsSince > STALL_LIMIT_MS;
-    if (!leadsOn || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) badSince = now;
-    if (now - badSince > NOTICED_MS && now - handedOverAt > AGAIN_MS)
-      fail(
-`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`,
-      );
+    if (!isStillLeader || !(isStalled || fullSince < now) || !hasSuccessor(raft, now)) badSince = now;
+    if (now - badSince > DETECTION_MS && now - transferredAt > TRANSFER_RETRY_MS)
+      fail(`${node} does not transfer leadership although its disk is ${isStalled ? 'stalled' : 'full'}`);
     return result;
   };
 }
@@ -105,7 +109,7 @@ function isGrowing(data: Uint8Array): boolean {
 function hasSuccessor(raft: Raft, now: number): boolean {
   return votersOf(raft.configuration).some(({ node }) => {
     const progress = raft.progress(node);
-    if (progress === null || now - progress.heardAt > LOOK_MS_MAX) return false;
+    if (progress === null || now - progress.heardAt > SAMPLE_GAP_MS_MAX) return false;
     return progress.repliedRound > 0 && progress.disk.roomy && progress.disk.stalledMs < STALL_LIMIT_MS / 2;
   });
 }

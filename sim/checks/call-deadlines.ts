@@ -12,7 +12,7 @@ import type { DriftingClock } from '../world/clock.ts';
  * Timers with equal due times fire in creation order, even after a pause. This margin lets the call's own timers fire
  * first.
  */
-const TURN_MS = 1;
+const TIMER_MARGIN_MS = 1;
 
 export interface Connected {
   readonly client: Client;
@@ -22,9 +22,9 @@ export interface Connected {
   readonly timeoutMs: number;
 }
 
-export class Punctuality {
+export class CallDeadlines {
   /** The calls in flight, by client. */
-  readonly #underWay = new Map<Client, Set<{ readonly name: string }>>();
+  readonly #inFlight = new Map<Client, Set<{ readonly name: string }>>();
   #suspensions = 0;
 
   /**
@@ -36,30 +36,30 @@ export class Punctuality {
   }
 
   /** Runs a call that must settle within `withinMs` and before its client is closed. */
-  async inTime<T>(
+  async withDeadline<T>(
     { client, clock }: Connected,
     { what, withinMs }: { readonly what: string; readonly withinMs: number },
     run: () => Promise<T>,
   ): Promise<T> {
     const name = `${what} since ${clock.now().toFixed(3)}`;
-    const calls = this.#underWay.get(client) ?? new Set();
+    const calls = this.#inFlight.get(client) ?? new Set();
     const call = { name };
-    this.#underWay.set(client, calls.add(call));
-    let late = (_error: Error): void => {};
-    const isLate = new Promise<never>((_resolve, reject) => {
-      late = reject;
+    this.#inFlight.set(client, calls.add(call));
+    let rejectLate = (_error: Error): void => {};
+    const timeout = new Promise<never>((_resolve, reject) => {
+      rejectLate = reject;
     });
     const suspensions = this.#suspensions;
-    const complain = (): void => late(new Error(`${name} takes longer than ${withinMs} ms`));
-    const judge = (): void => {
-      if (this.#suspensions === suspensions) complain();
-      else clock.after(withinMs, complain);
+    const failCall = (): void => rejectLate(new Error(`${name} takes longer than ${withinMs} ms`));
+    const onDeadline = (): void => {
+      if (this.#suspensions === suspensions) failCall();
+      else clock.after(withinMs, failCall);
     };
-    const timer = clock.after(withinMs + TURN_MS, () => clock.after(TURN_MS, judge));
+    const timer = clock.after(withinMs + TIMER_MARGIN_MS, () => clock.after(TIMER_MARGIN_MS, onDeadline));
     try {
-      return await Promise.race([run(), isLate]);
+      return await Promise.race([run(), timeout]);
     } finally {
-      late = () => {};
+      rejectLate = () => {};
       timer.cancel();
       calls.delete(call);
     }
@@ -69,10 +69,10 @@ export class Punctuality {
   async close(connected: Connected): Promise<void> {
     const { client, clock, timeoutMs } = connected;
     const withinMs = timeoutMs + 2 * CLOSE_TIMEOUT_MS;
-    await this.inTime(connected, { what: 'closing', withinMs }, () => client.close());
-    await clock.pause(TURN_MS);
-    const [left] = this.#underWay.get(client) ?? [];
-    this.#underWay.delete(client);
-    if (left !== undefined) throw new Error(`the client is closed, but ${left.name} is still pending`);
+    await this.withDeadline(connected, { what: 'closing', withinMs }, () => client.close());
+    await clock.pause(TIMER_MARGIN_MS);
+    const [pending] = this.#inFlight.get(client) ?? [];
+    this.#inFlight.delete(client);
+    if (pending !== undefined) throw new Error(`the client is closed, but ${pending.name} is still pending`);
   }
 }

@@ -29,7 +29,7 @@ import { decodeCommand } from '../../core/wire/command-codec.ts';
 import { GUARDED } from '../clients/simulated-client.ts';
 import type { DriftingClock } from '../world/clock.ts';
 import type { Events } from '../world/events.ts';
-import { falseDenial } from './denials.ts';
+import { checkRejection } from './denials.ts';
 import type { Invariants } from './invariants.ts';
 
 /** The tolerance for floating-point rounding. */
@@ -38,8 +38,8 @@ const ROUNDING_MS = 0.001;
 /** If a client is waiting, an expired lease must be revoked within this time. */
 const OVERDUE_MS = 1_000;
 /** The interval between checks of a leader's locks. A gap above SAMPLE_GAP_MS_MAX means that the server was paused. */
-const LOOK_EVERY_MS = 50;
-const LOOK_MS_MAX = 250;
+const SAMPLE_INTERVAL_MS = 50;
+const SAMPLE_GAP_MS_MAX = 250;
 
 const SMALL_BYTES = 500;
 
@@ -49,7 +49,7 @@ const FREEING: ReadonlySet<string> = new Set<Operation['type']>([
   ...(['delete-log', 'trim-log', 'kv-delete'] as const),
 ]);
 
-interface Asked {
+interface ObservedRequest {
   readonly session: number;
   /** 0 if the request has no sequence number. */
   readonly sequence: number;
@@ -59,7 +59,7 @@ interface Asked {
   /** The latest term that had a leader when the request arrived. */
   readonly term: number;
   /** The reasons for which the server must not refuse the request. */
-  readonly never: readonly Reason[];
+  readonly forbiddenReasons: readonly Reason[];
   /** The requested membership change, or null for any other request. */
   readonly change: { readonly node: string; readonly isMember: boolean } | null;
   /**
@@ -69,7 +69,7 @@ interface Asked {
   readonly committed: number;
 }
 
-interface First {
+interface FirstWaiter {
   readonly session: number;
   readonly sequence: number;
   readonly token: number;
@@ -77,14 +77,14 @@ interface First {
 
 interface Queues {
   readonly index: number;
-  readonly first: ReadonlyMap<string, First>;
+  readonly first: ReadonlyMap<string, FirstWaiter>;
 }
 
-interface Reign {
+interface LeaderTerm {
   readonly term: number;
   /** When the server started serving as leader, or resumed after a pause. */
   readonly since: number;
-  lookedAt: number;
+  sampledAt: number;
   /**
    * The last entry reflected in `entered`, which maps each token to the time of its last re-entry. A re-entry restarts
    * the lease.
@@ -96,12 +96,12 @@ interface Reign {
   /** By token: since when it has had ephemeral keys. A client may attach a key after its lease has expired. */
   bound: Map<number, number>;
   /** By token: when the log last contained an unapplied release or expiry. */
-  readonly leaving: Map<number, number>;
+  readonly releasePendingAt: Map<number, number>;
 }
 
 type Inside = Server['inside'];
 
-export class PromisesToClients {
+export class ClientGuarantees {
   readonly #events: Events;
   readonly #invariants: Invariants;
   readonly #fail: (problem: string) => void;
@@ -111,7 +111,7 @@ export class PromisesToClients {
   /** By server, as of the last check: its applied index, and each lock's first waiter and latest token. */
   readonly #queues = new Map<string, Queues>();
   /** By server, while it serves as leader. */
-  readonly #reigns = new Map<string, Reign>();
+  readonly #leaderTerms = new Map<string, LeaderTerm>();
   /** When each acquire request last reached a server, keyed by server, session and sequence number. */
   readonly #waiters = new Map<string, number>();
 
@@ -122,7 +122,7 @@ export class PromisesToClients {
   }
 
   /** Records the number of fencing tokens that a server has issued so far. */
-  issued(tokens: number): void {
+  recordIssuedTokens(tokens: number): void {
     while (this.#tokens < tokens) {
       this.#tokens += 1;
       this.#leases.set(this.#tokens, this.#events.now);
@@ -130,13 +130,13 @@ export class PromisesToClients {
   }
 
   /** Checks FIFO order: no client is granted a lock ahead of the first waiter. */
-  served(node: string, machine: Machine): void {
+  checkFairness(node: string, machine: Machine): void {
     const before = this.#queues.get(node);
     const { index, timeMs } = machine;
     if (before?.index === index) return;
     if (timeMs > this.#events.now * (1 + CLOCK_DRIFT_MAX) + 1)
       this.#fail(`${node} has a cluster time of ${timeMs} ms, but only ${this.#events.now} ms have elapsed`);
-    const first = new Map<string, First>();
+    const first = new Map<string, FirstWaiter>();
     for (const lock of Object.keys(GUARDED)) {
       const [waiter] = machine.waiters(lock);
       if (waiter === undefined) continue;
@@ -148,48 +148,50 @@ export class PromisesToClients {
         isShared &&= grant.mode === 'shared';
       }
       if (isShared && mode === 'shared')
-        this.#fail(`session ${session} is the first waiter for lock ${lock} on ${node}, although it could share the lock`);
+        this.#fail(
+          `session ${session} is the first waiter for lock ${lock} on ${node}, although it could share the lock`,
+        );
       first.set(lock, { session, sequence, token });
-      const then = before?.first.get(lock);
-      const stays = then?.session === session && then.sequence === sequence;
+      const previousWaiter = before?.first.get(lock);
+      const isSameWaiter = previousWaiter?.session === session && previousWaiter.sequence === sequence;
       // A restarted server replays the same entries.
-      if (stays && token > then.token && index > (before?.index ?? 0))
+      if (isSameWaiter && token > previousWaiter.token && index > (before?.index ?? 0))
         this.#fail(`token ${token} of lock ${lock} is granted ahead of the first waiter, session ${session}`);
     }
     this.#queues.set(node, { index, first });
   }
 
   /** Checks that a serving leader revokes expired leases that have a responsive waiter or ephemeral keys. */
-  passedOn(node: string, inside: Inside): void {
+  checkExpiry(node: string, inside: Inside): void {
     const { raft, machine, appliedIndex } = inside;
     const { now } = this.#events;
-    const known = this.#reigns.get(node);
+    const previous = this.#leaderTerms.get(node);
     if (!raft.serving) {
-      if (known !== undefined) this.#reigns.delete(node);
+      if (previous !== undefined) this.#leaderTerms.delete(node);
       return;
     }
-    const goesOn = known?.term === raft.term && now - known.lookedAt <= LOOK_MS_MAX;
-    if (goesOn && now - known.lookedAt < LOOK_EVERY_MS) return;
-    const reign: Reign = goesOn
-      ? known
+    const isContinuous = previous?.term === raft.term && now - previous.sampledAt <= SAMPLE_GAP_MS_MAX;
+    if (isContinuous && now - previous.sampledAt < SAMPLE_INTERVAL_MS) return;
+    const leaderTerm: LeaderTerm = isContinuous
+      ? previous
       : {
           term: raft.term,
           since: now,
-          lookedAt: now,
+          sampledAt: now,
           appliedIndex,
           entered: new Map(),
           awaited: new Map(),
           bound: new Map(),
-          leaving: new Map(),
+          releasePendingAt: new Map(),
         };
-    reign.lookedAt = now;
-    noteEntered(reign, inside);
-    this.#reigns.set(node, reign);
-    reign.bound = new Map(
-      Array.from(machine.kv.boundTokens(), (token) => [token, reign.bound.get(token) ?? now]),
+    leaderTerm.sampledAt = now;
+    recordReentries(leaderTerm, inside);
+    this.#leaderTerms.set(node, leaderTerm);
+    leaderTerm.bound = new Map(
+      Array.from(machine.kv.boundTokens(), (token) => [token, leaderTerm.bound.get(token) ?? now]),
     );
-    for (const [token, boundSince] of reign.bound) {
-      if (this.#isOverdue(reign, inside, token, boundSince))
+    for (const [token, boundSince] of leaderTerm.bound) {
+      if (this.#isOverdue(leaderTerm, inside, token, boundSince))
         this.#fail(`${node} has not deleted the keys of token ${token}, whose lease has expired`);
     }
     for (const lock of Object.keys(GUARDED)) {
@@ -198,13 +200,13 @@ export class PromisesToClients {
           now - (this.#waiters.get(`${node} ${session} ${sequence}`) ?? 0) < 2 * resendMs,
       );
       if (!isAwaited) {
-        reign.awaited.delete(lock);
+        leaderTerm.awaited.delete(lock);
         continue;
       }
-      const awaitedSince = reign.awaited.get(lock) ?? now;
-      reign.awaited.set(lock, awaitedSince);
+      const awaitedSince = leaderTerm.awaited.get(lock) ?? now;
+      leaderTerm.awaited.set(lock, awaitedSince);
       for (const { token } of machine.grants(lock)) {
-        if (this.#isOverdue(reign, inside, token, awaitedSince))
+        if (this.#isOverdue(leaderTerm, inside, token, awaitedSince))
           this.#fail(
             `${node} has not revoked token ${token} of lock ${lock}, although its lease has expired and a client is waiting`,
           );
@@ -213,43 +215,47 @@ export class PromisesToClients {
   }
 
   /** Whether the leader should have revoked a grant by now, given a reason to do so since `wantedSince`. */
-  #isOverdue(reign: Reign, inside: Inside, token: number, wantedSince: number): boolean {
+  #isOverdue(leaderTerm: LeaderTerm, inside: Inside, token: number, wantedSince: number): boolean {
     const { now } = this.#events;
     const grant = inside.machine.grant(token);
-    const began = Math.max(reign.since, this.#leases.get(token) ?? 0, reign.entered.get(token) ?? 0);
-    const overAt = began + (grant?.ttlMs ?? 0) * (1 + 2 * CLOCK_DRIFT_MAX);
-    if (now < overAt) return false;
+    const startedAt = Math.max(
+      leaderTerm.since,
+      this.#leases.get(token) ?? 0,
+      leaderTerm.entered.get(token) ?? 0,
+    );
+    const expiresAt = startedAt + (grant?.ttlMs ?? 0) * (1 + 2 * CLOCK_DRIFT_MAX);
+    if (now < expiresAt) return false;
     // The leader first applies a release that is in its log, even if the holder acquired the lock twice.
-    if (endInLog(inside, token, 1) !== null) reign.leaving.set(token, now);
-    return now - Math.max(overAt, wantedSince, reign.leaving.get(token) ?? 0) >= OVERDUE_MS;
+    if (endInLog(inside, token, 1) !== null) leaderTerm.releasePendingAt.set(token, now);
+    return now - Math.max(expiresAt, wantedSince, leaderTerm.releasePendingAt.get(token) ?? 0) >= OVERDUE_MS;
   }
 
   /** Checks a client's assumption that it holds a lock until `deadline`, on its own clock. */
-  believed(
+  checkDeadline(
     { token, ttlMs, deadline }: { readonly token: number; readonly ttlMs: number; readonly deadline: number },
     clock: DriftingClock,
   ): void {
     const countedFrom = clock.toWorld(deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
-    const began = this.#leases.get(token) ?? 0;
-    if (countedFrom <= began + ROUNDING_MS) return;
+    const startedAt = this.#leases.get(token) ?? 0;
+    if (countedFrom <= startedAt + ROUNDING_MS) return;
     this.#fail(
-      `the holder of token ${token} counts its deadline from ${countedFrom.toFixed(3)}, after its lease began at ${began.toFixed(3)}`,
+      `the holder of token ${token} counts its deadline from ${countedFrom.toFixed(3)}, after its lease began at ${startedAt.toFixed(3)}`,
     );
   }
 
   watchReads(node: string, raft: Raft): void {
     const confirm = raft.confirm.bind(raft);
     const ready = raft.ready.bind(raft);
-    const asked = new Map<number, number>();
+    const observed = new Map<number, number>();
     raft.confirm = (id) => {
-      asked.set(id, this.#invariants.committed);
+      observed.set(id, this.#invariants.committed);
       return confirm(id);
     };
     raft.ready = (now) => {
       const result = ready(now);
       for (const { id, index } of result.confirmed) {
-        const needed = asked.get(id) ?? 0;
-        asked.delete(id);
+        const needed = observed.get(id) ?? 0;
+        observed.delete(id);
         if (index < needed)
           this.#fail(
             `${node} confirms a read at entry ${index}, but ${needed} was committed when the read was requested`,
@@ -260,15 +266,15 @@ export class PromisesToClients {
   }
 
   /** `inside`: the state of this server. `servers`: the states of all running servers. */
-  watchAnswers(
+  watchResponses(
     node: string,
     endpoint: Endpoint,
     { inside, servers }: { readonly inside: () => Inside | null; readonly servers: () => readonly Inside[] },
   ): void {
     const onMessage = endpoint.onMessage.bind(endpoint);
     const reply = endpoint.reply.bind(endpoint);
-    const requests = new Map<string, Asked>();
-    const firstCopies = new Map<string, Asked>();
+    const requests = new Map<string, ObservedRequest>();
+    const firstTransmissions = new Map<string, ObservedRequest>();
     endpoint.onMessage = (handler) =>
       onMessage((from, message) => {
         const request = message[0] === MESSAGE_FAMILIES.clientRequest ? decodeRequest(message) : null;
@@ -276,22 +282,22 @@ export class PromisesToClients {
           const { request: id, attempt, session, sequence, body } = request.value;
           const token = body.type === 'renew' ? body.token : null;
           const number = `${session} ${sequence}`;
-          const asked = {
+          const observed = {
             session,
             sequence,
             slot: body.type === 'operation' ? body.slot : undefined,
             token,
             term: this.#invariants.latestTerm,
-            never: neverRefused(body),
-            change: changeOf(body),
-            committed: firstCopies.get(number)?.committed ?? this.#invariants.committed,
+            forbiddenReasons: forbiddenReasonsFor(body),
+            change: membershipChange(body),
+            committed: firstTransmissions.get(number)?.committed ?? this.#invariants.committed,
           };
-          if (asked.change !== null && sequence > 0) firstCopies.set(number, asked);
+          if (observed.change !== null && sequence > 0) firstTransmissions.set(number, observed);
           const transmission = `${from.boot} ${id} ${attempt}`;
           // A large request may come twice, in the parts of two messages.
           if (requests.has(transmission) && message.length < SMALL_BYTES)
             this.#fail(`${node} accepts a replay of attempt ${attempt} of a request`);
-          requests.set(transmission, asked);
+          requests.set(transmission, observed);
           if (body.type === 'operation' && body.operation.type === 'acquire')
             this.#waiters.set(`${node} ${session} ${sequence}`, this.#events.now);
         }
@@ -311,12 +317,15 @@ export class PromisesToClients {
         } else if (body.type === 'changed' || (body.type === 'answer' && body.answer.code === 0)) {
           this.#changed(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
         } else if (body.type === 'ack') {
-          this.#underWay(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
+          this.#inFlight(node, inside(), requests.get(`${to.boot} ${id} ${attempt}`));
         } else if (body.type === 'refused') {
-          const asked = requests.get(`${to.boot} ${id} ${attempt}`);
-          if (asked?.never.includes(body.reason) === true)
-            this.#fail(`${node} rejects a request with ${body.reason}, which is not a valid reason for that request`);
-          const problem = asked && falseDenial(asked, body.reason, { inside: inside(), servers: servers() });
+          const observed = requests.get(`${to.boot} ${id} ${attempt}`);
+          if (observed?.forbiddenReasons.includes(body.reason) === true)
+            this.#fail(
+              `${node} rejects a request with ${body.reason}, which is not a valid reason for that request`,
+            );
+          const problem =
+            observed && checkRejection(observed, body.reason, { inside: inside(), servers: servers() });
           if (problem) this.#fail(`${node} ${problem}`);
         }
       }
@@ -324,7 +333,7 @@ export class PromisesToClients {
     };
   }
 
-  #renewed(node: string, inside: Inside | null, renewal: Asked): void {
+  #renewed(node: string, inside: Inside | null, renewal: ObservedRequest): void {
     const token = renewal.token as number;
     this.#leases.set(token, this.#events.now);
     if (inside === null) return;
@@ -337,24 +346,26 @@ export class PromisesToClients {
     if (end !== null) this.#fail(`${node} renews token ${token}, but entry ${end} of its log ends it`);
   }
 
-  #underWay(node: string, inside: Inside | null, asked: Asked | undefined): void {
-    if (inside === null || asked === undefined || asked.sequence === 0) return;
-    const { session, sequence, slot } = asked;
+  #inFlight(node: string, inside: Inside | null, observed: ObservedRequest | undefined): void {
+    if (inside === null || observed === undefined || observed.sequence === 0) return;
+    const { session, sequence, slot } = observed;
     const { raft, machine, appliedIndex } = inside;
     // The state machine applies a membership request before the leader carries out the change.
     if (['pending', 'answered'].includes(machine.requestState(session, sequence, 0, slot).type)) return;
-    const isThere = raft.log.slice(appliedIndex + 1, raft.log.lastIndex + 1).some(({ type, data }) => {
+    const isInLog = raft.log.slice(appliedIndex + 1, raft.log.lastIndex + 1).some(({ type, data }) => {
       const decoded = type === 'command' ? decodeCommand(data) : null;
       if (decoded?.ok !== true || decoded.value.type !== 'request') return false;
       return decoded.value.session === session && decoded.value.sequence === sequence;
     });
-    if (!isThere)
-      this.#fail(`${node} reports request ${sequence} of session ${session} as in progress, but does not have it`);
+    if (!isInLog)
+      this.#fail(
+        `${node} reports request ${sequence} of session ${session} as in progress, but does not have it`,
+      );
   }
 
-  #changed(node: string, inside: Inside | null, asked: Asked | undefined): void {
-    if (inside === null || asked === undefined || asked.change === null) return;
-    const { change, committed } = asked;
+  #changed(node: string, inside: Inside | null, observed: ObservedRequest | undefined): void {
+    if (inside === null || observed === undefined || observed.change === null) return;
+    const { change, committed } = observed;
     if (this.#invariants.wasCommitted(change, committed)) return;
     // The server may have committed the change during this event, before the invariant checker has seen it.
     const { log, commitIndex } = inside.raft;
@@ -365,9 +376,9 @@ export class PromisesToClients {
 }
 
 /** Scans the log for re-entries, because the matching release may already have been applied. */
-function noteEntered(reign: Reign, { raft: { log }, machine, appliedIndex }: Inside): void {
-  const first = Math.max(reign.appliedIndex, log.snapshotIndex) + 1;
-  reign.appliedIndex = appliedIndex;
+function recordReentries(leaderTerm: LeaderTerm, { raft: { log }, machine, appliedIndex }: Inside): void {
+  const first = Math.max(leaderTerm.appliedIndex, log.snapshotIndex) + 1;
+  leaderTerm.appliedIndex = appliedIndex;
   for (const { type, data } of log.slice(first, Math.max(first, appliedIndex + 1))) {
     const decoded = type === 'command' ? decodeCommand(data) : null;
     if (decoded?.ok !== true || decoded.value.type !== 'request') continue;
@@ -375,18 +386,18 @@ function noteEntered(reign: Reign, { raft: { log }, machine, appliedIndex }: Ins
     if (operation.type !== 'acquire') continue;
     for (const grant of machine.grants(operation.lock))
       if (grant.session === session && grant.owner === operation.owner)
-        reign.entered.set(grant.token, reign.lookedAt);
+        leaderTerm.entered.set(grant.token, leaderTerm.sampledAt);
   }
 }
 
-function changeOf(body: RequestBody): Asked['change'] {
+function membershipChange(body: RequestBody): ObservedRequest['change'] {
   if (body.type === 'operation' && body.operation.type === 'administer')
-    return changeOf(body.operation.change);
+    return membershipChange(body.operation.change);
   if (body.type !== 'member-add' && body.type !== 'member-remove') return null;
   return { node: body.node, isMember: body.type === 'member-add' };
 }
 
-function neverRefused(body: RequestBody): readonly Reason[] {
+function forbiddenReasonsFor(body: RequestBody): readonly Reason[] {
   if ('stale' in body && body.stale) return ['not-leader', 'no-leader'];
   if (body.type !== 'operation') return [];
   return FREEING.has(body.operation.type) ? ['disk-full'] : [];
@@ -402,16 +413,16 @@ function endInLog({ raft, machine, appliedIndex }: Inside, token: number, entere
   let depth = entered ?? grant?.depth ?? 1;
   for (const { index, type, data } of log.slice(appliedIndex + 1, log.lastIndex + 1)) {
     const decoded = type === 'command' ? decodeCommand(data) : null;
-    if (decoded?.ok === true) depth -= stepsBack(decoded.value, token, grant);
+    if (decoded?.ok === true) depth -= releasedLevels(decoded.value, token, grant);
     if (depth <= 0) return index;
   }
   return null;
 }
 
 /** Returns how many levels of a re-entrant grant a command releases: infinite if it ends the grant. */
-function stepsBack(command: Command, token: number, grant: Grant | null): number {
+function releasedLevels(command: Command, token: number, grant: Grant | null): number {
   if (command.type === 'expire')
-    return command.grants.some((one) => one.token === token) ? Number.POSITIVE_INFINITY : 0;
+    return command.grants.some((expired) => expired.token === token) ? Number.POSITIVE_INFINITY : 0;
   if (command.type === 'end-session')
     return command.session === grant?.session ? Number.POSITIVE_INFINITY : 0;
   if (command.type !== 'request') return 0;

@@ -8,7 +8,7 @@ import type { Server } from '../../core/server/server.ts';
 
 type Inside = Server['inside'];
 
-interface Asked {
+interface ObservedRequest {
   readonly session: number;
   readonly sequence: number;
   readonly slot: number | undefined;
@@ -17,8 +17,8 @@ interface Asked {
 }
 
 /** Describes why a rejection by the server `inside` is wrong, or returns null. `servers` lists all running servers. */
-export function falseDenial(
-  { session, sequence, slot, token }: Asked,
+export function checkRejection(
+  { session, sequence, slot, token }: ObservedRequest,
   reason: Reason,
   { inside, servers }: { readonly inside: Inside | null; readonly servers: readonly Inside[] },
 ): string | null {

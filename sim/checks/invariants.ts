@@ -44,7 +44,7 @@ interface View {
 }
 
 /** The state that a server has reported to its peers as durable. */
-interface Promises {
+interface ReportedState {
   term: number;
   /** The candidate that got the server's vote, by term. */
   readonly votes: Map<number, string>;
@@ -75,7 +75,7 @@ interface Committed {
 export class Invariants {
   readonly #fail: (problem: string) => void;
   readonly #views = new Map<string, View>();
-  readonly #promises = new Map<string, Promises>();
+  readonly #reported = new Map<string, ReportedState>();
   /** By storage id. */
   readonly #disks = new Map<string, Durable>();
   /** The last log position that each candidate advertised, by term and node. */
@@ -116,20 +116,20 @@ export class Invariants {
     { node, isMember }: { readonly node: string; readonly isMember: boolean },
     index: number,
   ): boolean {
-    const first = this.#configurations.findLastIndex((one) => one.index <= index);
+    const first = this.#configurations.findLastIndex((configuration) => configuration.index <= index);
     return this.#configurations.slice(Math.max(0, first)).some(({ data }) => {
       const decoded = decodeConfiguration(data);
       return decoded.ok && (findMember(decoded.value, node) !== null) === isMember;
     });
   }
 
-  #promisesOf(storageId: string): Promises {
-    let promises = this.#promises.get(storageId);
-    if (promises === undefined) {
-      promises = { term: 0, votes: new Map(), ackedIndex: 0, ackedTerm: 0 };
-      this.#promises.set(storageId, promises);
+  #reportedState(storageId: string): ReportedState {
+    let reported = this.#reported.get(storageId);
+    if (reported === undefined) {
+      reported = { term: 0, votes: new Map(), ackedIndex: 0, ackedTerm: 0 };
+      this.#reported.set(storageId, reported);
     }
-    return promises;
+    return reported;
   }
 
   /** Checks the state that a server recovered at startup. */
@@ -139,18 +139,18 @@ export class Invariants {
     const terms: number[] = [];
     for (const entry of entries) terms[entry.index] = entry.term;
     this.#disks.set(storageId, { hardState, terms, snapshotIndex: snapshot?.index ?? 0, writes: [] });
-    const promises = this.#promisesOf(storageId);
-    if (hardState.term < promises.term)
-      this.#fail(`${node} sent messages in term ${promises.term} but restarts in term ${hardState.term}`);
-    const vote = promises.votes.get(hardState.term);
+    const reported = this.#reportedState(storageId);
+    if (hardState.term < reported.term)
+      this.#fail(`${node} sent messages in term ${reported.term} but restarts in term ${hardState.term}`);
+    const vote = reported.votes.get(hardState.term);
     if (vote !== undefined && hardState.votedFor?.split('/')[0] !== vote) {
       const now = hardState.votedFor?.split('/')[0] ?? 'no server';
       this.#fail(`${node} voted for ${vote} in term ${hardState.term} but restarts with a vote for ${now}`);
     }
     const last = entries.at(-1) ?? snapshot ?? { index: 0, term: 0 };
-    if (last.index < promises.ackedIndex && last.term <= promises.ackedTerm) {
+    if (last.index < reported.ackedIndex && last.term <= reported.ackedTerm) {
       this.#fail(
-        `${node} has acknowledged entry ${promises.ackedIndex} but restarts with a log that ends at ${last.index}`,
+        `${node} has acknowledged entry ${reported.ackedIndex} but restarts with a log that ends at ${last.index}`,
       );
     }
   }
@@ -179,7 +179,7 @@ export class Invariants {
   saved(storageId: string, { index, configuration }: Pick<NewSnapshot, 'index' | 'configuration'>): void {
     const disk = this.#disks.get(storageId);
     if (disk !== undefined) disk.snapshotIndex = Math.max(disk.snapshotIndex, index);
-    const committed = this.#configurations.findLast((one) => one.index <= index);
+    const committed = this.#configurations.findLast((candidate) => candidate.index <= index);
     if (committed !== undefined && !equalBytes(committed.data, configuration))
       this.#fail(`a snapshot at ${index} has another configuration than entry ${committed.index}`);
   }
@@ -189,8 +189,8 @@ export class Invariants {
     const { body, from, to, term } = message;
     // A pre-vote request and a granted reply have a term that no server is in yet.
     if (body.type === 'pre-vote' || (body.type === 'pre-vote-reply' && body.granted)) return;
-    const promises = this.#promisesOf(from.storageId);
-    promises.term = Math.max(promises.term, term);
+    const reported = this.#reportedState(from.storageId);
+    reported.term = Math.max(reported.term, term);
     const stored = this.#disks.get(from.storageId)?.hardState;
     if (stored !== undefined && stored.term < term)
       this.#fail(`${from.node} sends a message in term ${term}, but its disk has term ${stored.term}`);
@@ -204,10 +204,10 @@ export class Invariants {
   }
 
   #voted({ from, term }: RaftMessage, candidate: string, stored: HardState | undefined): void {
-    const { votes } = this.#promisesOf(from.storageId);
-    const known = votes.get(term);
-    if (known !== undefined && known !== candidate)
-      this.#fail(`${from.node} votes for ${candidate} in term ${term}, after a vote for ${known}`);
+    const { votes } = this.#reportedState(from.storageId);
+    const previous = votes.get(term);
+    if (previous !== undefined && previous !== candidate)
+      this.#fail(`${from.node} votes for ${candidate} in term ${term}, after a vote for ${previous}`);
     votes.set(term, candidate);
     if (stored?.term === term && stored.votedFor?.split('/')[0] !== candidate)
       this.#fail(`${from.node} votes for ${candidate} in term ${term}, but the vote is not durable`);
@@ -226,11 +226,11 @@ export class Invariants {
   }
 
   #acknowledged(raft: Raft, { from, term }: RaftMessage, index: number): void {
-    const promises = this.#promisesOf(from.storageId);
+    const reported = this.#reportedState(from.storageId);
     // A reply from an earlier term may refer to entries that have since been overwritten.
-    if (raft.term !== term || index <= promises.ackedIndex) return;
-    promises.ackedIndex = index;
-    promises.ackedTerm = raft.log.term(index) ?? promises.ackedTerm;
+    if (raft.term !== term || index <= reported.ackedIndex) return;
+    reported.ackedIndex = index;
+    reported.ackedTerm = raft.log.term(index) ?? reported.ackedTerm;
   }
 
   /** Checks a server after one of its events. */
@@ -281,18 +281,18 @@ export class Invariants {
         );
       const key = `${term}/${index}`;
       const content = crc32c(entry?.data ?? new Uint8Array()) * 64 + ((log.term(index - 1) ?? 0) % 64);
-      const known = this.#entries.get(key);
-      if (known === undefined) this.#entries.set(key, content);
-      else if (known !== content)
+      const previous = this.#entries.get(key);
+      if (previous === undefined) this.#entries.set(key, content);
+      else if (previous !== content)
         this.#fail(`entry ${index} of term ${term} differs between ${node} and another server`);
     }
     const { configurationIndex: at } = log;
     const [source] = at > log.snapshotIndex && at <= log.lastIndex ? log.slice(at, at + 1) : [];
     if (at > log.snapshotIndex && source?.type !== 'configuration')
       this.#fail(`${node} uses the configuration of entry ${at}, which is not in its log`);
-    const promises = this.#promisesOf(self.storageId);
+    const reported = this.#reportedState(self.storageId);
     // Entries of a later leader have replaced acknowledged ones, so the acknowledgement no longer counts.
-    if (index < view.lastIndex && index < promises.ackedIndex) promises.ackedIndex = index;
+    if (index < view.lastIndex && index < reported.ackedIndex) reported.ackedIndex = index;
     view.terms.length = log.lastIndex + 1;
     view.lastIndex = log.lastIndex;
     view.lastTerm = log.lastTerm;
@@ -311,7 +311,9 @@ export class Invariants {
       this.#fail(`${node} changes the members before an entry of its term ${term} is committed`);
     const between = log.slice(commitIndex + 1, index).find((entry) => entry.type === 'configuration');
     if (between !== undefined)
-      this.#fail(`${node} proposes a membership change at entry ${index} while entry ${between.index} is uncommitted`);
+      this.#fail(
+        `${node} proposes a membership change at entry ${index} while entry ${between.index} is uncommitted`,
+      );
     const before = log.configurationAt(index - 1);
     for (const { node: member, storageId } of votersOf(log.configurationAt(index))) {
       const isPromoted = findMember(before, member)?.voter === false;
@@ -339,17 +341,17 @@ export class Invariants {
       );
     // The latest configuration takes effect as soon as it is appended. It may have been appended right after this entry
     // was committed, so a majority of the previous configuration also suffices.
-    const held = [log.configuration, log.configurationAt(commitIndex)].some((configuration) => {
+    const hasQuorum = [log.configuration, log.configurationAt(commitIndex)].some((configuration) => {
       const voters = votersOf(configuration);
       const holding = voters.filter(({ storageId }) => this.#holds(storageId, commitIndex, term));
       return holding.length >= majority(voters.length);
     });
-    if (!held)
+    if (!hasQuorum)
       this.#fail(`${node} commits entry ${commitIndex}, which no majority of the voters has on disk`);
   }
 
   /** Records an entry that is committed for the first time. */
-  #noteCommitted({ log, term: byTerm }: Raft, index: number, term: number): void {
+  #recordCommitted({ log, term: byTerm }: Raft, index: number, term: number): void {
     this.#committed[index] = { term, byTerm };
     const [entry] = index > log.snapshotIndex ? log.slice(index, index + 1) : [];
     if (entry?.type === 'configuration') this.#configurations.push({ index, data: entry.data });
@@ -361,20 +363,20 @@ export class Invariants {
       this.#fail(`${node} had committed up to ${view.commitIndex}, now ${commitIndex}`);
     const wasCommitted = this.#committed[commitIndex] !== undefined;
     for (let index = Math.max(view.commitIndex + 1, log.snapshotIndex); index <= commitIndex; index++) {
-      const found = log.term(index);
-      if (found === null || index === 0) continue;
-      const known = this.#committed[index];
-      if (known === undefined) this.#noteCommitted(raft, index, found);
-      else if (known.term !== found)
+      const entryTerm = log.term(index);
+      if (entryTerm === null || index === 0) continue;
+      const previous = this.#committed[index];
+      if (previous === undefined) this.#recordCommitted(raft, index, entryTerm);
+      else if (previous.term !== entryTerm)
         this.#fail(
-          `entry ${index} is committed with term ${known.term}, but with term ${found} on ${node}`,
+          `entry ${index} is committed with term ${previous.term}, but with term ${entryTerm} on ${node}`,
         );
-      else if (term < known.byTerm) this.#committed[index] = { term: found, byTerm: term };
+      else if (term < previous.byTerm) this.#committed[index] = { term: entryTerm, byTerm: term };
     }
     // The leader may have learned from another server that an entry of an older term is committed, without counting
     // replicas.
-    const isTold = wasCommitted && log.term(commitIndex) !== term;
-    if (raft.role === 'leader' && view.commitIndex !== 0 && !isTold) this.#checkMajority(node, raft);
+    const wasLearned = wasCommitted && log.term(commitIndex) !== term;
+    if (raft.role === 'leader' && view.commitIndex !== 0 && !wasLearned) this.#checkMajority(node, raft);
     if (
       raft.role === 'leader' &&
       log.configurationIndex <= commitIndex &&
@@ -386,9 +388,9 @@ export class Invariants {
 
   #checkLeader(node: string, raft: Raft): void {
     const { term, log } = raft;
-    const known = this.#leaders.get(term);
-    if (known !== undefined && known !== node)
-      this.#fail(`term ${term} has two leaders, ${known} and ${node}`);
+    const previous = this.#leaders.get(term);
+    if (previous !== undefined && previous !== node)
+      this.#fail(`term ${term} has two leaders, ${previous} and ${node}`);
     this.#leaders.set(term, node);
     this.#latestTerm = Math.max(this.#latestTerm, term);
     for (let index = log.snapshotIndex + 1; index < this.#committed.length; index++) {

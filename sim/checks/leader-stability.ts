@@ -17,10 +17,10 @@ import { type BadDiskOptions, watchBadDisk } from './bad-disk.ts';
 /**
  * A leader checks its quorum on every heartbeat, a third of the election timeout. It needs time for that after a pause.
  */
-const LOOK_EVERY_MS = 50;
-const ALONE_MS_MAX = 3 * ELECTION_TIMEOUT_CEILING_MS;
+const SAMPLE_INTERVAL_MS = 50;
+const NO_QUORUM_MS_MAX = 3 * ELECTION_TIMEOUT_CEILING_MS;
 
-export class Loyalty {
+export class LeaderStability {
   readonly #fail: (problem: string) => void;
   /**
    * By term: the number of the leader's latest transfer request.
@@ -28,14 +28,14 @@ export class Loyalty {
    * `#endedTransfers`, by term and heartbeat round: the highest transfer number that had ended when the heartbeat was sent.
    */
   readonly #transfers = new Map<number, number>();
-  readonly #over = new Map<string, number>();
+  readonly #endedTransfers = new Map<string, number>();
 
   constructor(fail: (problem: string) => void) {
     this.#fail = fail;
   }
 
   /** `disk` reports the current faults of the server's disk. */
-  watch(node: string, raft: Raft, disk: Pick<BadDiskOptions, 'isFull' | 'hangs'>): void {
+  watch(node: string, raft: Raft, disk: Pick<BadDiskOptions, 'isFull' | 'isSyncBlocked'>): void {
     this.#watchMessages(node, raft);
     this.#watchLeader(node, raft);
     watchBadDisk(raft, { node, ...disk, fail: this.#fail });
@@ -44,27 +44,34 @@ export class Loyalty {
   #watchMessages(node: string, raft: Raft): void {
     const step = raft.step.bind(raft);
     const ready = raft.ready.bind(raft);
-    const heard = { term: 0, at: Number.NEGATIVE_INFINITY, over: 0 };
+    const contact = { term: 0, at: Number.NEGATIVE_INFINITY, over: 0 };
     /**
      * For each pre-vote request, in order: whether the server had a live leader when it arrived. Every request gets a
      * reply.
      */
-    const asked: boolean[] = [];
+    const hadLeader: boolean[] = [];
     raft.step = (message, now) => {
       const { body, from } = message;
       const { term } = raft;
-      const follows = heard.term === term && now - heard.at < ELECTION_TIMEOUT_FLOOR_MS;
-      const isLed = follows || raft.role === 'leader';
-      if (body.type === 'pre-vote') asked.push(isLed);
+      const follows = contact.term === term && now - contact.at < ELECTION_TIMEOUT_FLOOR_MS;
+      const hasLeader = follows || raft.role === 'leader';
+      if (body.type === 'pre-vote') hadLeader.push(hasLeader);
       step(message, now);
-      if (body.type === 'vote' && isLed && raft.term > term && body.transfer <= (follows ? heard.over : 0))
-        this.#fail(`${node} lets ${from.node} depose the leader of term ${term}, despite recent contact with it`);
+      if (
+        body.type === 'vote' &&
+        hasLeader &&
+        raft.term > term &&
+        body.transfer <= (follows ? contact.over : 0)
+      )
+        this.#fail(
+          `${node} lets ${from.node} depose the leader of term ${term}, despite recent contact with it`,
+        );
       if ((body.type !== 'append' && body.type !== 'heartbeat') || message.term !== raft.term) return;
-      if (heard.term !== raft.term) heard.over = 0;
-      heard.term = raft.term;
-      heard.at = now;
+      if (contact.term !== raft.term) contact.over = 0;
+      contact.term = raft.term;
+      contact.at = now;
       if (body.type === 'heartbeat')
-        heard.over = Math.max(heard.over, this.#over.get(`${raft.term} ${body.round}`) ?? 0);
+        contact.over = Math.max(contact.over, this.#endedTransfers.get(`${raft.term} ${body.round}`) ?? 0);
     };
     raft.ready = (now) => {
       const result = ready(now);
@@ -72,9 +79,11 @@ export class Loyalty {
         const { body, term, to } = message;
         if (body.type === 'transfer') this.#transfers.set(term, body.number);
         else if (body.type === 'heartbeat' && !raft.transferring)
-          this.#over.set(`${term} ${body.round}`, this.#transfers.get(term) ?? 0);
-        else if (body.type === 'pre-vote-reply' && asked.shift() === true && body.granted)
-          this.#fail(`${node} grants a pre-vote to ${to} despite recent contact with the leader of term ${raft.term}`);
+          this.#endedTransfers.set(`${term} ${body.round}`, this.#transfers.get(term) ?? 0);
+        else if (body.type === 'pre-vote-reply' && hadLeader.shift() === true && body.granted)
+          this.#fail(
+            `${node} grants a pre-vote to ${to} despite recent contact with the leader of term ${raft.term}`,
+          );
       }
       return result;
     };
@@ -82,26 +91,28 @@ export class Loyalty {
 
   #watchLeader(node: string, raft: Raft): void {
     const ready = raft.ready.bind(raft);
-    let lookedAt = Number.NEGATIVE_INFINITY;
-    let heardMajorityAt = Number.NEGATIVE_INFINITY;
+    let sampledAt = Number.NEGATIVE_INFINITY;
+    let quorumContactAt = Number.NEGATIVE_INFINITY;
     raft.ready = (now) => {
       const result = ready(now);
-      if (now - lookedAt < LOOK_EVERY_MS) return result;
-      const stoodStill = now - lookedAt > ELECTION_TIMEOUT_FLOOR_MS;
-      lookedAt = now;
-      if (raft.role !== 'leader' || stoodStill || hearsMajority(raft, now)) heardMajorityAt = now;
-      if (now - heardMajorityAt > ALONE_MS_MAX)
-        this.#fail(`${node} leads term ${raft.term}, but has had no response from a majority for ${ALONE_MS_MAX} ms`);
+      if (now - sampledAt < SAMPLE_INTERVAL_MS) return result;
+      const wasPaused = now - sampledAt > ELECTION_TIMEOUT_FLOOR_MS;
+      sampledAt = now;
+      if (raft.role !== 'leader' || wasPaused || hasQuorumContact(raft, now)) quorumContactAt = now;
+      if (now - quorumContactAt > NO_QUORUM_MS_MAX)
+        this.#fail(
+          `${node} leads term ${raft.term}, but has had no response from a majority for ${NO_QUORUM_MS_MAX} ms`,
+        );
       return result;
     };
   }
 }
 
-function hearsMajority(raft: Raft, now: number): boolean {
+function hasQuorumContact(raft: Raft, now: number): boolean {
   const voters = votersOf(raft.configuration);
-  const heard = voters.filter(({ node }) => {
+  const contact = voters.filter(({ node }) => {
     const progress = raft.progress(node);
     return progress === null || now - progress.heardAt <= ELECTION_TIMEOUT_CEILING_MS;
   });
-  return heard.length >= majority(Math.max(1, voters.length));
+  return contact.length >= majority(Math.max(1, voters.length));
 }

@@ -12,7 +12,7 @@ import { parseArgs } from 'node:util';
 import { findCommit } from '../../core/cli/commands/version.ts';
 import { DURATION_FORM, parseDuration } from '../../core/cli/parsing/durations.ts';
 import { addressOf } from './playground.ts';
-import { apiReportOf, reportOf, type SeedReport, Summary } from './report.ts';
+import { type SeedReport, Summary, toApiReport, toReport } from './report.ts';
 import { runApiSeed } from './run-api-seed.ts';
 import { runSeed } from './run-seed.ts';
 import { shrink } from './shrink.ts';
@@ -50,7 +50,7 @@ interface Plan {
   readonly logs: boolean;
 }
 
-async function* work(plan: Plan): AsyncGenerator<SeedReport> {
+async function* runSeeds(plan: Plan): AsyncGenerator<SeedReport> {
   const { first, count, step, untilMs, faults, releasesOnly, shrinks, logs } = plan;
   const log = (line: string): void => {
     if (logs) process.stderr.write(`${line}\n`);
@@ -58,26 +58,26 @@ async function* work(plan: Plan): AsyncGenerator<SeedReport> {
   for (let number = 0; number < count && performance.now() < untilMs; number += step) {
     const seed = first + number;
     if (plan.isApi) {
-      yield apiReportOf(await runApiSeed(seed, logs ? { log } : {}));
+      yield toApiReport(await runApiSeed(seed, logs ? { log } : {}));
       continue;
     }
     const run = await runSeed(seed, { faults, releasesOnly, log });
-    if (run.failure === null) yield reportOf(run, null);
-    else if (releasesOnly) yield reportOf(run, `${replayOf(seed, null)} --releases`);
-    else if (!shrinks || faults !== null) yield reportOf(run, replayOf(seed, faults));
+    if (run.failure === null) yield toReport(run, null);
+    else if (releasesOnly) yield toReport(run, `${replayCommand(seed, null)} --releases`);
+    else if (!shrinks || faults !== null) yield toReport(run, replayCommand(seed, faults));
     else {
-      const shrunk = await shrink(run, (fewer) => runSeed(seed, { faults: fewer }));
-      yield reportOf(shrunk.run, replayOf(seed, shrunk.faults));
+      const shrunk = await shrink(run, (subset) => runSeed(seed, { faults: subset }));
+      yield toReport(shrunk.run, replayCommand(seed, shrunk.faults));
     }
   }
 }
 
-function replayOf(seed: number, faults: readonly number[] | null): string {
+function replayCommand(seed: number, faults: readonly number[] | null): string {
   return `npm run sim -- --seed ${seed}${faults === null ? '' : ` --faults ${faults.join(',') || 'none'}`}`;
 }
 
 /** Runs seeds in a child process, which prints one report per line. */
-async function* workElsewhere(args: readonly string[]): AsyncGenerator<SeedReport> {
+async function* runInChild(args: readonly string[]): AsyncGenerator<SeedReport> {
   const child = spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -113,7 +113,7 @@ function parse() {
   return values;
 }
 
-function whole(text: string, name: string): number {
+function parseInteger(text: string, name: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new Error(`--${name} is ${text}, not a whole number`);
 }
@@ -131,17 +131,17 @@ async function main(): Promise<number> {
     return 0;
   }
   const startedAt = performance.now();
-  const first = values.seed === undefined ? seedOfCommit() : whole(values.seed, 'seed');
+  const first = values.seed === undefined ? seedOfCommit() : parseInteger(values.seed, 'seed');
   const forMs = values.for === undefined ? null : duration(values.for);
-  const usual = forMs !== null ? Number.POSITIVE_INFINITY : values.seed === undefined ? 100 : 1;
-  const count = values.seeds === undefined ? usual : whole(values.seeds, 'seeds');
-  const jobs = Math.max(1, Math.min(whole(values.jobs ?? '1', 'jobs'), count));
+  const defaultCount = forMs !== null ? Number.POSITIVE_INFINITY : values.seed === undefined ? 100 : 1;
+  const count = values.seeds === undefined ? defaultCount : parseInteger(values.seeds, 'seeds');
+  const jobs = Math.max(1, Math.min(parseInteger(values.jobs ?? '1', 'jobs'), count));
   const faults =
     values.faults === undefined
       ? null
       : values.faults === 'none'
         ? []
-        : values.faults.split(',').map((each) => whole(each, 'faults'));
+        : values.faults.split(',').map((each) => parseInteger(each, 'faults'));
   const shrinks = values['no-shrink'] !== true;
   const untilMs = forMs === null ? Number.POSITIVE_INFINITY : startedAt + forMs;
   const logs = values.log === true;
@@ -160,9 +160,9 @@ async function main(): Promise<number> {
   const drain = async (reports: AsyncIterable<SeedReport>): Promise<void> => {
     for await (const report of reports) show(report);
   };
-  const step = values.step === undefined ? 1 : whole(values.step, 'step');
+  const step = values.step === undefined ? 1 : parseInteger(values.step, 'step');
   if (jobs === 1)
-    await drain(work({ first, count, step, untilMs, faults, releasesOnly, isApi, shrinks, logs }));
+    await drain(runSeeds({ first, count, step, untilMs, faults, releasesOnly, isApi, shrinks, logs }));
   else {
     const shared = [
       '--json',
@@ -176,7 +176,7 @@ async function main(): Promise<number> {
     await Promise.all(
       Array.from({ length: jobs }, (_, job) => {
         const seeds = count === Number.POSITIVE_INFINITY ? [] : ['--seeds', String(count - job)];
-        return drain(workElsewhere([...shared, ...seeds, '--seed', String(first + job)]));
+        return drain(runInChild([...shared, ...seeds, '--seed', String(first + job)]));
       }),
     );
   }

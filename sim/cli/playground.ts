@@ -15,8 +15,8 @@ let page: string | null | undefined;
 /** `faults` has the format of `--faults`; null selects all. Returns null if the page cannot be built. */
 export function addressOf(seed: number, faults: string | null): string | null {
   if (page === undefined) {
-    const made = spawnSync(process.execPath, [MAIN, '--no-open'], { encoding: 'utf8' });
-    page = made.status === 0 ? made.stdout.trim() : null;
+    const build = spawnSync(process.execPath, [MAIN, '--no-open'], { encoding: 'utf8' });
+    page = build.status === 0 ? build.stdout.trim() : null;
   }
   if (page === null) return null;
   return `${page}#seed=${seed}${faults === null ? '' : `&faults=${faults.replaceAll(',', '.')}`}`;

@@ -13,7 +13,7 @@ export interface SeedReport extends Omit<Run, 'verdict' | 'faults' | 'schedule' 
   readonly replay: string | null;
 }
 
-export function reportOf(run: Run, replay: string | null): SeedReport {
+export function toReport(run: Run, replay: string | null): SeedReport {
   const { seed, failure, verdict, trace, events, leaders, entries, operations, unknown } = run;
   const simulatedMs = Math.round(run.simulatedMs);
   const faults = Object.fromEntries([...run.faults].sort());
@@ -33,7 +33,7 @@ export function reportOf(run: Run, replay: string | null): SeedReport {
   };
 }
 
-export function apiReportOf({ plan: _, ...run }: ApiRun): SeedReport {
+export function toApiReport({ plan: _, ...run }: ApiRun): SeedReport {
   const { seed, failure } = run;
   const replay = failure === null ? null : `npm run sim -- --seed ${seed} --api`;
   const verdict = failure === null ? 'linearizable' : null;
@@ -49,7 +49,7 @@ export class Summary {
   #entries = 0;
   #entriesMin = Number.POSITIVE_INFINITY;
   #operations = 0;
-  #unjudged = 0;
+  #inconclusive = 0;
   #kindsMin = Number.POSITIVE_INFINITY;
   readonly #faults = new Map<string, number>();
 
@@ -69,7 +69,7 @@ export class Summary {
       this.failures += 1;
       return;
     }
-    if (report.verdict !== 'linearizable') this.#unjudged += 1;
+    if (report.verdict !== 'linearizable') this.#inconclusive += 1;
     this.#leaders += leaders;
     this.#entries += entries;
     this.#leadersMin = Math.min(this.#leadersMin, leaders);
@@ -87,21 +87,21 @@ export class Summary {
     const { seeds, failures } = this;
     const hours = this.#simulatedMs / 3_600_000;
     const faults = [...this.#faults].sort((a, b) => b[1] - a[1]).map(([kind, count]) => `${kind} ${count}`);
-    const least = (value: number, needed: number): string =>
+    const formatMinimum = (value: number, needed: number): string =>
       `at least ${value === Number.POSITIVE_INFINITY ? 0 : value} per seed, required ${needed}`;
-    const reached = [
-      `${this.#leaders} leaders (${least(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${least(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
-      `faults by kind (${least(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
+    const coverage = [
+      `${this.#leaders} leaders (${formatMinimum(this.#leadersMin, LEADERS_MIN)}), ${this.#entries} entries committed (${formatMinimum(this.#entriesMin, ENTRIES_MIN)}), ${this.#operations} operations`,
+      `faults by kind (${formatMinimum(this.#kindsMin, FAULT_KINDS_MIN)}): ${faults.join(', ') || 'none'}`,
     ];
     return [
       `${seeds} ${seeds === 1 ? 'seed' : 'seeds'}: ${hours.toFixed(2)} simulated hours in ${(tookMs / 1_000).toFixed(0)} s (${(this.#simulatedMs / tookMs).toFixed(0)} times as fast)`,
       ...(this.#hasMinimums
-        ? reached
+        ? coverage
         : [
             `${this.#leaders} leaders, ${this.#entries} entries committed, ${this.#operations} operations`,
             ...(faults.length > 0 ? [`faults by kind: ${faults.join(', ')}`] : []),
           ]),
-      ...(this.#unjudged > 0 ? [`${this.#unjudged} histories exceeded the checker's limits`] : []),
+      ...(this.#inconclusive > 0 ? [`${this.#inconclusive} histories exceeded the checker's limits`] : []),
       seeds === 0
         ? 'NOTHING WAS RUN: give --seeds 1 or more, or --for more time'
         : failures === 0

@@ -1,7 +1,7 @@
 /** Runs one seed of the API simulation in this process. The seed selects real or scaled-down limits. */
 
 import type * as Simulation from '../api/simulation.ts';
-import { inCallback, settle } from './run-seed.ts';
+import { inMacrotask, settle } from './run-seed.ts';
 import { withSmallLimits } from './small-limits.ts';
 
 /** One seed in this many uses the real limits. */
@@ -17,5 +17,5 @@ export async function runApiSeed(
   const isSmall = seed % REAL_LIMITS_EVERY !== 0;
   if (isSmall) small ??= withSmallLimits(load);
   const { simulateApi } = await (isSmall ? small! : load());
-  return inCallback(() => simulateApi({ ...options, seed, settle, isSmall }));
+  return inMacrotask(() => simulateApi({ ...options, seed, settle, isSmall }));
 }

@@ -13,22 +13,22 @@ import { simulate } from '../simulation.ts';
  */
 const runMicrotasks = (process as unknown as { readonly _tickCallback: () => void })._tickCallback;
 
-let unheard: { readonly reason: unknown } | null = null;
+let unhandled: { readonly reason: unknown } | null = null;
 process.on('unhandledRejection', (reason) => {
-  unheard ??= { reason };
+  unhandled ??= { reason };
 });
 
 /** Drains the microtask queue. Must be called from a macrotask. */
 export function settle(): void {
   runMicrotasks();
-  if (unheard === null) return;
-  const { reason } = unheard;
-  unheard = null;
+  if (unhandled === null) return;
+  const { reason } = unhandled;
+  unhandled = null;
   throw new Error(`unhandled promise rejection: ${(reason as Error)?.stack ?? String(reason)}`);
 }
 
 /** Runs a simulation in a new macrotask, because `settle` does not work inside a microtask. */
-export function inCallback<T>(run: () => T): Promise<T> {
+export function inMacrotask<T>(run: () => T): Promise<T> {
   return new Promise((resolve, reject) => {
     setImmediate(() => {
       try {
@@ -41,5 +41,5 @@ export function inCallback<T>(run: () => T): Promise<T> {
 }
 
 export function runSeed(seed: number, options: Omit<RunOptions, 'seed' | 'settle'> = {}): Promise<Run> {
-  return inCallback(() => simulate({ ...options, seed, settle }));
+  return inMacrotask(() => simulate({ ...options, seed, settle }));
 }

@@ -17,9 +17,9 @@ import type { DriftingClock } from '../world/clock.ts';
 
 const PAUSE_MS = 400;
 /** The pause between two pages of records, to make the backup as slow as a large one. */
-const COPIES_MS = 15;
+const PAGE_DELAY_MS = 15;
 
-export class BackupKeeper {
+export class BackupClient {
   /** All committed entries, from entry 1 on. */
   readonly #entries: LogEntry[] = [];
 
@@ -38,7 +38,7 @@ export class BackupKeeper {
     for (;;) {
       await clock.pause(PAUSE_MS);
       try {
-        await this.#copy(client, clock);
+        await this.#checkBackup(client, clock);
       } catch (error) {
         // The leader has changed, so start a new backup.
         if (!(error instanceof BrambleError)) throw error;
@@ -46,16 +46,17 @@ export class BackupKeeper {
     }
   }
 
-  async #copy(client: Client, clock: DriftingClock): Promise<void> {
+  async #checkBackup(client: Client, clock: DriftingClock): Promise<void> {
     const decoded = decodeSnapshotPayload(await client.state());
     if (!decoded.ok) throw new Error(`a backup cannot be read: ${decoded.problem}`);
     const { index, machine, logs } = decoded.value;
     const { state, records } = this.#replay(index);
-    if (!equalBytes(machine, state)) throw new Error(`a backup as of entry ${index} differs from the committed state`);
+    if (!equalBytes(machine, state))
+      throw new Error(`a backup as of entry ${index} differs from the committed state`);
     for (const log of logs) {
       const copied: Uint8Array[] = [];
       while (log.start + copied.length < log.count) {
-        await clock.pause(COPIES_MS);
+        await clock.pause(PAGE_DELAY_MS);
         const page = await client.recordsOf(index, { id: log.id, from: log.start + copied.length });
         if (page.length === 0)
           throw new Error(`a backup as of entry ${index} lacks records of log ${log.name}`);

@@ -3,7 +3,7 @@
 import type { Prng } from '../../core/base/prng.ts';
 import type { Mix } from './worker.ts';
 
-export interface Habits extends Mix {
+export interface ClientProfile extends Mix {
   /** The fraction of acquires that request a shared lock. */
   readonly shared: number;
   /** The maximum pause between two operations. */
@@ -13,7 +13,7 @@ export interface Habits extends Mix {
   readonly timeoutMs: number;
 }
 
-export function drawHabits(prng: Prng): Habits {
+export function drawProfile(prng: Prng): ClientProfile {
   return {
     locks: prng.between(2, 6),
     appends: prng.between(0, 3),

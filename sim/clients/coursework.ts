@@ -37,7 +37,7 @@ export async function useCoursework(options: CourseworkOptions): Promise<void> {
 
 async function connectOnce({ open, recorder, servers }: CourseworkOptions): Promise<void> {
   const { endpoint, clock, entropy } = open();
-  const answer = newestAnswer(endpoint);
+  const response = trackLatestResponse(endpoint);
   // The last server may never be started.
   const { address } = entropy.pick(servers.slice(0, -1));
   const calls = new RpcCalls(
@@ -48,7 +48,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
   const call = async (result: Promise<Code>): Promise<number> => {
     const code = await result;
     if (code !== CODES.done) throw new RefusedError(calls.message, code, 'none');
-    return answer.value;
+    return response.value;
   };
   const pause = (): Promise<void> => clock.pause(entropy.pick(PAUSES_MS) * entropy.fraction());
   const client = recorder.newClient();
@@ -66,13 +66,13 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
       const token = await recorder.record(
         { client, op: 'acquire', key: FILES_LOCK, arg: { shared: false, owner: `${client}`, depth: 1 } },
         () => call(calls.acquire()),
-        (given) => ({ token: given }),
+        (granted) => ({ token: granted }),
       );
       // The client has no deadline, so it never relies on holding the lock.
       recorder.lost({ client, key: FILES_LOCK, token, heldUntilMs: 0 });
       try {
-        for (let left = entropy.between(1, 3); left > 0; left--) {
-          await append(token, `${client}.${round}.${left}`);
+        for (let remaining = entropy.between(1, 3); remaining > 0; remaining--) {
+          await append(token, `${client}.${round}.${remaining}`);
           await pause();
         }
         await recorder.record(
@@ -92,7 +92,7 @@ async function connectOnce({ open, recorder, servers }: CourseworkOptions): Prom
 }
 
 /** Tracks the token or offset in the latest response. Only one call is in flight at a time. */
-function newestAnswer(endpoint: Endpoint): { readonly value: number } {
+function trackLatestResponse(endpoint: Endpoint): { readonly value: number } {
   const newest = { value: 0 };
   const onMessage = endpoint.onMessage.bind(endpoint);
   endpoint.onMessage = (handler) =>

@@ -11,43 +11,46 @@ import type { DriftingClock } from '../world/clock.ts';
 
 const PAUSE_MS_MAX = 2_000;
 
-export interface Repeating {
+export interface DuplicateOptions {
   readonly clients: readonly [Client, Client];
   readonly clock: DriftingClock;
   readonly prng: Prng;
 }
 
-export type Ask<T> = (client: Client) => Promise<T>;
+export type Send<T> = (client: Client) => Promise<T>;
 
 /** Returns the common result. If neither attempt succeeded, throws the most informative error. */
-export async function askTwice<T>({ clients, clock, prng }: Repeating, ask: Ask<T>): Promise<T> {
-  const [one, other] = clients;
-  const first = settled(ask(one));
+export async function sendTwice<T>({ clients, clock, prng }: DuplicateOptions, send: Send<T>): Promise<T> {
+  const [firstClient, secondClient] = clients;
+  const first = settled(send(firstClient));
   if (prng.chance(0.7)) await first;
   if (prng.chance(0.3)) await clock.pause(prng.fraction() * PAUSE_MS_MAX);
-  const outcomes = [await settled(ask(other)), await first];
-  const done = outcomes.flatMap((outcome) => ('value' in outcome ? [JSON.stringify(outcome.value)] : []));
-  if (done[0] !== done.at(-1)) throw new Error(`a duplicate request returned different results: ${done.join(' and ')}`);
+  const outcomes = [await settled(send(secondClient)), await first];
+  const results = outcomes.flatMap((outcome) => ('value' in outcome ? [JSON.stringify(outcome.value)] : []));
+  if (results[0] !== results.at(-1))
+    throw new Error(`a duplicate request returned different results: ${results.join(' and ')}`);
   const errors = outcomes.flatMap((outcome) => ('error' in outcome ? [outcome.error] : []));
-  const denial = errors.find(
-    ({ code, reason }) => code !== null && !PASSING.includes(code) && reason !== OLD,
+  const rejection = errors.find(
+    ({ code, reason }) => code !== null && !TRANSIENT_CODES.includes(code) && reason !== VERSION_TOO_LOW,
   );
-  if (done.length > 0 && denial !== undefined)
-    throw new Error(`a duplicate request both succeeded and was rejected: ${done[0]} and ${denial.message}`);
+  if (results.length > 0 && rejection !== undefined)
+    throw new Error(
+      `a duplicate request both succeeded and was rejected: ${results[0]} and ${rejection.message}`,
+    );
   const [success] = outcomes.filter((outcome) => 'value' in outcome);
   if (success !== undefined) return success.value;
-  throw denial ?? errors.find(({ definite }) => !definite) ?? errors[0];
+  throw rejection ?? errors.find(({ definite }) => !definite) ?? errors[0];
 }
 
 /** These codes mean that an attempt was not executed, so the other attempt may succeed. */
-const PASSING: readonly number[] = [CODES.unavailable, CODES.sessionEnded];
+const TRANSIENT_CODES: readonly number[] = [CODES.unavailable, CODES.sessionEnded];
 /** Also transient: the cluster version may be raised between the attempts. */
-const OLD: Reason = 'version-too-low';
+const VERSION_TOO_LOW: Reason = 'version-too-low';
 
 type Settled<T> = { readonly value: T } | { readonly error: BrambleError };
 
-function settled<T>(asking: Promise<T>): Promise<Settled<T>> {
-  return asking.then(
+function settled<T>(pending: Promise<T>): Promise<Settled<T>> {
+  return pending.then(
     (value) => ({ value }),
     (error: unknown) => {
       if (error instanceof BrambleError) return { error };
@@ -57,12 +60,14 @@ function settled<T>(asking: Promise<T>): Promise<Settled<T>> {
 }
 
 /** Asserts that a different request that reuses an idempotency key is rejected. */
-export async function mustBeRefused(asking: Promise<unknown>): Promise<void> {
+export async function mustBeRefused(pending: Promise<unknown>): Promise<void> {
   try {
-    await asking;
+    await pending;
   } catch (error) {
     if (error instanceof BrambleError && error.definite) return;
     throw error;
   }
-  throw new Error('a request received the cached result of a different request with the same idempotency key');
+  throw new Error(
+    'a request received the cached result of a different request with the same idempotency key',
+  );
 }

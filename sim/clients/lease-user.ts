@@ -17,7 +17,7 @@ const TTL_MS = 1_600;
 const TRIES_MAX = 6;
 
 export interface LeaseUserOptions {
-  readonly either: () => Client;
+  readonly pickClient: () => Client;
   readonly clock: DriftingClock;
   readonly prng: Prng;
   readonly recorder: Recorder;
@@ -35,11 +35,11 @@ export interface LeaseUserOptions {
 }
 
 export async function useLease(options: LeaseUserOptions): Promise<void> {
-  const { either, clock, prng, recorder, number: client, lock, log } = options;
+  const { pickClient, clock, prng, recorder, number: client, lock, log } = options;
   const name = hex(prng.bytes(16));
   /** The lease deadline on the user's clock. Null until a response arrives before the lease expires. */
   let deadline: number | null = null;
-  const note = ({ token, ttlMs, remainingMs }: Lease): number => {
+  const recordDeadline = ({ token, ttlMs, remainingMs }: Lease): number => {
     // A response that arrives after the lease has expired guarantees nothing.
     if (remainingMs > 0) {
       deadline = clock.now() + remainingMs;
@@ -50,26 +50,26 @@ export async function useLease(options: LeaseUserOptions): Promise<void> {
   const arg = { shared: false, owner: name, depth: 1 };
   const token = await recorder.record(
     { client, op: 'acquire', key: lock, arg },
-    async () => note(await obtain(options, name)),
+    async () => recordDeadline(await acquireWithRetry(options, name)),
     (granted) => ({ token: granted }),
   );
   const isHeld = (): boolean => deadline !== null && clock.now() < deadline;
-  const relied = (): number => {
+  const reliedUntilMs = (): number => {
     if (deadline === null) return 0;
     return Math.min(
       clock.toWorld(clock.now()),
-      clock.countedToWorld(deadline, deadline - TTL_MS * (1 - CLOCK_DRIFT_MAX)),
+      clock.deadlineToWorld(deadline, deadline - TTL_MS * (1 - CLOCK_DRIFT_MAX)),
     );
   };
   /** Asserts that no request is rejected for a lost lock before the deadline. */
-  const mustHold = <T>(asking: Promise<T>): Promise<T> =>
-    asking.catch((error: unknown) => {
-      const isOver = error instanceof RefusedError && error.code === CODES.notHolder;
-      if (isOver && relied() === clock.toWorld(clock.now()))
+  const mustHold = <T>(pending: Promise<T>): Promise<T> =>
+    pending.catch((error: unknown) => {
+      const isLost = error instanceof RefusedError && error.code === CODES.notHolder;
+      if (isLost && reliedUntilMs() === clock.toWorld(clock.now()))
         throw new Error(`lock ${lock} is lost before the deadline of its lease: ${error.message}`);
       throw error;
     });
-  let inDoubt = false;
+  let isIndefinite = false;
   try {
     // Sometimes hold the lease for longer than its TTL, which requires renewals.
     const isLong = prng.chance(0.4);
@@ -77,44 +77,44 @@ export async function useLease(options: LeaseUserOptions): Promise<void> {
       const data = `${client}.${step} by lease`;
       await recorder.record(
         { client, op: 'append', key: log, arg: { data, lock, token } },
-        () => mustHold(either().append(log, data, { token: { lock, token } })),
+        () => mustHold(pickClient().append(log, data, { token: { lock, token } })),
         ({ offset }) => ({ offset }),
       );
       if (isLong || prng.chance(0.5)) await clock.pause((prng.fraction() * TTL_MS) / 2);
-      if (isLong || prng.chance(0.7)) note(await mustHold(either().leases.renew(name)));
+      if (isLong || prng.chance(0.7)) recordDeadline(await mustHold(pickClient().leases.renew(name)));
     }
   } catch (error) {
-    inDoubt = !(error instanceof BrambleError && error.definite);
+    isIndefinite = !(error instanceof BrambleError && error.definite);
     throw error;
   } finally {
     // Sometimes the user crashes and lets the lease expire.
-    recorder.lost({ client, key: lock, token, heldUntilMs: relied() });
-    if (prng.chance(0.8)) await leave(either(), name, inDoubt);
+    recorder.lost({ client, key: lock, token, heldUntilMs: reliedUntilMs() });
+    if (prng.chance(0.8)) await releaseLease(pickClient(), name, isIndefinite);
   }
 }
 
 /** Retries the acquire up to TRIES_MAX times. */
-async function obtain({ either, prng, lock }: LeaseUserOptions, lease: string): Promise<Lease> {
+async function acquireWithRetry({ pickClient, prng, lock }: LeaseUserOptions, lease: string): Promise<Lease> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
-    const held = await either().leases.acquire(lock, {
+    const held = await pickClient().leases.acquire(lock, {
       lease,
       ttlMs: TTL_MS,
       waitMs: prng.between(0, 1_000),
     });
     if (held.token !== null) return held;
   }
-  const held = await either().leases.renew(lease);
+  const held = await pickClient().leases.renew(lease);
   if (held.token !== null) return held;
-  await either().leases.release(lease);
+  await pickClient().leases.release(lease);
   // The lock may have been obtained at the last moment.
   throw new UnknownOutcomeError('the user stopped waiting for the lock');
 }
 
-async function leave(client: Client, lease: string, inDoubt: boolean): Promise<void> {
+async function releaseLease(client: Client, lease: string, isIndefinite: boolean): Promise<void> {
   try {
     await client.leases.release(lease);
   } catch (error) {
-    const isOver = error instanceof RefusedError && error.code === CODES.notHolder;
-    if (!isOver && !inDoubt) throw error;
+    const isLost = error instanceof RefusedError && error.code === CODES.notHolder;
+    if (!isLost && !isIndefinite) throw error;
   }
 }

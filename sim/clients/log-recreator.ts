@@ -14,14 +14,14 @@ const RECORDS_MAX = 8;
 
 /** Publishes one generation after another until the process is killed. */
 export async function publish({ client, clock, entropy }: Connected): Promise<void> {
-  for (let edition = 1; ; edition++) {
+  for (let generation = 1; ; generation++) {
     try {
       await client.logs.delete(LOG).catch((error: unknown) => {
         if (!(error instanceof RefusedError) || error.reason !== 'no-such-log') throw error;
       });
       await client.logs.create(LOG);
       for (let number = 0, last = entropy.between(1, RECORDS_MAX); number < last; number++) {
-        await client.append(LOG, `${edition}.${number}`);
+        await client.append(LOG, `${generation}.${number}`);
         if (entropy.chance(0.5)) await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
       }
     } catch (error) {
@@ -38,20 +38,22 @@ export async function publish({ client, clock, entropy }: Connected): Promise<vo
  */
 export async function subscribe({ client, clock, entropy }: Connected): Promise<void> {
   let cursor: string | undefined;
-  let edition = '';
+  let generation = '';
   let next = 0;
   for (;;) {
     try {
       for await (const record of client.tail(LOG, { from: cursor, follow: true })) {
-        const [of, number] = (record.text ?? '').split('.') as [string, string];
-        const isNew = of !== edition;
+        const [recordGeneration, number] = (record.text ?? '').split('.') as [string, string];
+        const isNew = recordGeneration !== generation;
         if (isNew && cursor !== undefined)
           throw new Error(
-            `a reader of log generation ${edition} receives record ${number} of generation ${of}`,
+            `a reader of log generation ${generation} receives record ${number} of generation ${recordGeneration}`,
           );
         if (record.offset !== (isNew ? 0 : next))
-          throw new Error(`log generation ${of} continues with record ${record.offset} after ${next - 1}`);
-        edition = of;
+          throw new Error(
+            `log generation ${recordGeneration} continues with record ${record.offset} after ${next - 1}`,
+          );
+        generation = recordGeneration;
         next = record.offset + 1;
         cursor = record.cursor;
         if (entropy.chance(0.2)) await clock.pause(entropy.fraction() * 4 * PAUSE_MS_MAX);

@@ -13,8 +13,8 @@ import type { DriftingClock } from '../world/clock.ts';
 
 const TTL_MS = 1_600;
 const PAUSE_MS = 200;
-const KEPT_BYTES = 50;
-const KEPT_MS = 1_500;
+const RETENTION_BYTES = 50;
+const RETENTION_MS = 1_500;
 
 interface Connected {
   readonly client: Client;
@@ -22,16 +22,16 @@ interface Connected {
 }
 
 /** This log is trimmed to its last record, so a server that was down receives a log that starts beyond its own. */
-const DIARY = 'diary';
+const TRIMMED_LOG = 'diary';
 
 /** Runs rounds of rare operations until the process is killed. Throws on a violation. */
-export async function runErrands({ client, clock }: Connected): Promise<void> {
+export async function runRareOperations({ client, clock }: Connected): Promise<void> {
   for (let number = 1; ; number++) {
     try {
-      await keepDiary(client, number);
+      await appendAndTrim(client, number);
       // Use a new name each round: after an unknown outcome, the previous log may still be created or deleted.
-      await runErrand({ client, clock }, `errand_${number}`);
-      await keepNewest({ client, clock }, `kept_${number}`);
+      await checkLogLifecycle({ client, clock }, `errand_${number}`);
+      await checkRetention({ client, clock }, `kept_${number}`);
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
     }
@@ -39,31 +39,31 @@ export async function runErrands({ client, clock }: Connected): Promise<void> {
   }
 }
 
-async function keepDiary(client: Client, number: number): Promise<void> {
-  if (number === 1) await client.logs.create(DIARY);
-  const { offset } = await client.append(DIARY, String(number));
-  await client.logs.trim(DIARY, offset);
+async function appendAndTrim(client: Client, number: number): Promise<void> {
+  if (number === 1) await client.logs.create(TRIMMED_LOG);
+  const { offset } = await client.append(TRIMMED_LOG, String(number));
+  await client.logs.trim(TRIMMED_LOG, offset);
 }
 
 /** Checks that retention keeps a log's last record, regardless of its size, until it reaches `keep.ageMs`. */
-async function keepNewest({ client, clock }: Connected, name: string): Promise<void> {
-  await client.logs.create(name, { keep: { bytes: KEPT_BYTES, ageMs: KEPT_MS } });
+async function checkRetention({ client, clock }: Connected, name: string): Promise<void> {
+  await client.logs.create(name, { keep: { bytes: RETENTION_BYTES, ageMs: RETENTION_MS } });
   for (let number = 0; number < 4; number++) {
-    const beganAt = clock.now();
-    const { offset } = await client.append(name, `${number}`.padEnd(KEPT_BYTES));
-    await clock.pause(KEPT_MS / 3);
+    const startedAt = clock.now();
+    const { offset } = await client.append(name, `${number}`.padEnd(RETENTION_BYTES));
+    await clock.pause(RETENTION_MS / 3);
     const read = client.read(name, { from: offset });
     const { records } = await read.catch((error: unknown) => {
       const isTrimmed = error instanceof BrambleError && error.reason === 'trimmed-away';
-      if (!isTrimmed || clock.now() - beganAt > KEPT_MS * (1 - CLOCK_DRIFT_MAX)) throw error;
-      throw new Error(`log ${name} dropped its last record after only ${clock.now() - beganAt} ms`);
+      if (!isTrimmed || clock.now() - startedAt > RETENTION_MS * (1 - CLOCK_DRIFT_MAX)) throw error;
+      throw new Error(`log ${name} dropped its last record after only ${clock.now() - startedAt} ms`);
     });
     if (records.length === 0) throw new Error(`log ${name} has lost record ${offset}`);
   }
   await client.logs.delete(name);
 }
 
-async function runErrand({ client, clock }: Connected, name: string): Promise<void> {
+async function checkLogLifecycle({ client, clock }: Connected, name: string): Promise<void> {
   const { logs, locks } = client;
   await logs.create(name, { guard: name });
   const first = await client.lock(name, { ttlMs: TTL_MS });
@@ -77,7 +77,7 @@ async function runErrand({ client, clock }: Connected, name: string): Promise<vo
   await logs.trim(name, 1);
   await mustFail(`log ${name} returns a trimmed record`, () => client.read(name, { from: 0 }));
   await mustRead(client, name, { from: 1, texts: texts.slice(1) });
-  await mustCopy(client, name, { start: 1, count: texts.length });
+  await checkBackup(client, name, { start: 1, count: texts.length });
   // Force the release just before the holder renews, so that the renewal arrives while the forced release is in the log
   // but not yet applied.
   const renewalInMs = first.remainingMs - first.ttlMs * (1 - CLOCK_DRIFT_MAX - RENEW_FRACTION);
@@ -116,18 +116,20 @@ async function mustRead(
     if (error instanceof BrambleError && error.reason !== 'trimmed-away') throw error;
     throw new Error(`log ${name} was trimmed only below ${from}, but that record is missing`);
   });
-  const shown = records.map((record) => record.text).join();
-  if (shown !== texts.join())
-    throw new Error(`log ${name} should have the records ${texts.join()} from offset ${from}, but returns ${shown}`);
+  const actual = records.map((record) => record.text).join();
+  if (actual !== texts.join())
+    throw new Error(
+      `log ${name} should have the records ${texts.join()} from offset ${from}, but returns ${actual}`,
+    );
 }
 
-async function mustCopy(
+async function checkBackup(
   client: Client,
   name: string,
   { start, count }: { readonly start: number; readonly count: number },
 ): Promise<void> {
   const decoded = decodeSnapshotPayload(await client.state());
-  const log = decoded.ok ? decoded.value.logs.find((one) => one.name === name) : undefined;
+  const log = decoded.ok ? decoded.value.logs.find((candidate) => candidate.name === name) : undefined;
   if (log?.start !== start || log.count !== count)
     throw new Error(`a backup has log ${name} from ${log?.start} to ${log?.count}, not ${start} to ${count}`);
 }

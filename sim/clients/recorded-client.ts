@@ -52,11 +52,11 @@ export class RecordedClient {
 
   /** Records a call that has no dedicated method. */
   record<T>(
-    asked: Omit<Asked, 'client'>,
+    request: Omit<Asked, 'client'>,
     run: () => Promise<T>,
     result: (value: T) => unknown = () => null,
   ): Promise<T> {
-    return this.#recorder.record({ client: this.number, ...asked }, run, result);
+    return this.#recorder.record({ client: this.number, ...request }, run, result);
   }
 
   lock(name: string, options: LockOptions = {}, owner = this.unique()): Promise<LockHandle> {
@@ -74,14 +74,14 @@ export class RecordedClient {
   async hold(handle: LockHandle, heldUntilMs: () => number, work: () => Promise<void>): Promise<void> {
     const lost = (): void => this.lost(handle, heldUntilMs());
     handle.signal.addEventListener('abort', lost, { once: true });
-    let inDoubt = false;
+    let isIndefinite = false;
     try {
       await work();
     } catch (error) {
-      inDoubt = !isDefinite(error);
+      isIndefinite = !isDefinite(error);
       throw error;
     } finally {
-      await (inDoubt ? this.renumbered() : this).release(handle);
+      await (isIndefinite ? this.renumbered() : this).release(handle);
       handle.signal.removeEventListener('abort', lost);
     }
   }
@@ -99,9 +99,9 @@ export class RecordedClient {
   }
 
   append(log: string, data: string, fence: Fence = {}): Promise<{ readonly offset: number }> {
-    const shown = 'lock' in fence ? { lock: fence.lock.name, token: fence.lock.token } : fence.token;
+    const credential = 'lock' in fence ? { lock: fence.lock.name, token: fence.lock.token } : fence.token;
     return this.record(
-      { op: 'append', key: log, arg: { data, ...shown } },
+      { op: 'append', key: log, arg: { data, ...credential } },
       () => this.#client.append(log, data, fence),
       ({ offset }) => ({ offset }),
     );
@@ -119,7 +119,7 @@ export class RecordedClient {
     const entry = await this.record(
       { op: 'get', key, arg: null },
       () => this.#client.kv.get(key),
-      (found) => found?.value ?? null,
+      (stored) => stored?.value ?? null,
     );
     return entry?.value ?? null;
   }

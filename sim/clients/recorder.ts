@@ -32,12 +32,12 @@ export class Recorder extends HistoryRecorder {
     return String(this.#lastNs);
   }
 
-  protected begin(begun: OperationLine): (ended: OperationLine) => void {
-    const place = this.#lines.push(begun) - 1;
+  protected begin(invocation: OperationLine): (completion: OperationLine) => void {
+    const index = this.#lines.push(invocation) - 1;
     this.unknown += 1;
-    return (ended) => {
-      this.#lines[place] = ended;
-      if (ended.definite) this.unknown -= 1;
+    return (completion) => {
+      this.#lines[index] = completion;
+      if (completion.definite) this.unknown -= 1;
     };
   }
 

@@ -15,11 +15,11 @@ interface Holder {
   readonly until: () => number;
 }
 
-export class Pool {
+export class Semaphore {
   readonly #holders = new Set<Holder>();
 
   #enter(holder: Holder, now: number): void {
-    for (const one of this.#holders) if (one.until() <= now) this.#holders.delete(one);
+    for (const existing of this.#holders) if (existing.until() <= now) this.#holders.delete(existing);
     this.#holders.add(holder);
     const allowed = Math.min(...Array.from(this.#holders, ({ slots }) => slots));
     if (this.#holders.size > allowed)
@@ -30,8 +30,8 @@ export class Pool {
   async use({ client, clock, prng }: { client: Client; clock: DriftingClock; prng: Prng }): Promise<void> {
     const slots = prng.pick([1, 2, 3, 3]);
     const handle = await client.lock(LOCK, { slots, ttlMs: TTL_MS, waitMs: prng.between(200, 3_000) });
-    let isLeft = false;
-    const until = (): number => (isLeft ? 0 : surelyUntil(handle, clock));
+    let isReleased = false;
+    const until = (): number => (isReleased ? 0 : guaranteedUntil(handle, clock));
     const now = clock.toWorld(clock.now());
     if (until() > now) this.#enter({ slots, until }, now);
     try {
@@ -39,13 +39,13 @@ export class Pool {
       await clock.pause(prng.fraction() * TTL_MS);
       if (handle.held) await client.kv.put('pool', `${handle.token}`, { lock: handle });
     } finally {
-      isLeft = true;
+      isReleased = true;
       await handle[Symbol.asyncDispose]();
     }
   }
 }
 
 /** The simulated time until which a holder's lock is guaranteed. */
-export function surelyUntil({ deadline, ttlMs }: LockHandle, clock: DriftingClock): number {
-  return clock.countedToWorld(deadline, deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
+export function guaranteedUntil({ deadline, ttlMs }: LockHandle, clock: DriftingClock): number {
+  return clock.deadlineToWorld(deadline, deadline - ttlMs * (1 - CLOCK_DRIFT_MAX));
 }

@@ -12,35 +12,35 @@ import { BrambleError, UnknownOutcomeError, UsageError } from '../../core/base/e
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { LockOptions } from '../../core/client/lock/locks.ts';
 import type { Machine } from '../../core/state-machine/machine.ts';
-import { type Connected, Punctuality } from '../checks/call-deadlines.ts';
-import { Bystanders } from './background-workload.ts';
+import { CallDeadlines, type Connected } from '../checks/call-deadlines.ts';
+import { BackgroundWorkload } from './background-workload.ts';
 import type { Recorder } from './recorder.ts';
 import { GUARDED } from './simulated-client.ts';
 
 /** More users than one session's request window holds. */
-const PEOPLE = 14;
+const USERS = 14;
 const PAUSE_MS_MAX = 1_500;
 const WAIT_MS_MAX = 4_000;
 const TTL_MS = 1_600;
-const VISIT_MS_MAX = 30;
+const RELEASE_DELAY_MS_MAX = 30;
 /** Longer than a lease, and than most elections. */
 const SUSPENDED_MS_MAX = 3_000;
 
-export class Crowd {
+export class SharedClient {
   readonly #connect: () => Connected;
   readonly #recorder: Recorder;
-  readonly #punctuality = new Punctuality();
-  readonly #bystanders: Bystanders;
+  readonly #deadlines = new CallDeadlines();
+  readonly #background: BackgroundWorkload;
   /** Pauses the process, as Ctrl-Z does. */
   readonly #suspend: (forMs: number) => void;
   #connected: Connected;
   #stopping = false;
-  #working = PEOPLE;
+  #activeUsers = USERS;
 
   constructor(connect: () => Connected, recorder: Recorder, suspend: (forMs: number) => void) {
     this.#connect = connect;
     this.#recorder = recorder;
-    this.#bystanders = new Bystanders(recorder, this.#punctuality);
+    this.#background = new BackgroundWorkload(recorder, this.#deadlines);
     this.#suspend = suspend;
     this.#connected = connect();
   }
@@ -51,40 +51,40 @@ export class Crowd {
 
   /** Runs until `stop` is called. Throws on a violation. */
   async work(): Promise<void> {
-    await Promise.all(Array.from({ length: PEOPLE }, () => this.#person()));
+    await Promise.all(Array.from({ length: USERS }, () => this.#user()));
   }
 
-  async #person(): Promise<void> {
+  async #user(): Promise<void> {
     while (!this.#stopping) {
       const { client, clock, entropy } = this.#connected;
       await clock.pause(entropy.fraction() * PAUSE_MS_MAX);
       try {
         if (entropy.chance(0.01)) {
-          this.#punctuality.suspended();
+          this.#deadlines.suspended();
           this.#suspend(entropy.fraction() * SUSPENDED_MS_MAX);
         }
-        if (entropy.chance(0.3)) await this.#bystanders.act(this.#connected);
-        else await this.#locked(this.#connected);
+        if (entropy.chance(0.3)) await this.#background.act(this.#connected);
+        else await this.#useLock(this.#connected);
       } catch (error) {
         if (!(error instanceof BrambleError)) throw error;
       }
       if (!entropy.chance(0.03) || client !== this.#connected.client) continue;
       const before = this.#connected;
       this.#connected = this.#connect();
-      await this.#punctuality.close(before);
+      await this.#deadlines.close(before);
     }
-    this.#working -= 1;
+    this.#activeUsers -= 1;
   }
 
-  async #locked(connected: Connected): Promise<void> {
+  async #useLock(connected: Connected): Promise<void> {
     const { client, clock, entropy } = connected;
     const recorder = this.#recorder;
     const name = entropy.pick(Object.keys(GUARDED));
     const number = recorder.newClient();
     const arg = { shared: entropy.chance(0.3), owner: `${number}`, depth: 1 };
     const controller = new AbortController();
-    const patienceMs = entropy.fraction() * WAIT_MS_MAX;
-    const impatient = clock.after(patienceMs, () =>
+    const abortAfterMs = entropy.fraction() * WAIT_MS_MAX;
+    const abortTimer = clock.after(abortAfterMs, () =>
       controller.abort(new UnknownOutcomeError('the user cancelled the wait')),
     );
     const isAbortable = entropy.chance(0.5);
@@ -93,16 +93,16 @@ export class Crowd {
       : { waitMs: entropy.between(1, WAIT_MS_MAX) };
     // An aborted wait must return immediately. Otherwise, joining the queue, cancelling the wait and the confirmation
     // may each take one request timeout.
-    const withinMs = isAbortable ? patienceMs : WAIT_MS_MAX + 3 * connected.timeoutMs;
+    const withinMs = isAbortable ? abortAfterMs : WAIT_MS_MAX + 3 * connected.timeoutMs;
     const call = { what: `waiting for lock ${name}`, withinMs };
     const lock = (): Promise<LockHandle> => client.lock(name, { ...wait, shared: arg.shared, ttlMs: TTL_MS });
     const handle = await recorder
       .record(
         { client: number, op: 'acquire', key: name, arg },
-        () => this.#punctuality.inTime(connected, call, lock),
+        () => this.#deadlines.withDeadline(connected, call, lock),
         ({ token }) => ({ token }),
       )
-      .finally(() => impatient.cancel());
+      .finally(() => abortTimer.cancel());
     // If another user closes the client, the lock is released long before its deadline.
     const lost = (): void =>
       recorder.lost({
@@ -116,11 +116,11 @@ export class Crowd {
       ? []
       : Array.from({ length: entropy.between(0, 3) }, () => this.#append(connected, handle));
     const settled = Promise.allSettled(appends);
-    const guests = arg.shared || entropy.chance(0.7) ? [] : [this.#visit(connected, handle)];
+    const reentries = arg.shared || entropy.chance(0.7) ? [] : [this.#reenter(connected, handle)];
     try {
       await recorder.record(
         { client: number, op: 'release', key: name, arg: { token: handle.token } },
-        () => Promise.all([this.#leave(handle, connected), ...guests]),
+        () => Promise.all([this.#releaseAfterDelay(handle, connected), ...reentries]),
         () => null,
       );
     } catch (error) {
@@ -138,9 +138,9 @@ export class Crowd {
         throw new Error(`an append is rejected, although lock ${name} was held until its release`);
   }
 
-  async #leave(handle: LockHandle, connected: Connected): Promise<void> {
+  async #releaseAfterDelay(handle: LockHandle, connected: Connected): Promise<void> {
     const { clock, entropy } = connected;
-    if (entropy.chance(0.5)) await clock.pause(entropy.fraction() * VISIT_MS_MAX);
+    if (entropy.chance(0.5)) await clock.pause(entropy.fraction() * RELEASE_DELAY_MS_MAX);
     await this.#release(handle, connected);
   }
 
@@ -151,7 +151,7 @@ export class Crowd {
   async #release(handle: LockHandle, connected: Connected): Promise<void> {
     const call = { what: `releasing lock ${handle.name}`, withinMs: 4 * connected.timeoutMs };
     try {
-      await this.#punctuality.inTime(connected, call, () => handle.release());
+      await this.#deadlines.withDeadline(connected, call, () => handle.release());
     } catch (error) {
       if (!(error instanceof UsageError)) throw error;
       throw new Error(`the holder of a lock cannot release it: ${error.message}`);
@@ -162,10 +162,10 @@ export class Crowd {
    * Re-enters a lock that another user may be about to release. After a successful re-entry, the client holds the lock
    * until both have released it.
    */
-  async #visit(connected: Connected, handle: LockHandle): Promise<void> {
+  async #reenter(connected: Connected, handle: LockHandle): Promise<void> {
     const call = { what: `re-entering lock ${handle.name}`, withinMs: connected.timeoutMs };
     try {
-      await this.#punctuality.inTime(connected, call, () => handle.reenter());
+      await this.#deadlines.withDeadline(connected, call, () => handle.reenter());
       await this.#append(connected, handle).finally(() => this.#release(handle, connected));
     } catch (error) {
       if (!(error instanceof BrambleError)) throw error;
@@ -181,8 +181,10 @@ export class Crowd {
     await this.#recorder.record(
       { client: number, op: 'append', key: log, arg: { data, lock, token } },
       () =>
-        this.#punctuality.inTime(connected, { what: `appending to log ${log}`, withinMs: timeoutMs }, () =>
-          client.append(log, data, { lock: handle }),
+        this.#deadlines.withDeadline(
+          connected,
+          { what: `appending to log ${log}`, withinMs: timeoutMs },
+          () => client.append(log, data, { lock: handle }),
         ),
       ({ offset }) => ({ offset }),
     );
@@ -192,8 +194,8 @@ export class Crowd {
    * Describes a leaked user, waiter or grant, or returns null. All other clients have finished by now, and their
    * sessions eventually expire.
    */
-  leaves(machine: Machine): string | null {
-    if (this.#working > 0) return `${this.#working} running users`;
+  findLeak(machine: Machine): string | null {
+    if (this.#activeUsers > 0) return `${this.#activeUsers} running users`;
     for (const lock of Object.keys(GUARDED)) {
       const [waiter] = machine.waiters(lock);
       if (waiter !== undefined) return `session ${waiter.session} waiting for lock ${lock}`;

@@ -7,13 +7,13 @@ import type { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import type { DriftingClock } from '../world/clock.ts';
-import type { Habits } from './client-profile.ts';
-import { askTwice, mustBeRefused } from './duplicate-requests.ts';
+import type { ClientProfile } from './client-profile.ts';
+import { mustBeRefused, sendTwice } from './duplicate-requests.ts';
 import { useLease } from './lease-user.ts';
 import { isDefinite } from './recorded-client.ts';
 import type { Recorder } from './recorder.ts';
-import { type Pool, surelyUntil } from './semaphore.ts';
-import { writeAtOnce } from './transactions.ts';
+import { guaranteedUntil, type Semaphore } from './semaphore.ts';
+import { runTransaction } from './transactions.ts';
 import { type Ends, type Names, Worker } from './worker.ts';
 
 /** The logs that each lock guards. */
@@ -29,110 +29,112 @@ export type OnDeadline = (
   clock: DriftingClock,
 ) => void;
 
-export interface Tools {
+export interface ClientEnvironment {
   readonly client: Client;
   /** Another client of the same process. */
-  readonly another: () => Client;
+  readonly secondClient: () => Client;
   readonly clock: DriftingClock;
   readonly recorder: Recorder;
-  readonly habits: Habits;
-  readonly pool: Pool;
+  readonly profile: ClientProfile;
+  readonly semaphore: Semaphore;
   readonly ends: Ends;
   readonly prng: Prng;
   readonly onGranted: () => void;
   readonly onDeadline: OnDeadline;
 }
 
-export class Person extends Worker {
-  readonly #tools: Tools;
+export class SimulatedClient extends Worker {
+  readonly #environment: ClientEnvironment;
   /** The previous grant of this client, used as a stale token. */
-  #former: { readonly lock: string; readonly token: number } | null = null;
+  #previousGrant: { readonly lock: string; readonly token: number } | null = null;
 
-  constructor(tools: Tools) {
-    super({ ...tools, names: NAMES, mix: tools.habits });
-    this.#tools = tools;
+  constructor(environment: ClientEnvironment) {
+    super({ ...environment, names: NAMES, mix: environment.profile });
+    this.#environment = environment;
   }
 
   protected override appendFreely(log: string): Promise<void> {
-    const { prng } = this.#tools;
+    const { prng } = this.#environment;
     if (prng.chance(0.15)) return this.#appendOnce(log);
-    return prng.chance(0.2) ? this.#appendSideBySide(log, null) : super.appendFreely(log);
+    return prng.chance(0.2) ? this.#appendConcurrently(log, null) : super.appendFreely(log);
   }
 
   /** Appends a record with two requests that share an idempotency key. */
   async #appendOnce(log: string): Promise<void> {
-    const { client, another } = this.#tools;
+    const { client, secondClient } = this.#environment;
     const data = this.recorded.unique();
     const options = { idempotencyKey: `append ${data}` };
     await this.recorded.record(
       { op: 'append', key: log, arg: { data } },
-      () => this.#twice((each) => each.append(log, data, options)),
+      () => this.#sendDuplicate((each) => each.append(log, data, options)),
       ({ offset }) => ({ offset }),
     );
-    if (this.#tools.prng.chance(0.2))
-      await mustBeRefused((this.#tools.prng.chance(0.5) ? client : another()).append(log, 'other', options));
+    if (this.#environment.prng.chance(0.2))
+      await mustBeRefused(
+        (this.#environment.prng.chance(0.5) ? client : secondClient()).append(log, 'other', options),
+      );
   }
 
-  #twice<T>(ask: (client: Client) => Promise<T>): Promise<T> {
-    const { client, another, clock, prng } = this.#tools;
-    return askTwice({ clients: [client, another()], clock, prng }, ask);
+  #sendDuplicate<T>(send: (client: Client) => Promise<T>): Promise<T> {
+    const { client, secondClient, clock, prng } = this.#environment;
+    return sendTwice({ clients: [client, secondClient()], clock, prng }, send);
   }
 
   protected override async useLock(chosen: string): Promise<void> {
-    const { clock, habits, pool, prng, onGranted, onDeadline } = this.#tools;
-    if (prng.chance(0.2)) return pool.use(this.#tools);
+    const { clock, profile, semaphore, prng, onGranted, onDeadline } = this.#environment;
+    if (prng.chance(0.2)) return semaphore.use(this.#environment);
     // Three out of four acquires use the same lock, to create contention.
     const lock = prng.chance(0.5) ? 'files' : chosen;
-    if (prng.chance(0.1)) return this.#leased(lock);
-    const shared = prng.chance(habits.shared);
+    if (prng.chance(0.1)) return this.#useNamedLease(lock);
+    const shared = prng.chance(profile.shared);
     const owner = this.recorded.unique();
     const wait = prng.chance(0.1) ? { try: true } : { waitMs: prng.between(200, 6_000) };
     const options = { ...wait, shared, ttlMs: 1_600, autoRenew: prng.chance(0.8) };
     const handle = await this.recorded.lock(lock, options, owner);
     const { token } = handle;
-    const heldUntilMs = (): number => surelyUntil(handle, clock);
+    const heldUntilMs = (): number => guaranteedUntil(handle, clock);
     // If the machine was suspended after the confirmed attempt was sent, another client may hold the lock by now. This
     // client still considers it held, and may die before a server corrects it.
-    const noteSleep = (): void => {
+    const recordSuspension = (): void => {
       if (handle.held && heldUntilMs() < clock.toWorld(clock.now()))
         this.recorded.lost(handle, heldUntilMs());
     };
-    noteSleep();
+    recordSuspension();
     onDeadline(handle, clock);
     handle.onRenewed(() => onDeadline(handle, clock));
     onGranted();
     await this.recorded.hold(handle, heldUntilMs, async () => {
       try {
-        await this.#workUnder(handle, { shared, owner });
+        await this.#workUnderLock(handle, { shared, owner });
       } finally {
-        noteSleep();
+        recordSuspension();
       }
     });
-    if (!handle.signal.aborted && !handle.held && prng.chance(0.3)) await this.#mustBeGone(token);
-    await this.#comeLate({ lock, token });
-    if (!handle.signal.aborted && prng.chance(0.1)) await this.#writeKeyTooLate({ lock, token });
+    if (!handle.signal.aborted && !handle.held && prng.chance(0.3)) await this.#checkKeyDeleted(token);
+    await this.#appendWithStaleToken({ lock, token });
+    if (!handle.signal.aborted && prng.chance(0.1)) await this.#putWithStaleToken({ lock, token });
   }
 
-  async #workUnder(
+  async #workUnderLock(
     handle: LockHandle,
     grant: { readonly shared: boolean; readonly owner: string },
   ): Promise<void> {
-    const { client, clock, habits, prng } = this.#tools;
+    const { client, clock, profile, prng } = this.#environment;
     const { name: lock, token } = handle;
     const { shared } = grant;
-    if (prng.chance(0.1)) await this.#enterAgain(handle, grant);
-    if (prng.chance(0.1)) await this.#trespass(handle);
-    if (!shared && prng.chance(0.1)) await this.#appendSideBySide(this.guardedLog(lock), handle);
+    if (prng.chance(0.1)) await this.#reenter(handle, grant);
+    if (prng.chance(0.1)) await this.#appendWithWrongToken(handle);
+    if (!shared && prng.chance(0.1)) await this.#appendConcurrently(this.guardedLog(lock), handle);
     if (!shared && prng.chance(0.75)) await this.appendUnder(handle);
-    if (prng.chance(0.3)) await clock.pause(prng.fraction() * habits.holdMs);
+    if (prng.chance(0.3)) await clock.pause(prng.fraction() * profile.holdMs);
     if (!shared && prng.chance(0.3)) await this.append(this.guardedLog(lock), handle);
     if (!shared && prng.chance(0.2))
       await this.recorded.put(prng.pick(NAMES.keys), this.recorded.unique(), { lock: handle });
     if (prng.chance(0.2)) await client.kv.put(`here/${token}`, lock, { lock: handle, bound: true });
   }
 
-  #leased(lock: string): Promise<void> {
-    const { client, another, clock, prng, recorder, onDeadline } = this.#tools;
+  #useNamedLease(lock: string): Promise<void> {
+    const { client, secondClient, clock, prng, recorder, onDeadline } = this.#environment;
     return useLease({
       clock,
       prng,
@@ -140,21 +142,23 @@ export class Person extends Worker {
       number: this.recorded.number,
       lock,
       log: this.guardedLog(lock),
-      either: () => (prng.chance(0.5) ? client : another()),
+      pickClient: () => (prng.chance(0.5) ? client : secondClient()),
       onDeadline: (held) => onDeadline(held, clock),
     });
   }
 
   /** Checks that the ephemeral key of a released lock has been deleted. */
-  async #mustBeGone(token: number): Promise<void> {
-    const entry = await this.#tools.client.kv.get(`here/${token}`);
+  async #checkKeyDeleted(token: number): Promise<void> {
+    const entry = await this.#environment.client.kv.get(`here/${token}`);
     if (entry !== null)
-      throw new Error(`the ephemeral key of token ${token} still exists after lock ${entry.value} was released`);
+      throw new Error(
+        `the ephemeral key of token ${token} still exists after lock ${entry.value} was released`,
+      );
   }
 
   /** Checks that a write under the token of a confirmed release is rejected. */
-  async #writeKeyTooLate(token: { readonly lock: string; readonly token: number }): Promise<void> {
-    const { client, prng } = this.#tools;
+  async #putWithStaleToken(token: { readonly lock: string; readonly token: number }): Promise<void> {
+    const { client, prng } = this.#environment;
     try {
       await client.kv.put(prng.pick(NAMES.keys), 'too late', { token });
     } catch (error) {
@@ -165,7 +169,7 @@ export class Person extends Worker {
   }
 
   /** Re-enters the lock and releases it once, so that the client still holds it. */
-  async #enterAgain(
+  async #reenter(
     handle: LockHandle,
     arg: { readonly shared: boolean; readonly owner: string },
   ): Promise<void> {
@@ -179,8 +183,8 @@ export class Person extends Worker {
   }
 
   /** Appends without a token, with another lock's token, or with a shared token. The append must be rejected. */
-  async #trespass({ name: lock, token, mode }: LockHandle): Promise<void> {
-    const { client, prng } = this.#tools;
+  async #appendWithWrongToken({ name: lock, token, mode }: LockHandle): Promise<void> {
+    const { client, prng } = this.#environment;
     const other = lock === 'files' ? 'ledger' : 'files';
     const [log, options] = prng.pick([
       [this.guardedLog(lock), {}],
@@ -200,23 +204,24 @@ export class Person extends Worker {
    * Sends concurrent appends, which may be reordered within the client's window. Each stream of appends is a separate
    * client in the history.
    */
-  async #appendSideBySide(log: string, handle: LockHandle | null): Promise<void> {
-    const { prng } = this.#tools;
-    const rows = Array.from({ length: prng.between(2, 5) }, async () => {
-      const row = this.recorded.renumbered();
-      for (let left = prng.between(1, 4); left > 0; left--) await this.append(log, handle, row);
+  async #appendConcurrently(log: string, handle: LockHandle | null): Promise<void> {
+    const { prng } = this.#environment;
+    const streams = Array.from({ length: prng.between(2, 5) }, async () => {
+      const stream = this.recorded.renumbered();
+      for (let remaining = prng.between(1, 4); remaining > 0; remaining--)
+        await this.append(log, handle, stream);
     });
-    const failures = (await Promise.allSettled(rows)).flatMap((row) =>
-      row.status === 'rejected' ? [row.reason as unknown] : [],
+    const failures = (await Promise.allSettled(streams)).flatMap((stream) =>
+      stream.status === 'rejected' ? [stream.reason as unknown] : [],
     );
     if (failures.length > 0) throw failures.find((error) => !isDefinite(error)) ?? failures[0];
   }
 
   /** Sometimes appends with a stale token. The checker decides whether the outcome was valid. */
-  async #comeLate(now: { readonly lock: string; readonly token: number }): Promise<void> {
-    const { prng } = this.#tools;
-    const token = this.#former !== null && prng.chance(0.5) ? this.#former : now;
-    this.#former = now;
+  async #appendWithStaleToken(current: { readonly lock: string; readonly token: number }): Promise<void> {
+    const { prng } = this.#environment;
+    const token = this.#previousGrant !== null && prng.chance(0.5) ? this.#previousGrant : current;
+    this.#previousGrant = current;
     if (!prng.chance(0.2)) return;
     await this.recorded.append(this.guardedLog(token.lock), `${this.recorded.unique()} late`, { token });
   }
@@ -224,16 +229,16 @@ export class Person extends Worker {
   /** Occasionally returns a record that spans several datagrams. */
   protected override nextRecord(): string {
     const text = this.recorded.unique();
-    return this.#tools.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
+    return this.#environment.prng.chance(0.03) ? text.padEnd(LARGE_BYTES, '.') : text;
   }
 
   protected override useKey(key: string): Promise<void> {
-    const { client, clock, prng } = this.#tools;
+    const { client, clock, prng } = this.#environment;
     if (!prng.chance(0.3)) return prng.chance(0.05) ? this.#putOnce(key) : super.useKey(key);
-    return writeAtOnce(
+    return runTransaction(
       { client, clock, prng, key, value: this.recorded.unique() },
-      (ask) => this.#twice(ask),
-      (...asked) => this.recorded.record(...asked),
+      (send) => this.#sendDuplicate(send),
+      (...args) => this.recorded.record(...args),
     );
   }
 
@@ -242,13 +247,13 @@ export class Person extends Worker {
     const value = this.recorded.unique();
     const options = { idempotencyKey: `put ${value}` };
     await this.recorded.record({ op: 'put', key, arg: value }, () =>
-      this.#twice((each) => each.kv.put(key, value, options)),
+      this.#sendDuplicate((each) => each.kv.put(key, value, options)),
     );
   }
 
   /** A simulated log is short, so the client mostly reads nearly all of it. */
   protected override async read(log: string): Promise<void> {
-    const { prng } = this.#tools;
+    const { prng } = this.#environment;
     if (prng.chance(0.25)) await super.read(log);
     else await this.recorded.read(log, { from: prng.between(0, 4), limit: 1_000 });
   }

@@ -16,10 +16,10 @@ export async function readStale(
   cluster: { readonly client: Client; readonly clock: DriftingClock },
   servers: readonly Client[],
 ): Promise<void> {
-  await Promise.all(servers.map((server) => ask(cluster, server)));
+  await Promise.all(servers.map((server) => compareForever(cluster, server)));
 }
 
-async function ask(
+async function compareForever(
   { client, clock }: { readonly client: Client; readonly clock: DriftingClock },
   server: Client,
 ): Promise<void> {
@@ -35,23 +35,23 @@ async function ask(
 }
 
 async function compareRecords(cluster: Client, server: Client): Promise<void> {
-  const old = await server.read(LOG, { stale: true });
+  const stale = await server.read(LOG, { stale: true });
   const { records } = await cluster.read(LOG);
-  const different = old.records.find(({ offset, text }) => records[offset]?.text !== text);
-  if (different === undefined) return;
-  const { offset, text } = different;
-  const now = records[offset]?.text ?? 'nothing';
+  const mismatch = stale.records.find(({ offset, text }) => records[offset]?.text !== text);
+  if (mismatch === undefined) return;
+  const { offset, text } = mismatch;
+  const current = records[offset]?.text ?? 'nothing';
   throw new Error(
-    `a stale read returns ${text} at offset ${offset} of log ${LOG}, but a later linearizable read returns ${now}`,
+    `a stale read returns ${text} at offset ${offset} of log ${LOG}, but a later linearizable read returns ${current}`,
   );
 }
 
 async function compareValues(cluster: Client, server: Client): Promise<void> {
-  const old = await server.kv.get(KEY, { stale: true });
-  const now = await cluster.kv.get(KEY);
-  if (old === null || now === null || now.revision > old.revision) return;
-  if (now.revision === old.revision && now.value === old.value) return;
+  const stale = await server.kv.get(KEY, { stale: true });
+  const current = await cluster.kv.get(KEY);
+  if (stale === null || current === null || current.revision > stale.revision) return;
+  if (current.revision === stale.revision && current.value === stale.value) return;
   throw new Error(
-    `a stale read of key ${KEY} returns ${old.value} at revision ${old.revision}, but a later linearizable read returns ${now.value} at revision ${now.revision}`,
+    `a stale read of key ${KEY} returns ${stale.value} at revision ${stale.revision}, but a later linearizable read returns ${current.value} at revision ${current.revision}`,
   );
 }

@@ -7,10 +7,10 @@ import type { Client } from '../../core/client/client.ts';
 import type { Write } from '../../core/client/data/transaction.ts';
 import type { DriftingClock } from '../world/clock.ts';
 
-const TALLY = 'tally';
+const COUNTER_KEY = 'tally';
 const PAIR = ['pair/1', 'pair/2'];
 /** The maximum delay between a read and its conditional write, during which other clients may change the key. */
-const CHANGED_MS = 300;
+const CONFLICT_WINDOW_MS = 300;
 
 interface Writer {
   readonly client: Client;
@@ -22,17 +22,17 @@ interface Writer {
 }
 
 /** Sends a request through two clients, which must get the same result. */
-type Twice = <T>(ask: (client: Client) => Promise<T>) => Promise<T>;
+type SendTwice = <T>(send: (client: Client) => Promise<T>) => Promise<T>;
 type Record = <T>(
-  asked: Omit<Asked, 'client'>,
+  request: Omit<Asked, 'client'>,
   run: () => Promise<T>,
   result: (value: T) => unknown,
 ) => Promise<T>;
 
-export async function writeAtOnce(writer: Writer, twice: Twice, record: Record): Promise<void> {
-  const dice = writer.prng.between(0, 3);
-  if (dice === 0) await count(writer, twice, record);
-  else if (dice === 1) await writePair(writer);
+export async function runTransaction(writer: Writer, sendTwice: SendTwice, record: Record): Promise<void> {
+  const roll = writer.prng.between(0, 3);
+  if (roll === 0) await count(writer, sendTwice, record);
+  else if (roll === 1) await writePair(writer);
   else await putIfUnchanged(writer, record);
 }
 
@@ -40,11 +40,18 @@ export async function writeAtOnce(writer: Writer, twice: Twice, record: Record):
  * Increments a counter that starts at 0. Each sum occurs once, like a log offset, so the history records the increment
  * as an append.
  */
-async function count({ client, prng, value: data }: Writer, twice: Twice, record: Record): Promise<void> {
+async function count(
+  { client, prng, value: data }: Writer,
+  sendTwice: SendTwice,
+  record: Record,
+): Promise<void> {
   const once = { idempotencyKey: `count ${data}` };
   await record(
-    { op: 'append', key: TALLY, arg: { data } },
-    () => (prng.chance(0.5) ? twice((each) => each.kv.add(TALLY, 1, once)) : client.kv.add(TALLY, 1)),
+    { op: 'append', key: COUNTER_KEY, arg: { data } },
+    () =>
+      prng.chance(0.5)
+        ? sendTwice((each) => each.kv.add(COUNTER_KEY, 1, once))
+        : client.kv.add(COUNTER_KEY, 1),
     ({ value }) => ({ offset: value - 1 }),
   );
 }
@@ -53,9 +60,9 @@ async function count({ client, prng, value: data }: Writer, twice: Twice, record
 async function writePair({ client, prng, value }: Writer): Promise<void> {
   if (prng.chance(0.7)) {
     // Sometimes include an operation that fails, which must abort the whole transaction.
-    const between = prng.chance(0.4) ? [{ delete: 'never there' }] : [];
+    const failing = prng.chance(0.4) ? [{ delete: 'never there' }] : [];
     const [first, second] = PAIR.map((put) => ({ put, value })) as [Write, Write];
-    await client.write([first, ...between, second]).catch((error: unknown) => {
+    await client.write([first, ...failing, second]).catch((error: unknown) => {
       if (!(error instanceof RefusedError)) throw error;
     });
   }
@@ -68,7 +75,7 @@ async function writePair({ client, prng, value }: Writer): Promise<void> {
 /** Puts a value only if the key's revision is unchanged since the client read it. */
 async function putIfUnchanged({ client, clock, prng, key, value }: Writer, record: Record): Promise<void> {
   const entry = await client.kv.get(key);
-  await clock.pause(prng.fraction() * CHANGED_MS);
+  await clock.pause(prng.fraction() * CONFLICT_WINDOW_MS);
   await record(
     { op: 'cas', key, arg: { expect: entry?.value ?? null, value } },
     () => client.kv.put(key, value, { ifRevision: entry?.revision ?? 0 }),

@@ -31,14 +31,17 @@ export class Watcher {
 
   /** Watches until its process ends. */
   async watch(): Promise<void> {
-    await Promise.all([this.#again(() => this.#follow()), this.#again(() => this.#watchKeys())]);
+    await Promise.all([
+      this.#restartForever(() => this.#follow()),
+      this.#restartForever(() => this.#watchKeys()),
+    ]);
   }
 
   /** Restarts `watch` forever, because a watch fails after a long outage. */
-  async #again(look: () => Promise<void>): Promise<void> {
+  async #restartForever(watch: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
-        await look();
+        await watch();
       } catch (error) {
         if (!(error instanceof BrambleError)) throw error;
       }
@@ -70,7 +73,7 @@ export class Watcher {
   }
 
   /** Describes a part of the state that the client has not observed yet, or returns null. */
-  lacks(machine: Machine): string | null {
+  unobserved(machine: Machine): string | null {
     const { count = 0 } = machine.log(this.#log) ?? {};
     if (this.#next < count) return `record ${this.#next} of log ${this.#log}, which has ${count}`;
     const { entries } = machine.kv.list('', '', Number.POSITIVE_INFINITY);

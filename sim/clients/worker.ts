@@ -63,11 +63,11 @@ export class Worker {
    */
   async act(): Promise<boolean> {
     const { names, mix, prng } = this.#options;
-    let dice = prng.fraction() * (mix.locks + mix.appends + mix.keys + mix.reads);
+    let roll = prng.fraction() * (mix.locks + mix.appends + mix.keys + mix.reads);
     try {
-      if ((dice -= mix.locks) < 0) await this.useLock(prng.pick(Object.keys(names.locks)));
-      else if ((dice -= mix.appends) < 0) await this.appendFreely(prng.pick(names.open ?? []));
-      else if ((dice -= mix.keys) < 0) await this.useKey(prng.pick(names.keys));
+      if ((roll -= mix.locks) < 0) await this.useLock(prng.pick(Object.keys(names.locks)));
+      else if ((roll -= mix.appends) < 0) await this.appendFreely(prng.pick(names.open ?? []));
+      else if ((roll -= mix.keys) < 0) await this.useKey(prng.pick(names.keys));
       else await this.read(prng.pick(logsOf(names)));
       return true;
     } catch (error) {
@@ -85,7 +85,7 @@ export class Worker {
 
   /** Appends one to three records to the logs that the lock guards. */
   protected async appendUnder(handle: LockHandle): Promise<void> {
-    for (let left = this.#options.prng.between(1, 4); left > 0; left--)
+    for (let remaining = this.#options.prng.between(1, 4); remaining > 0; remaining--)
       await this.append(this.guardedLog(handle.name), handle);
   }
 
@@ -110,10 +110,10 @@ export class Worker {
 
   protected async useKey(key: string): Promise<void> {
     const { recorded } = this;
-    const dice = this.#options.prng.fraction();
-    if (dice < 0.3) await recorded.put(key, recorded.unique());
-    else if (dice < 0.5) await recorded.cas(key, await recorded.get(key), recorded.unique());
-    else if (dice < 0.6) await recorded.delete(key);
+    const roll = this.#options.prng.fraction();
+    if (roll < 0.3) await recorded.put(key, recorded.unique());
+    else if (roll < 0.5) await recorded.cas(key, await recorded.get(key), recorded.unique());
+    else if (roll < 0.6) await recorded.delete(key);
     else await recorded.get(key);
   }
 

@@ -10,9 +10,9 @@ import { findMember, votersOf } from '../../core/raft/configuration.ts';
 import type { RaftMessage } from '../../core/raft/messages.ts';
 import { ClientProcess } from '../world/client-process.ts';
 import type { Disk } from '../world/disk.ts';
-import { FINE } from '../world/network.ts';
+import { HEALTHY } from '../world/network.ts';
 import { DATA, type ServerProcess, type World } from '../world/server-process.ts';
-import type { Fault, FaultKind, Moment } from './schedule.ts';
+import type { Fault, FaultKind, Trigger } from './schedule.ts';
 
 export interface NemesisOptions {
   readonly world: Pick<World, 'events' | 'network' | 'log'>;
@@ -26,44 +26,44 @@ export interface NemesisOptions {
 }
 
 /** Longer than any leadership transfer timeout. */
-const LATE_MS = 900;
+const TRANSFER_PAUSE_MS = 900;
 
 export class Nemesis {
   /** The number of injected faults, by kind. */
-  readonly met = new Map<FaultKind, number>();
+  readonly faultCounts = new Map<FaultKind, number>();
   readonly #options: NemesisOptions;
   readonly #waiting = new Set<Fault>();
-  readonly #standing = new Set<() => void>();
+  readonly #activeFaults = new Set<() => void>();
   readonly #conditions = new Set<Partial<Conditions>>();
   /** The number of membership changes in flight. */
-  #changes = 0;
+  #changesInFlight = 0;
   /** Whether to pause the target of the next leadership transfer. */
   #delaysTransfer = false;
-  #over = false;
+  #isHealed = false;
 
   constructor(options: NemesisOptions, faults: readonly Fault[]) {
     this.#options = options;
     for (const fault of faults) {
       options.world.events.after(fault.atMs - options.world.events.now, null, () => {
-        if (fault.moment === null) this.strike(fault);
+        if (fault.moment === null) this.inject(fault);
         else this.#waiting.add(fault);
       });
     }
   }
 
   /** Reports an event at a server or client that may trigger a waiting fault. */
-  moment(moment: Exclude<Moment, null>, at: ServerProcess | ClientProcess): void {
+  moment(moment: Exclude<Trigger, null>, at: ServerProcess | ClientProcess): void {
     for (const fault of this.#waiting) {
       if (fault.moment !== moment) continue;
       this.#waiting.delete(fault);
       // Wait briefly, so that the message just sent is in flight.
-      this.#options.world.events.after(0.001, null, () => this.strike(fault, at));
+      this.#options.world.events.after(0.001, null, () => this.inject(fault, at));
       return;
     }
   }
 
   /** Called when a server begins to save a snapshot. */
-  saves(server: ServerProcess): void {
+  onSnapshotSave(server: ServerProcess): void {
     const inside = server.server?.inside;
     if (inside?.raft.role === 'leader' && inside.raft.durableIndex < inside.appliedIndex)
       this.moment('snapshot', server);
@@ -84,15 +84,15 @@ export class Nemesis {
     const successor = this.#options.servers.find((server) => server.node === node);
     // Wait briefly, so that the transfer request is in flight.
     this.#options.world.events.after(0.001, null, () => {
-      if (successor !== undefined && !this.#over) this.#pause(successor, LATE_MS);
+      if (successor !== undefined && !this.#isHealed) this.#pause(successor, TRANSFER_PAUSE_MS);
     });
   }
 
   /** Reverts all active faults, cancels the remaining ones, and restarts all servers that are down. */
   heal(): void {
-    this.#over = true;
+    this.#isHealed = true;
     this.#waiting.clear();
-    for (const undo of [...this.#standing]) undo();
+    for (const undo of [...this.#activeFaults]) undo();
     for (const server of this.#options.servers) if (server.starts > 0) server.start();
   }
 
@@ -100,20 +100,20 @@ export class Nemesis {
    * Injects a fault now. `at` is the server or client that triggered it; if null, the fault's `target` selects the
    * victim.
    */
-  strike(fault: Fault, at: ServerProcess | ClientProcess | null = null): void {
-    if (this.#over) return;
+  inject(fault: Fault, at: ServerProcess | ClientProcess | null = null): void {
+    if (this.#isHealed) return;
     const { atMs, target, ...rest } = fault;
     this.#options.world.log('fault', `${JSON.stringify({ ...rest, at: at === null ? target : at.host })}`);
     if (!this.#apply(fault, at)) return;
-    this.met.set(fault.kind, (this.met.get(fault.kind) ?? 0) + 1);
+    this.faultCounts.set(fault.kind, (this.faultCounts.get(fault.kind) ?? 0) + 1);
   }
 
   /** Calls `undo` exactly once: after `forMs`, or earlier on `heal`. */
-  #until(forMs: number, undo: () => void): true {
+  #revertAfter(forMs: number, undo: () => void): true {
     const once = (): void => {
-      if (this.#standing.delete(once)) undo();
+      if (this.#activeFaults.delete(once)) undo();
     };
-    this.#standing.add(once);
+    this.#activeFaults.add(once);
     this.#options.world.events.after(forMs, null, once);
     return true;
   }
@@ -140,29 +140,29 @@ export class Nemesis {
 
   #apply(fault: Fault, at: ServerProcess | ClientProcess | null): boolean {
     const { servers, clients, administer } = this.#options;
-    if ('conditions' in fault) return this.#weather(fault.conditions, fault.forMs);
+    if ('conditions' in fault) return this.#degradeNetwork(fault.conditions, fault.forMs);
     const { kind } = fault;
     switch (kind) {
       case 'member-added':
       case 'transfer':
       case 'member-removed': {
-        const some = servers[fault.target.pick % servers.length] as ServerProcess;
+        const chosen = servers[fault.target.pick % servers.length] as ServerProcess;
         // Removing a voter while another has lost its disk can destroy the quorum under any protocol.
-        if (kind !== 'transfer' && !this.#areDisksWhole()) return false;
-        if (kind === 'member-added' && some.starts === 0) some.start();
+        if (kind !== 'transfer' && !this.#areDisksIntact()) return false;
+        if (kind === 'member-added' && chosen.starts === 0) chosen.start();
         const type = kind === 'transfer' ? kind : kind === 'member-added' ? 'add' : 'remove';
-        const ask = (change: Parameters<typeof administer>[0]): void => {
-          this.#changes += 1;
+        const requestChange = (change: Parameters<typeof administer>[0]): void => {
+          this.#changesInFlight += 1;
           administer(change, () => {
-            this.#changes -= 1;
+            this.#changesInFlight -= 1;
           });
         };
         this.#delaysTransfer ||= kind === 'transfer' && fault.target.role !== 'follower';
-        ask({ type, node: some.node });
+        requestChange({ type, node: chosen.node });
         // A second administrator requests a concurrent change.
         const other = servers[(fault.target.pick + 1) % servers.length] as ServerProcess;
         if (kind !== 'transfer' && fault.target.role !== 'any' && other.starts > 0)
-          ask({ type: kind === 'member-added' ? 'remove' : 'add', node: other.node });
+          requestChange({ type: kind === 'member-added' ? 'remove' : 'add', node: other.node });
         return true;
       }
       case 'client-killed':
@@ -170,20 +170,20 @@ export class Nemesis {
       case 'client-cut':
       case 'client-asleep':
       case 'client-moved': {
-        const some = clients[fault.target.pick % clients.length] as ClientProcess;
-        return this.#client(at instanceof ClientProcess ? at : some, fault);
+        const chosen = clients[fault.target.pick % clients.length] as ClientProcess;
+        return this.#client(at instanceof ClientProcess ? at : chosen, fault);
       }
       default: {
         const victim = this.#victim(fault, at instanceof ClientProcess ? null : at);
-        return victim !== null && this.#befall(fault, victim);
+        return victim !== null && this.#applyServerFault(fault, victim);
       }
     }
   }
 
-  #befall(fault: Fault, victim: ServerProcess): boolean {
+  #applyServerFault(fault: Fault, victim: ServerProcess): boolean {
     const { forMs } = fault;
     const { disk } = victim;
-    const startAgain = (): true => this.#until(forMs, () => victim.start());
+    const scheduleRestart = (): true => this.#revertAfter(forMs, () => victim.start());
     const victims = 'everybody' in fault && fault.everybody ? this.#options.servers : [victim];
     switch (fault.kind) {
       case 'partition':
@@ -191,79 +191,79 @@ export class Nemesis {
       case 'backlog': {
         const { events, network } = this.#options.world;
         network.backlogs.set(victim.node, { untilMs: events.now + forMs, clearedMs: fault.clearedMs });
-        return this.#until(forMs, () => network.backlogs.delete(victim.node));
+        return this.#revertAfter(forMs, () => network.backlogs.delete(victim.node));
       }
       case 'kill':
         victim.kill();
-        return startAgain();
+        return scheduleRestart();
       case 'restart':
         victim.stop();
         // Allow time for the graceful shutdown before the restart.
-        return this.#until(forMs + 3_000, () => {
+        return this.#revertAfter(forMs + 3_000, () => {
           victim.kill();
           victim.start();
         });
       case 'power-cut':
-        for (const one of victims) {
-          if (!one.isUp) continue;
-          one.powerCut(fault.remains);
-          this.#until(forMs, () => one.start());
+        for (const host of victims) {
+          if (!host.isUp) continue;
+          host.powerCut(fault.remains);
+          this.#revertAfter(forMs, () => host.start());
         }
         return true;
       case 'pause':
-        if (fault.strands) this.#strand(victim, forMs);
+        if (fault.strands) this.#isolateWithClients(victim, forMs);
         return this.#pause(victim, forMs);
       case 'slow-disk':
-        for (const one of victims) {
-          one.disk.syncMs = [fault.syncMs / 4, fault.syncMs];
-          this.#until(forMs, () => {
-            one.disk.syncMs = [0.2, 2];
+        for (const host of victims) {
+          host.disk.syncMs = [fault.syncMs / 4, fault.syncMs];
+          this.#revertAfter(forMs, () => {
+            host.disk.syncMs = [0.2, 2];
           });
         }
         return true;
       case 'stalled-disk':
         for (const { disk } of victims) {
           disk.stalledUntil = this.#options.world.events.now + forMs + 500;
-          this.#until(forMs + 500, () => {
+          this.#revertAfter(forMs + 500, () => {
             disk.stalledUntil = 0;
           });
         }
         return true;
       case 'full-disk':
-        for (const one of victims) this.#fill(one.disk, forMs);
+        for (const host of victims) this.#fill(host.disk, forMs);
         return true;
       case 'flipped-bit':
-        if (!this.#mayLose(victim)) return false;
+        if (!this.#canLoseDisk(victim)) return false;
         victim.powerCut('synced');
         victim.diskId = null;
         disk.flipBit(`${DATA}/wal`);
-        return startAgain();
+        return scheduleRestart();
       case 'wiped-disk':
-        if (!this.#mayLose(victim)) return false;
+        if (!this.#canLoseDisk(victim)) return false;
         victim.wipe();
-        return startAgain();
+        return scheduleRestart();
       default:
         return false;
     }
   }
 
-  #weather(conditions: Partial<Conditions>, forMs: number): true {
+  #degradeNetwork(conditions: Partial<Conditions>, forMs: number): true {
     const { network } = this.#options.world;
-    const worst = (): void => {
-      const of = (name: keyof Conditions): number =>
-        Math.max(FINE[name], ...[...this.#conditions].map((each) => each[name] ?? 0));
+    const applyWorstConditions = (): void => {
+      const worstValue = (name: keyof Conditions): number =>
+        Math.max(HEALTHY[name], ...[...this.#conditions].map((each) => each[name] ?? 0));
       network.conditions = {
-        loss: of('loss'),
-        duplicate: of('duplicate'),
-        corrupt: of('corrupt'),
-        delayMs: of('delayMs'),
+        loss: worstValue('loss'),
+        duplicate: worstValue('duplicate'),
+        corrupt: worstValue('corrupt'),
+        delayMs: worstValue('delayMs'),
       };
     };
     this.#conditions.add(conditions);
-    worst();
-    return this.#until(forMs, () => {
+    applyWorstConditions();
+    return this.#revertAfter(forMs, () => {
       this.#conditions.delete(conditions);
-      worst();
+      applyWorstConditions();
     });
   }
 
@@ -287,14 +287,14 @@ export class Nemesis {
     // own are still being written.
     const { now } = world.events;
     if (fault.way === 'out') victim.disk.stalledUntil = Math.max(victim.disk.stalledUntil, now + fault.forMs);
-    return this.#until(fault.forMs, () => cut(-1));
+    return this.#revertAfter(fault.forMs, () => cut(-1));
   }
 
   #pause(victim: { readonly life: ServerProcess['life'] }, forMs: number): boolean {
     const { life } = victim;
     if (life === null || life.paused) return false;
     life.paused = true;
-    return this.#until(forMs, () => this.#options.world.events.resume(life));
+    return this.#revertAfter(forMs, () => this.#options.world.events.resume(life));
   }
 
   /**
@@ -303,24 +303,24 @@ export class Nemesis {
    * The server stays partitioned from its peers briefly after it resumes, so that it handles the clients' requests
    * before it learns of the new leader.
    */
-  #strand(server: ServerProcess, forMs: number): void {
+  #isolateWithClients(server: ServerProcess, forMs: number): void {
     const { clients, servers } = this.#options;
-    const others = servers.filter((one) => one !== server);
+    const others = servers.filter((host) => host !== server);
     this.#cutOff(server, others, forMs + 100);
     for (const client of clients.filter((_, index) => index % 2 === 0))
       this.#cutOff(client, others, forMs + 2_500);
   }
 
-  #cutOff(one: ServerProcess | ClientProcess, from: readonly ServerProcess[], forMs: number): true {
+  #cutOff(target: ServerProcess | ClientProcess, from: readonly ServerProcess[], forMs: number): true {
     const { network } = this.#options.world;
     const cut = (change: 1 | -1): void => {
       for (const { host } of from) {
-        network.cut(one.host, host, change);
-        network.cut(host, one.host, change);
+        network.cut(target.host, host, change);
+        network.cut(host, target.host, change);
       }
     };
     cut(1);
-    return this.#until(forMs, () => cut(-1));
+    return this.#revertAfter(forMs, () => cut(-1));
   }
 
   #client(client: ClientProcess, fault: Fault): boolean {
@@ -338,27 +338,27 @@ export class Nemesis {
         return true;
       case 'client-asleep':
         events.sleep(life);
-        return this.#until(forMs, () => {
+        return this.#revertAfter(forMs, () => {
           if (fault.moves) network.move(life);
           events.resume(life);
         });
       default:
         client.kill();
-        return this.#until(forMs, () => client.start());
+        return this.#revertAfter(forMs, () => client.start());
     }
   }
 
   #fill(disk: Disk, forMs: number): void {
     disk.capacityBytes = disk.usedBytes + 512;
-    this.#until(forMs, () => {
+    this.#revertAfter(forMs, () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   }
 
   /** Whether the cluster can survive the loss of this disk: all other disks are intact, and a quorum remains. */
-  #mayLose(victim: ServerProcess): boolean {
+  #canLoseDisk(victim: ServerProcess): boolean {
     const raft = this.leader?.server?.inside.raft;
-    if (raft === undefined || this.#changes > 0 || !this.#areDisksWhole()) return false;
+    if (raft === undefined || this.#changesInFlight > 0 || !this.#areDisksIntact()) return false;
     if (findMember(raft.configuration, victim.node) === null) return true;
     // A learner counts too, because the leader may promote it before it learns of the lost disk.
     const voters = new Set(votersOf(raft.configuration).map((voter) => voter.node));
@@ -366,11 +366,11 @@ export class Nemesis {
   }
 
   /** Whether every voter has the disk recorded in the configuration, and the latest configuration is committed. */
-  #areDisksWhole(): boolean {
+  #areDisksIntact(): boolean {
     const raft = this.leader?.server?.inside.raft;
     if (raft === undefined || raft.log.configurationIndex > raft.commitIndex) return false;
     return votersOf(raft.configuration).every((voter) =>
-      this.#options.servers.some((one) => one.node === voter.node && one.diskId === voter.storageId),
+      this.#options.servers.some((host) => host.node === voter.node && host.diskId === voter.storageId),
     );
   }
 }

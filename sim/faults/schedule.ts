@@ -11,7 +11,7 @@ import {
   kindsWhere,
 } from '../../core/base/fault-kinds.ts';
 import type { Prng } from '../../core/base/prng.ts';
-import type { Remains } from '../world/disk.ts';
+import type { PowerCutSurvival } from '../world/disk.ts';
 
 /** Selects a fault's victim at injection time: the leader, or another server or client by index. */
 interface Target {
@@ -24,7 +24,7 @@ interface Target {
  *
  * 'snapshot': a leader starts saving a snapshot of committed entries that are not yet durable on its own disk.
  */
-export type Moment =
+export type Trigger =
   | 'vote'
   | 'acknowledgement'
   | 'election'
@@ -34,31 +34,31 @@ export type Moment =
   | 'snapshot'
   | null;
 
-interface Common {
+interface FaultBase {
   readonly atMs: number;
   readonly forMs: number;
-  readonly moment: Moment;
+  readonly moment: Trigger;
   readonly target: Target;
 }
 
 /** The kinds that only change network conditions, as defined in FAULT_KINDS. */
-type WeatherKind = KindWith<{ simulator: object }>;
+type NetworkKind = KindWith<{ simulator: object }>;
 
-const WEATHER_KINDS = kindsWhere(({ simulator }) => simulator !== undefined) as WeatherKind[];
-const weatherOf = (kind: WeatherKind) => FAULT_KINDS[kind].simulator as NonNullable<KindRow['simulator']>;
+const NETWORK_KINDS = kindsWhere(({ simulator }) => simulator !== undefined) as NetworkKind[];
+const networkFault = (kind: NetworkKind) => FAULT_KINDS[kind].simulator as NonNullable<KindRow['simulator']>;
 
-function isWeatherKind(kind: string): kind is WeatherKind {
-  return WEATHER_KINDS.some((one) => one === kind);
+function isNetworkKind(kind: string): kind is NetworkKind {
+  return NETWORK_KINDS.some((candidate) => candidate === kind);
 }
 
-export type Fault = Common &
+export type Fault = FaultBase &
   (
     | { readonly kind: 'partition'; readonly way: 'both' | 'in' | 'out'; readonly from: 'all' | 'one' }
-    | { readonly kind: WeatherKind; readonly conditions: Partial<Conditions> }
+    | { readonly kind: NetworkKind; readonly conditions: Partial<Conditions> }
     /** Delays only the large datagrams to one server. */
     | { readonly kind: 'backlog'; readonly clearedMs: number }
     | { readonly kind: 'kill' }
-    | { readonly kind: 'power-cut'; readonly remains: Remains; readonly everybody: boolean }
+    | { readonly kind: 'power-cut'; readonly remains: PowerCutSurvival; readonly everybody: boolean }
     | { readonly kind: 'restart' }
     /** `strands`: some clients reach only this server, during the pause and for a while after it. */
     | { readonly kind: 'pause'; readonly strands: boolean }
@@ -81,7 +81,7 @@ export type Fault = Common &
 export type FaultKind = Fault['kind'] | 'clock-drift';
 
 /** The relative probability of each kind among those enabled for a run. */
-const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
+const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], NetworkKind>, number>> = {
   partition: 5,
   backlog: 4,
   kill: 2,
@@ -103,18 +103,18 @@ const WEIGHTS: Readonly<Record<Exclude<Fault['kind'], WeatherKind>, number>> = {
   'client-moved': 2,
 };
 
-const SPARE = { atMs: 0, forMs: 400, moment: null, target: { role: 'leader', pick: 0 } } as const;
+const FALLBACK = { atMs: 0, forMs: 400, moment: null, target: { role: 'leader', pick: 0 } } as const;
 /** Injected when too few of the scheduled faults found a victim. */
-export const SPARE_FAULTS: readonly Fault[] = [
-  { ...SPARE, kind: 'partition', way: 'both', from: 'all' },
-  { ...SPARE, kind: 'delay', conditions: { delayMs: 50 } },
-  { ...SPARE, kind: 'kill' },
+export const FALLBACK_FAULTS: readonly Fault[] = [
+  { ...FALLBACK, kind: 'partition', way: 'both', from: 'all' },
+  { ...FALLBACK, kind: 'delay', conditions: { delayMs: 50 } },
+  { ...FALLBACK, kind: 'kill' },
 ];
 
 /** The order of kinds determines what a seed draws. These come first regardless of their order in the tables. */
 const FIRST_KINDS = ['partition', 'loss', 'duplicate', 'delay'];
-const KINDS = [...new Set([...FIRST_KINDS, ...WEATHER_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
-const MOMENTS: readonly Moment[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
+const KINDS = [...new Set([...FIRST_KINDS, ...NETWORK_KINDS, ...Object.keys(WEIGHTS)])] as Fault['kind'][];
+const TRIGGERS: readonly Trigger[] = ['vote', 'acknowledgement', 'election', 'election', 'configuration'];
 
 function drawKinds(prng: Prng): Fault['kind'][] {
   const kinds = KINDS.filter(() => prng.chance(0.45));
@@ -136,13 +136,13 @@ export function drawFaults(
   only: readonly Fault['kind'][] | null,
 ): Fault[] {
   const kinds = only === null ? drawKinds(prng) : only;
-  const weights = kinds.map((kind) => (isWeatherKind(kind) ? weatherOf(kind).weight : WEIGHTS[kind]));
+  const weights = kinds.map((kind) => (isNetworkKind(kind) ? networkFault(kind).weight : WEIGHTS[kind]));
   const total = weights.reduce((sum, weight) => sum + weight, 0);
   const faults: Fault[] = [];
   const count = prng.between(6, 16);
   for (let number = 0; number < count; number++) {
-    let dice = prng.fraction() * total;
-    const at = weights.findIndex((weight) => (dice -= weight) < 0);
+    let roll = prng.fraction() * total;
+    const at = weights.findIndex((weight) => (roll -= weight) < 0);
     const kind = kinds[Math.max(0, at)] as Fault['kind'];
     // A client fault has an effect only once a lease expires, so inject it early.
     const toMs = kind.startsWith('client') ? span.fromMs + (span.toMs - span.fromMs) / 2 : span.toMs;
@@ -154,13 +154,13 @@ export function drawFaults(
 
 function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
   const role = prng.pick(['leader', 'leader', 'follower', 'any'] as const);
-  const common: Common = {
+  const common: FaultBase = {
     atMs,
     forMs: Math.round(prng.chance(0.5) ? 30 + prng.fraction() * 400 : 300 + prng.fraction() * 2_500),
-    moment: prng.chance(0.4) ? prng.pick(MOMENTS) : null,
+    moment: prng.chance(0.4) ? prng.pick(TRIGGERS) : null,
     target: { role, pick: prng.between(0, 60) },
   };
-  if (isWeatherKind(kind)) return { ...common, kind, conditions: weatherOf(kind).conditions(prng) };
+  if (isNetworkKind(kind)) return { ...common, kind, conditions: networkFault(kind).conditions(prng) };
   switch (kind) {
     case 'partition': {
       const way = prng.pick(['both', 'both', 'in', 'out'] as const);
@@ -182,8 +182,8 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
       // Cut the power right after the server has sent a vote or an acknowledgement, which must be durable by then, or
       // in the middle of a write.
       const remains = prng.pick(['synced', 'synced', 'torn', 'all'] as const);
-      const told = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.moment;
-      const moment = remains === 'torn' ? 'write' : told;
+      const afterSend = prng.chance(0.7) ? prng.pick(['vote', 'acknowledgement'] as const) : common.moment;
+      const moment = remains === 'torn' ? 'write' : afterSend;
       return { ...common, kind, moment, remains, everybody: prng.chance(0.15) };
     }
     case 'pause': {
@@ -202,9 +202,9 @@ function draw(prng: Prng, kind: Fault['kind'], atMs: number): Fault {
     case 'client-cut':
     case 'client-asleep': {
       // Inject right after the client acquires a lock, for longer than its lease.
-      const moment: Moment = prng.chance(0.7) ? 'grant' : null;
-      const away = { ...common, moment, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
-      return kind === 'client-asleep' ? { ...away, kind, moves: prng.chance(0.5) } : { ...away, kind };
+      const moment: Trigger = prng.chance(0.7) ? 'grant' : null;
+      const outage = { ...common, moment, forMs: Math.round(1_800 + prng.fraction() * 2_500) };
+      return kind === 'client-asleep' ? { ...outage, kind, moves: prng.chance(0.5) } : { ...outage, kind };
     }
     default:
       return { ...common, kind };

@@ -1,8 +1,8 @@
 // Mutations that reintroduce bugs in the interaction of two features. The API simulation must detect each.
 
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 
-const API_MUTATIONS: readonly Mistake[] = [
+const API_MUTATIONS: readonly Mutation[] = [
   {
     title: 'a large request is freed before its rejection is confirmed',
     file: 'core/server/server.ts',
@@ -103,4 +103,4 @@ const API_MUTATIONS: readonly Mistake[] = [
   },
 ];
 
-export const API: readonly Mistake[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));
+export const API: readonly Mutation[] = API_MUTATIONS.map((mutation) => ({ ...mutation, isApi: true }));

@@ -1,16 +1,16 @@
 // Mutations of the client library: cancellation, releases, and resuming after a gap or a suspension.
 
-import type { Mistake } from './mutation.ts';
-import { CROWD, LOST_RELEASES, TRAVELLER, WATCHER } from './scenario-seeds.ts';
+import type { Mutation } from './mutation.ts';
+import { LOST_RELEASES, SHARED_CLIENT, SUSPENDED_CLIENT, WATCHER } from './scenario-seeds.ts';
 
-export const CLIENTS: readonly Mistake[] = [
+export const CLIENTS: readonly Mutation[] = [
   {
     title: 'a release overtakes earlier appends',
     file: 'core/client/lock/lock.ts',
     from: "if (this.#appends !== null) await Promise.all(this.#appends);\n    if (this.#is('lost'))",
     to: "if (this.#is('lost'))",
     within: 1_000,
-    ...CROWD,
+    ...SHARED_CLIENT,
   },
   {
     title: 'a client keeps the grant of a cancelled acquire',
@@ -26,7 +26,7 @@ export const CLIENTS: readonly Mistake[] = [
     from: "if (this.#is('released')) return;",
     to: '',
     within: 200,
-    ...CROWD,
+    ...SHARED_CLIENT,
   },
   {
     title: 'an aborted wait blocks until a server responds',
@@ -95,7 +95,7 @@ export const CLIENTS: readonly Mistake[] = [
     from: '- before > SLEPT_MS_MIN;',
     to: '- before > Number.POSITIVE_INFINITY;',
     within: 20,
-    ...TRAVELLER,
+    ...SUSPENDED_CLIENT,
   },
   {
     title: 'responses go to the first known address of a client',
@@ -103,7 +103,7 @@ export const CLIENTS: readonly Mistake[] = [
     from: 'if (isNewest && from !== this.#route.address && !this.#staysPut) this.#move(from);',
     to: '',
     within: 20,
-    ...TRAVELLER,
+    ...SUSPENDED_CLIENT,
   },
   {
     title: 'a client does not retry a deferred release',

@@ -1,9 +1,9 @@
 // Mutations of storage: persisting before sending, and handling stalled or full disks.
 
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 import { POWER_CUT } from './scenario-seeds.ts';
 
-export const DISKS: readonly Mistake[] = [
+export const DISKS: readonly Mutation[] = [
   {
     title: 'no fsync before the vote',
     file: 'core/raft/raft.ts',

@@ -1,9 +1,9 @@
 // Mutations of leader election and leadership transfer.
 
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 import { LAST_SERVER } from './scenario-seeds.ts';
 
-export const ELECTIONS: readonly Mistake[] = [
+export const ELECTIONS: readonly Mutation[] = [
   {
     title: 'two votes in a term',
     file: 'core/raft/raft.ts',

@@ -23,13 +23,13 @@ import { ELECTIONS } from './elections.ts';
 import { LEASES } from './leases.ts';
 import { LOGS } from './logs.ts';
 import { MEMBERS } from './members.ts';
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 import { REPLICATION } from './replication.ts';
 import { STATE_MACHINE } from './state-machine.ts';
 
-export type { Mistake };
+export type { Mutation, Mutation as Mistake };
 
-export const MISTAKES: readonly Mistake[] = [
+export const MISTAKES: readonly Mutation[] = [
   ...DISKS,
   ...ELECTIONS,
   ...REPLICATION,

@@ -1,9 +1,9 @@
 // Mutations of reads, renewals and leases, and of the handling of unresponsive waiters and sessions.
 
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 import { LONG, UPGRADE, WATCHER } from './scenario-seeds.ts';
 
-export const LEASES: readonly Mistake[] = [
+export const LEASES: readonly Mutation[] = [
   {
     title: 'only the leader serves stale reads',
     file: 'core/server/service/client-service.ts',
@@ -160,8 +160,7 @@ export const LEASES: readonly Mistake[] = [
     ...LONG,
   },
   {
-    title:
-      'pending acquires poll independently while no server responds',
+    title: 'pending acquires poll independently while no server responds',
     file: 'core/client/request/exchange.ts',
     from: 'if (triesMax !== null || this.#silent < SUSPECT_AFTER_SILENT || this.#options.pinned !== undefined)',
     to: 'if (this.#attempt > 0)',

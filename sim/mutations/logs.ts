@@ -1,9 +1,9 @@
 // Mutations of user logs: their files, trimming and backups.
 
-import type { Mistake } from './mutation.ts';
-import { ERRANDS } from './scenario-seeds.ts';
+import type { Mutation } from './mutation.ts';
+import { RARE_OPERATIONS } from './scenario-seeds.ts';
 
-export const LOGS: readonly Mistake[] = [
+export const LOGS: readonly Mutation[] = [
   {
     title: 'the id of a deleted log is reused after a snapshot',
     file: 'core/state-machine/logs.ts',
@@ -39,6 +39,6 @@ export const LOGS: readonly Mistake[] = [
     from: 'Math.min(log.count, from + PAGE_RECORDS_MAX)',
     to: 'from + PAGE_RECORDS_MAX',
     within: 100,
-    ...ERRANDS,
+    ...RARE_OPERATIONS,
   },
 ];

@@ -1,9 +1,9 @@
 // Mutations of membership changes and cluster version raises.
 
-import type { Mistake } from './mutation.ts';
+import type { Mutation } from './mutation.ts';
 import { EARLY_CHANGE, UPGRADE } from './scenario-seeds.ts';
 
-export const MEMBERS: readonly Mistake[] = [
+export const MEMBERS: readonly Mutation[] = [
   {
     title: 'a leader changes membership before it commits an entry of its term',
     file: 'core/raft/leadership.ts',

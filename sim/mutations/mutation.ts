@@ -9,7 +9,7 @@ export interface Edit {
   readonly to: string;
 }
 
-export interface Mistake extends Edit {
+export interface Mutation extends Edit {
   readonly title: string;
   /** Further edits, where several mechanisms prevent the same bug. */
   readonly also?: readonly Edit[];
@@ -27,4 +27,4 @@ export interface Mistake extends Edit {
   readonly kinds?: readonly Fault['kind'][];
 }
 
-export const editsOf = (mistake: Mistake): readonly Edit[] => [mistake, ...(mistake.also ?? [])];
+export const mutationEdits = (mutation: Mutation): readonly Edit[] => [mutation, ...(mutation.also ?? [])];

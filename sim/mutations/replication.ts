@@ -1,9 +1,9 @@
 // Mutations of log replication and snapshot transfer.
 
-import type { Mistake } from './mutation.ts';
-import { BROKEN_FETCH, ERRANDS, STUCK_ENTRIES, UNAPPLIED_ENTRIES } from './scenario-seeds.ts';
+import type { Mutation } from './mutation.ts';
+import { BROKEN_FETCH, RARE_OPERATIONS, STUCK_ENTRIES, UNAPPLIED_ENTRIES } from './scenario-seeds.ts';
 
-export const REPLICATION: readonly Mistake[] = [
+export const REPLICATION: readonly Mutation[] = [
   {
     title: 'an entry of an earlier term is committed by counting replicas',
     file: 'core/raft/leadership.ts',
@@ -71,7 +71,7 @@ export const REPLICATION: readonly Mistake[] = [
     from: 'Math.max(neededFrom, this.log.fittingFrom(index, KEPT_BYTES_MAX))',
     to: 'Math.max(neededFrom, index)',
     within: 100,
-    ...ERRANDS,
+    ...RARE_OPERATIONS,
   },
   {
     title: 'entries are applied while a snapshot is being installed',

@@ -1,9 +1,9 @@
 // Mutations of the state machine and of responses derived from it: sessions, requests, locks and keys.
 
-import type { Mistake } from './mutation.ts';
-import { CROWD, DENIAL, ERRANDS, LONG, TEN_MINUTES } from './scenario-seeds.ts';
+import type { Mutation } from './mutation.ts';
+import { DENIAL, LONG, RARE_OPERATIONS, SHARED_CLIENT, TEN_MINUTES } from './scenario-seeds.ts';
 
-export const STATE_MACHINE: readonly Mistake[] = [
+export const STATE_MACHINE: readonly Mutation[] = [
   {
     title: 'an expiry ignores the fencing token',
     file: 'core/state-machine/locks.ts',
@@ -53,7 +53,7 @@ export const STATE_MACHINE: readonly Mistake[] = [
     from: "    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
     to: "    if (state.type === 'unseen') return refused(CODES.notHolder, 'wait-cancelled');\n    if (state.type === 'unseen') {\n      this.#sessions.begin(session, acquire);",
     within: 1_000,
-    ...CROWD,
+    ...SHARED_CLIENT,
   },
   {
     title: 'a deposed leader rejects a request from stale state',
@@ -191,7 +191,7 @@ export const STATE_MACHINE: readonly Mistake[] = [
     from: 'const limitMs = timeMs - known.keep.ageMs;',
     to: 'const limitMs = timeMs - known.keep.ageMs / 8;',
     within: 40,
-    ...ERRANDS,
+    ...RARE_OPERATIONS,
   },
   {
     title: 'retention deletes the last record of an oversized log',
@@ -199,7 +199,7 @@ export const STATE_MACHINE: readonly Mistake[] = [
     from: 'let high = count - 1;',
     to: 'let high = count;',
     within: 40,
-    ...ERRANDS,
+    ...RARE_OPERATIONS,
   },
   {
     title: 'a server evicts a sender and accepts replays of its datagrams',

@@ -4,25 +4,33 @@
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const WORK_MS_MAX = 30_000;
-const SERVED_MS_MAX = 30_000;
+const RECOVERY_MS_MAX = 30_000;
 /** A server fetches this log first, since a snapshot lists the logs by name. */
 const FIRST_LOG = 'a';
 const LATER_LOGS = ['x', 'y', 'z'];
 const RECORDS = 5;
 
-export function* breakFetchOff({ servers, leader, administer, pass, fail }: QuietTime): Steps {
-  const old = leader();
-  const inside = old?.server?.inside;
-  if (old === null || inside === undefined) return;
+export function* interruptSnapshotFetch({
+  servers,
+  leader,
+  administer,
+  advance: pass,
+  fail,
+}: ScenarioContext): Steps {
+  const oldLeader = leader();
+  const inside = oldLeader?.server?.inside;
+  if (oldLeader === null || inside === undefined) return;
   const voters = votersOf(inside.raft.configuration);
   if (voters.length !== 3) return;
-  const others = servers.filter((one) => one !== old && voters.some(({ node }) => node === one.node));
-  const [away, other] = others as [ServerProcess, ServerProcess];
-  away.kill();
+  const others = servers.filter(
+    (candidate) => candidate !== oldLeader && voters.some(({ node }) => node === candidate.node),
+  );
+  const [absent, other] = others as [ServerProcess, ServerProcess];
+  absent.kill();
   let isDone = false;
   administer(async (client) => {
     for (const log of [...LATER_LOGS, FIRST_LOG]) {
@@ -34,13 +42,14 @@ export function* breakFetchOff({ servers, leader, administer, pass, fail }: Quie
   if (!(yield* pass(WORK_MS_MAX, () => isDone)))
     return fail('two of three servers do not serve while the third is down');
   const { id = 0 } = inside.machine.log(FIRST_LOG) ?? {};
-  away.start();
+  absent.start();
   // If the leader still has all entries, it sends them instead of a snapshot. They fill this log as well.
-  const hasBegun = (): boolean => away.storage?.fileState(id)?.count === RECORDS;
-  if (!(yield* pass(WORK_MS_MAX, hasBegun))) return fail(`${away.node} receives no records after its restart`);
-  old.kill();
+  const hasBegun = (): boolean => absent.storage?.fileState(id)?.count === RECORDS;
+  if (!(yield* pass(WORK_MS_MAX, hasBegun)))
+    return fail(`${absent.node} receives no records after its restart`);
+  oldLeader.kill();
   other.kill();
   other.start();
-  if (!(yield* pass(SERVED_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
-    fail(`${away.node} and ${other.node} form a majority but do not serve`);
+  if (!(yield* pass(RECOVERY_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
+    fail(`${absent.node} and ${other.node} form a majority but do not serve`);
 }

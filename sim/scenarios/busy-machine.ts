@@ -3,24 +3,24 @@
  * requests must not prevent the election of a new leader.
  */
 
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { StartClient } from './start-client.ts';
 
 /** The time to process one datagram with 1% of a core. */
 const DATAGRAM_MS = 8;
-const PEOPLE = 150;
+const WAITERS = 150;
 const LOCKS = 10;
 const QUEUED_MS_MAX = 20_000;
 /** Many times the duration of an election without waiters. */
-const ELECTED_MS_MAX = 60_000;
+const ELECTION_MS_MAX = 60_000;
 
-export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient): Steps {
-  const { servers, leader, pass, fail } = options;
+export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartClient): Steps {
+  const { servers, leader, advance: pass, fail } = options;
   const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
   // With fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
   let queued = 0;
-  const crowd = startClient(async ({ client, clock }) => {
+  const sharedClient = startClient(async ({ client, clock }) => {
     const wait = async (number: number): Promise<void> => {
       for (;;) {
         const onQueued = (): void => {
@@ -32,12 +32,12 @@ export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient)
           .catch(() => clock.pause(100));
       }
     };
-    await Promise.all(Array.from({ length: PEOPLE }, (_, number) => wait(number)));
+    await Promise.all(Array.from({ length: WAITERS }, (_, number) => wait(number)));
   });
-  yield* pass(QUEUED_MS_MAX, () => queued >= PEOPLE - LOCKS);
+  yield* pass(QUEUED_MS_MAX, () => queued >= WAITERS - LOCKS);
   for (const { life } of servers) if (life !== null) life.datagramMs = DATAGRAM_MS;
-  const dead = leader();
-  dead?.kill();
+  const killedLeader = leader();
+  killedLeader?.kill();
   let isWritten = false;
   const writer = startClient(async ({ client }) => {
     while (!isWritten)
@@ -48,11 +48,11 @@ export function* waitOnBusyMachine(options: QuietTime, startClient: StartClient)
         () => {},
       );
   });
-  if (!(yield* pass(ELECTED_MS_MAX, () => isWritten)))
-    fail(`${PEOPLE} lock waiters keep slow servers from committing a write for ${ELECTED_MS_MAX} ms`);
-  crowd.dead = true;
+  if (!(yield* pass(ELECTION_MS_MAX, () => isWritten)))
+    fail(`${WAITERS} lock waiters keep slow servers from committing a write for ${ELECTION_MS_MAX} ms`);
+  sharedClient.dead = true;
   writer.dead = true;
   for (const { life } of servers) if (life !== null) life.datagramMs = 0;
-  dead?.start();
-  yield* pass(ELECTED_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  killedLeader?.start();
+  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
 }

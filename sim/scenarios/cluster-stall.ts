@@ -6,38 +6,38 @@
 
 import { BrambleError } from '../../core/base/errors.ts';
 import { SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { Life } from '../world/events.ts';
-import { FINE } from '../world/network.ts';
+import { HEALTHY } from '../world/network.ts';
 import type { StartClient } from './start-client.ts';
 
-const STANDSTILL_MS = SESSION_TIMEOUT_MS + 3_000;
+const STALL_MS = SESSION_TIMEOUT_MS + 3_000;
 /** The holder's lease outlasts the stall. */
 const TTL_MS = 2 * SESSION_TIMEOUT_MS;
 const LOCK = 'files';
 const WAITERS = 3;
 const SLACK_MS = 3_000;
 /** Time for all waiters to retransmit and to acquire the lock in turn. */
-const AFTERWARDS_MS = 15_000;
+const DRAIN_MS = 15_000;
 /** The leader resumes this much earlier than the followers, so that it keeps its leadership. */
-const FIRST_MS = 20;
+const LEADER_HEAD_START_MS = 20;
 
-export function* standStill(options: QuietTime, startClient: StartClient): Steps {
-  const { events, network, servers, leader, pass, fail } = options;
+export function* stallCluster(options: ScenarioContext, startClient: StartClient): Steps {
+  const { events, network, servers, leader, advance: pass, fail } = options;
   const served: number[] = [];
   let arrived = 0;
   let isReleasing = false;
-  let isInDoubt = false;
+  let isIndefinite = false;
   /** A call may fail if the client's timeout is short. The queue order then proves nothing. */
-  const inDoubt = (error: unknown): void => {
+  const markIndefinite = (error: unknown): void => {
     if (!(error instanceof BrambleError)) throw error;
-    isInDoubt = true;
+    isIndefinite = true;
   };
   const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS });
     arrived += 1;
     while (!isReleasing) await clock.pause(10);
-    await handle.release().catch(inDoubt);
+    await handle.release().catch(markIndefinite);
   });
   yield* pass(SLACK_MS, () => arrived === 1);
   const waiters: Life[] = [];
@@ -51,7 +51,7 @@ export function* standStill(options: QuietTime, startClient: StartClient): Steps
         served.push(number);
         await handle.release();
       } catch (error) {
-        inDoubt(error);
+        markIndefinite(error);
       }
     });
     yield* pass(SLACK_MS, () => arrived === 2 + number);
@@ -60,27 +60,27 @@ export function* standStill(options: QuietTime, startClient: StartClient): Steps
   const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   yield* pass(SLACK_MS, () => false);
   const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
-  const known = sessions();
+  const existingSessions = sessions();
 
   const first = leader();
-  network.conditions = { ...FINE, loss: 1 };
+  network.conditions = { ...HEALTHY, loss: 1 };
   for (const { life } of servers) if (life !== null) life.paused = true;
-  yield* pass(STANDSTILL_MS, () => false);
-  network.conditions = FINE;
+  yield* pass(STALL_MS, () => false);
+  network.conditions = HEALTHY;
   isReleasing = true;
   if (first?.life != null) events.resume(first.life);
-  yield* pass(FIRST_MS, () => false);
+  yield* pass(LEADER_HEAD_START_MS, () => false);
   for (const { life } of servers) if (life?.paused === true) events.resume(life);
 
-  const isServed = yield* pass(AFTERWARDS_MS, () => served.length === WAITERS || isInDoubt);
+  const isServed = yield* pass(DRAIN_MS, () => served.length === WAITERS || isIndefinite);
   const order = served.join(', ');
   if (!isServed)
     return fail(
       `after a cluster-wide stall, not all waiters acquired lock ${LOCK}, only: ${order || 'none'}`,
     );
-  if (!isInDoubt && order !== Array.from(served.keys()).join(', '))
+  if (!isIndefinite && order !== Array.from(served.keys()).join(', '))
     return fail(`after a cluster-wide stall, the waiters acquired lock ${LOCK} in the order ${order}`);
-  const ended = known.filter((session) => !sessions().includes(session));
+  const ended = existingSessions.filter((session) => !sessions().includes(session));
   if (ended.length > 0) fail(`sessions ${ended.join(', ')} expired because of a cluster-wide stall`);
   for (const life of [holder, ...waiters, idle]) life.dead = true;
 }

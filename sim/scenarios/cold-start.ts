@@ -1,16 +1,19 @@
 /** Scenario: all servers lose power at once. They must recover from their disks and serve requests again. */
 
-import { positions } from '../checks/agreement.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import { describeProgress } from '../checks/agreement.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
-const SERVED_MS_MAX = 60_000;
+const RECOVERY_MS_MAX = 60_000;
 
-export function* startCold({ leader, pass, fail }: QuietTime, members: readonly ServerProcess[]): Steps {
+export function* coldStart(
+  { leader, advance: pass, fail }: ScenarioContext,
+  members: readonly ServerProcess[],
+): Steps {
   for (const server of members) server.powerCut('synced');
   for (const server of members) server.start();
   const serve = (): boolean =>
     members.every(({ server }) => server !== null) && leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(SERVED_MS_MAX, serve)))
-    fail(`the servers do not serve a minute after a power cut: ${positions(members)}`);
+  if (!(yield* pass(RECOVERY_MS_MAX, serve)))
+    fail(`the servers do not serve a minute after a power cut: ${describeProgress(members)}`);
 }

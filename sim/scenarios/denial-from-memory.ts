@@ -6,23 +6,23 @@
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import { Life } from '../world/events.ts';
 import { clientStarter } from './start-client.ts';
 
 const LOCK = 'awaited';
 const TTL_MS = 1_600;
-const PATIENCE_MS = 15_000;
+const TIMEOUT_MS = 15_000;
 /** Within this time the client has tried each server. */
-const TOUR_MS = 3_000;
+const SERVER_SWEEP_MS = 3_000;
 
-export function* denyFromMemory(quiet: QuietTime): Steps {
-  const { events, network, servers, people, leader, pass } = quiet;
-  if (!(yield* pass(PATIENCE_MS, () => leader()?.server?.inside.raft.serving === true))) return;
-  const old = leader();
-  const { server, life: oldLife } = old ?? {};
-  if (!old || !server || !oldLife || votersOf(server.inside.raft.configuration).length < 3) return;
-  const others = servers.filter((other) => other !== old).map(({ node }) => node);
+export function* rejectFromStaleState(context: ScenarioContext): Steps {
+  const { events, network, servers, clientProcess, leader, advance: pass } = context;
+  if (!(yield* pass(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+  const oldLeader = leader();
+  const { server, life: oldLife } = oldLeader ?? {};
+  if (!oldLeader || !server || !oldLife || votersOf(server.inside.raft.configuration).length < 3) return;
+  const others = servers.filter((other) => other !== oldLeader).map(({ node }) => node);
   const cutOff = (host: string, change: 1 | -1): void => {
     for (const node of others) {
       network.cut(host, node, change);
@@ -30,15 +30,15 @@ export function* denyFromMemory(quiet: QuietTime): Steps {
     }
   };
   const ignore = (): void => {};
-  const holder = clientStarter(quiet)(({ client }) =>
+  const holder = clientStarter(context)(({ client }) =>
     client.lock(LOCK, { ttlMs: TTL_MS }).then(ignore, ignore),
   );
-  yield* pass(PATIENCE_MS, () => server.inside.machine.lock(LOCK) !== null);
+  yield* pass(TIMEOUT_MS, () => server.inside.machine.lock(LOCK) !== null);
 
   const waiter = new Life('denied');
   let isGranted = false;
   events.soon(waiter, () => {
-    const { client } = people.connect(waiter, waiter.name);
+    const { client } = clientProcess.connect(waiter, waiter.name);
     const work = async (): Promise<void> => {
       await client.lock(LOCK, { ttlMs: TTL_MS });
       cutOff(waiter.name, 1);
@@ -47,13 +47,13 @@ export function* denyFromMemory(quiet: QuietTime): Steps {
     };
     work().catch(ignore);
   });
-  yield* pass(PATIENCE_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
+  yield* pass(TIMEOUT_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
   holder.dead = true;
   oldLife.paused = true;
-  cutOff(old.node, 1);
-  if (yield* pass(PATIENCE_MS, () => isGranted)) yield* pass(TOUR_MS, () => false);
+  cutOff(oldLeader.node, 1);
+  if (yield* pass(TIMEOUT_MS, () => isGranted)) yield* pass(SERVER_SWEEP_MS, () => false);
   events.resume(oldLife);
-  yield* pass(TOUR_MS, () => false);
-  cutOff(old.node, -1);
+  yield* pass(SERVER_SWEEP_MS, () => false);
+  cutOff(oldLeader.node, -1);
   waiter.dead = true;
 }

@@ -3,25 +3,28 @@
  * leader must not demote n3 until it has committed an entry of its own term (invariants.ts).
  */
 
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
-const LED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 /** Longer than the leader takes to conclude that a member has lost its disk. */
-const HANGS_MS = 2_500;
+const STALL_MS = 2_500;
 
 /** `members`: the servers of the converged cluster. */
-export function* changeEarly({ events, leader, pass }: QuietTime, members: readonly ServerProcess[]): Steps {
-  const old = leader();
-  const raft = old?.server?.inside.raft;
-  const wiped = members.find((member) => member !== old);
-  if (!old || !raft || !wiped) return;
+export function* changeMembershipEarly(
+  { events, leader, advance: pass }: ScenarioContext,
+  members: readonly ServerProcess[],
+): Steps {
+  const oldLeader = leader();
+  const raft = oldLeader?.server?.inside.raft;
+  const wiped = members.find((member) => member !== oldLeader);
+  if (!oldLeader || !raft || !wiped) return;
   if (members.length < 3 || raft.configuration.members.some(({ voter }) => !voter)) return;
-  for (const server of [old, wiped]) server.kill();
+  for (const server of [oldLeader, wiped]) server.kill();
   wiped.wipe();
-  for (const server of [old, wiped]) server.start();
-  if (!(yield* pass(LED_MS_MAX, () => leader() !== null))) return;
-  const hanging = members.filter((member) => member !== leader() && member !== wiped);
-  for (const { disk } of hanging) disk.stalledUntil = events.now + HANGS_MS;
-  yield* pass(HANGS_MS, () => false);
+  for (const server of [oldLeader, wiped]) server.start();
+  if (!(yield* pass(ELECTION_MS_MAX, () => leader() !== null))) return;
+  const stalled = members.filter((member) => member !== leader() && member !== wiped);
+  for (const { disk } of stalled) disk.stalledUntil = events.now + STALL_MS;
+  yield* pass(STALL_MS, () => false);
 }

@@ -3,13 +3,13 @@
  * disconnected. No server may accept them; client-guarantees.ts checks this.
  */
 
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { Network } from '../world/network.ts';
 
 /** Only the first datagrams of a run are recorded, because the servers evict their senders first. */
 const RECORDED_MAX = 1_000;
 /** Time for the last of the datagrams to arrive. */
-const WAY_MS = 50;
+const DELIVERY_MS = 50;
 
 export class Eavesdropper {
   readonly #network: Network;
@@ -24,9 +24,9 @@ export class Eavesdropper {
     };
   }
 
-  *replay({ pass }: QuietTime): Steps {
+  *replay({ advance: pass }: ScenarioContext): Steps {
     this.#network.overheard = () => {};
     for (const { datagram, from, to } of this.#recorded) this.#network.carry(datagram, { from, to });
-    yield* pass(WAY_MS, () => false);
+    yield* pass(DELIVERY_MS, () => false);
   }
 }

@@ -6,43 +6,49 @@
  */
 
 import type { Member } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 
-const ELECTED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 /** Time for one membership change. The leader rejects concurrent changes, and the administrator retries. */
 const CHANGE_MS_MAX = 1_000;
 const TRIES = 10;
 /** Longer than a leader stays in office without a quorum. */
-const ALONE_MS_MAX = 3_000;
+const STEP_DOWN_MS_MAX = 3_000;
 
-export function* leaveOneServer({ network, leader, administer, pass, fail }: QuietTime): Steps {
+export function* leaveOneServer({
+  network,
+  leader,
+  administer,
+  advance: pass,
+  fail,
+}: ScenarioContext): Steps {
   /** The members, once their configuration is committed. Empty before that, and while there is no leader. */
   const members = (): readonly Member[] => {
     const raft = leader()?.server?.inside.raft;
     if (raft?.serving !== true || raft.log.configurationIndex > raft.commitIndex) return [];
     return raft.configuration.members;
   };
-  const isLed = (): boolean => members().length > 0;
+  const hasLeader = (): boolean => members().length > 0;
   const remove = (node: string): void => administer((client) => client.members.remove(node));
 
-  for (let tries = 0; (yield* pass(ELECTED_MS_MAX, isLed)) && members().length > 2; tries++) {
+  for (let tries = 0; (yield* pass(ELECTION_MS_MAX, hasLeader)) && members().length > 2; tries++) {
     const count = members().length;
     if (tries === TRIES) return fail(`none of ${count} members can be removed`);
-    const one = members().find(({ node }) => node !== leader()?.node) as Member;
-    remove(one.node);
-    if (yield* pass(CHANGE_MS_MAX, () => isLed() && members().length < count)) tries = 0;
+    const candidate = members().find(({ node }) => node !== leader()?.node) as Member;
+    remove(candidate.node);
+    if (yield* pass(CHANGE_MS_MAX, () => hasLeader() && members().length < count)) tries = 0;
   }
-  if (!(yield* pass(ELECTED_MS_MAX, () => isLed() && members().every(({ voter }) => voter)))) return;
+  if (!(yield* pass(ELECTION_MS_MAX, () => hasLeader() && members().every(({ voter }) => voter)))) return;
   const last = leader();
   const other = members().find(({ node }) => node !== last?.node);
   if (last === null || other === undefined) return;
   network.cut(last.node, other.node, 1);
   // Propose directly: a client request would add an entry that n2 must acknowledge first.
   const raft = last.server?.inside.raft;
-  const left = raft?.configuration.members.filter(({ node }) => node !== last.node) ?? [];
-  raft?.proposeConfiguration({ ...raft.configuration, members: left });
-  yield* pass(ALONE_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
+  const remaining = raft?.configuration.members.filter(({ node }) => node !== last.node) ?? [];
+  raft?.proposeConfiguration({ ...raft.configuration, members: remaining });
+  yield* pass(STEP_DOWN_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
   network.cut(last.node, other.node, -1);
-  if (!(yield* pass(ELECTED_MS_MAX, isLed)))
+  if (!(yield* pass(ELECTION_MS_MAX, hasLeader)))
     fail(`no leader is elected after the removal of ${last.node}, which only that server has in its log`);
 }

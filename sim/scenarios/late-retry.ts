@@ -5,45 +5,48 @@
 
 import { UnavailableError, UnknownOutcomeError } from '../../core/base/errors.ts';
 import { FIRST_ANSWER_KEPT_MS } from '../../core/base/limits.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { StartClient } from './start-client.ts';
 
 const SLACK_MS = 10_000;
 
 /** Retries a request while its outcome is unknown or the cluster is unavailable. */
-async function untilAnswered<T>(ask: () => Promise<T>): Promise<T> {
+async function retryUntilDefinite<T>(send: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
-      const isOpen = error instanceof UnavailableError || error instanceof UnknownOutcomeError;
-      if (!isOpen) throw error;
+      const isRetryable = error instanceof UnavailableError || error instanceof UnknownOutcomeError;
+      if (!isRetryable) throw error;
     }
   }
 }
 
-export function* repeatAfterTenMinutes({ pass, fail }: QuietTime, startClient: StartClient): Steps {
+export function* retryAfterTenMinutes(
+  { advance: pass, fail }: ScenarioContext,
+  startClient: StartClient,
+): Steps {
   const offsets: number[] = [];
-  const ask = function* (): Steps {
-    const asked = offsets.length;
+  const send = function* (): Steps {
+    const attempt = offsets.length;
     const life = startClient(async ({ client }) => {
       // A request with a different idempotency key advances the cluster time, as traffic on a busy cluster would.
-      await untilAnswered(() => client.append('open', 'now', { idempotencyKey: `${asked}` }));
+      await retryUntilDefinite(() => client.append('open', 'now', { idempotencyKey: `${attempt}` }));
       const once = { idempotencyKey: 'long ago' };
-      const { offset } = await untilAnswered(() => client.append('open', 'once', once));
+      const { offset } = await retryUntilDefinite(() => client.append('open', 'once', once));
       // The leader refuses this if the faults have left only one server.
       await client.members.transferLeader('').catch(() => {});
       offsets.push(offset);
     });
-    if (!(yield* pass(6 * SLACK_MS, () => offsets.length > asked)))
+    if (!(yield* pass(6 * SLACK_MS, () => offsets.length > attempt)))
       fail('an append gets no response on a healthy cluster');
     life.dead = true;
   };
-  yield* ask();
+  yield* send();
   yield* pass(FIRST_ANSWER_KEPT_MS / 2, () => false);
-  yield* ask();
+  yield* send();
   yield* pass(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
-  yield* ask();
+  yield* send();
   if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
     fail(`a request that is retried within ten minutes gets the offsets ${offsets.join(', ')}`);
 }

@@ -4,25 +4,25 @@
  * electing one (busy-machine.ts). Few elections are slow enough to expose that, so this scenario counts the requests.
  */
 
-import type { QuietTime, Steps } from '../run.ts';
-import { FINE } from '../world/network.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
+import { HEALTHY } from '../world/network.ts';
 import type { StartClient } from './start-client.ts';
 
 const WAITERS = 100;
 const QUEUED_MS_MAX = 20_000;
-const ELECTED_MS_MAX = 60_000;
+const ELECTION_MS_MAX = 60_000;
 const STEPPED_DOWN_MS_MAX = 5_000;
 /** Time for every request to detect the outage. */
-const NOTICED_MS = 5_000;
-const COUNTED_MS = 5_000;
+const DETECTION_MS = 5_000;
+const MEASUREMENT_MS = 5_000;
 /** Taking turns results in about 50 requests. Independent polling usually results in over 400. */
-const ASKED_MAX = 300;
+const REQUESTS_MAX = 300;
 
-export function* askInTurns(options: QuietTime, startClient: StartClient): Steps {
-  const { network, servers, leader, pass, fail } = options;
+export function* countLeaderPolls(options: ScenarioContext, startClient: StartClient): Steps {
+  const { network, servers, leader, advance: pass, fail } = options;
   let queued = 0;
   let sent = (): number => 0;
-  const crowd = startClient(async ({ client, endpoint }) => {
+  const sharedClient = startClient(async ({ client, endpoint }) => {
     sent = () => endpoint.counters.messagesSent;
     const onQueued = (): void => {
       queued += 1;
@@ -31,26 +31,28 @@ export function* askInTurns(options: QuietTime, startClient: StartClient): Steps
     await Promise.all(Array.from({ length: WAITERS + 1 }, wait));
   });
   function* count(outage: string): Steps {
-    yield* pass(NOTICED_MS, () => false);
+    yield* pass(DETECTION_MS, () => false);
     const before = sent();
-    yield* pass(COUNTED_MS, () => false);
-    const asked = sent() - before;
-    if (asked > ASKED_MAX)
-      fail(`${WAITERS} pending acquires of one client send ${asked} requests in ${COUNTED_MS} ms while ${outage}`);
+    yield* pass(MEASUREMENT_MS, () => false);
+    const requests = sent() - before;
+    if (requests > REQUESTS_MAX)
+      fail(
+        `${WAITERS} pending acquires of one client send ${requests} requests in ${MEASUREMENT_MS} ms while ${outage}`,
+      );
   }
   const cutServers = (change: 1 | -1): void => {
     for (const from of servers)
       for (const to of servers) if (from !== to) network.cut(from.node, to.node, change);
   };
   yield* pass(QUEUED_MS_MAX, () => queued >= WAITERS);
-  network.conditions = { ...FINE, loss: 1 };
+  network.conditions = { ...HEALTHY, loss: 1 };
   yield* count('no server responds');
-  network.conditions = FINE;
+  network.conditions = HEALTHY;
   cutServers(1);
   // A leader that is the only voter does not step down.
   const isLeaderless = (): boolean => servers.every(({ server }) => server?.inside.raft.serving !== true);
   if (yield* pass(STEPPED_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
   cutServers(-1);
-  crowd.dead = true;
-  yield* pass(ELECTED_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  sharedClient.dead = true;
+  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
 }

@@ -4,18 +4,18 @@
  */
 
 import { CLOCK_DRIFT_MAX, SESSION_TIMEOUT_MS } from '../../core/base/limits.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { Life } from '../world/events.ts';
 import { waitOnBusyMachine } from './busy-machine.ts';
-import { standStill } from './cluster-stall.ts';
-import { askInTurns } from './leader-polling.ts';
+import { stallCluster } from './cluster-stall.ts';
+import { countLeaderPolls } from './leader-polling.ts';
 import { clientStarter, type StartClient } from './start-client.ts';
 
 /** Longer than the session timeout, so that only this lease keeps the session alive. */
 const TTL_MS = SESSION_TIMEOUT_MS + 5_000;
 /** Time to commit an entry or two, and for the leader to check its sessions. */
 const SLACK_MS = 3_000;
-const ELECTED_MS_MAX = 60_000;
+const ELECTION_MS_MAX = 60_000;
 const LOCK = 'files';
 const SHORT_LOCK = 'ledger';
 /**
@@ -24,15 +24,15 @@ const SHORT_LOCK = 'ledger';
  */
 const SHORT_TTL_MS = 1_600;
 
-export function* longRun(options: QuietTime): Steps {
-  const { leader, pass } = options;
-  yield* pass(ELECTED_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+export function* longRun(options: ScenarioContext): Steps {
+  const { leader, advance: pass } = options;
+  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
   const startClient = clientStarter(options);
-  yield* waitInVain(options, startClient);
+  yield* crashWaiter(options, startClient);
   yield* waitBehindWriter(options, startClient);
-  yield* waitLong(options, startClient);
-  yield* standStill(options, startClient);
-  yield* askInTurns(options, startClient);
+  yield* waitForLongLease(options, startClient);
+  yield* stallCluster(options, startClient);
+  yield* countLeaderPolls(options, startClient);
   yield* waitOnBusyMachine(options, startClient);
 }
 
@@ -40,7 +40,7 @@ export function* longRun(options: QuietTime): Steps {
  * The leader must neither revoke a grant on behalf of a crashed waiter nor grant that waiter the lock. A try-lock must
  * succeed once the holder's lease has expired.
  */
-function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
+function* crashWaiter({ leader, advance: pass, fail }: ScenarioContext, startClient: StartClient): Steps {
   const tokens = (): string =>
     Array.from(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [], ({ token }) => token).join();
   let isQueued = false;
@@ -50,7 +50,8 @@ function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient
     await client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false });
     isHeld = true;
   });
-  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${SHORT_LOCK} on a healthy cluster`);
+  if (!(yield* pass(SLACK_MS, () => isHeld)))
+    return fail(`no client gets lock ${SHORT_LOCK} on a healthy cluster`);
   holder.dead = true;
   const onQueued = (): void => {
     isQueued = true;
@@ -74,19 +75,22 @@ function* waitInVain({ leader, pass, fail }: QuietTime, startClient: StartClient
   yield* pass(2 * SLACK_MS, () => false);
   // If the crashed client caused a rejection here, the error would fail the run.
   let isTaken = false;
-  const hasty = startClient(async ({ client }) => {
+  const tryLocker = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });
     isTaken = true;
   });
   yield* pass(SLACK_MS, () => isTaken);
-  hasty.dead = true;
+  tryLocker.dead = true;
 }
 
 /**
  * A reader holds a lock, a writer waits for it, and a second reader waits behind the writer. The second reader must not
  * overtake the writer, and must get the lock once the writer has crashed, although no grant ends.
  */
-function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
+function* waitBehindWriter(
+  { leader, advance: pass, fail }: ScenarioContext,
+  startClient: StartClient,
+): Steps {
   let arrived = 0;
   let isJoined = false;
   const onQueued = (): void => {
@@ -122,7 +126,10 @@ function* waitBehindWriter({ leader, pass, fail }: QuietTime, startClient: Start
   for (const life of [reader, next]) life.dead = true;
 }
 
-function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: StartClient): Steps {
+function* waitForLongLease(
+  { events, leader, advance: pass, fail }: ScenarioContext,
+  startClient: StartClient,
+): Steps {
   let heldUntil = 0;
   const holder = startClient(async ({ client, clock }) => {
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS, autoRenew: false });
@@ -133,12 +140,12 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: Start
   holder.dead = true;
 
   const sessions = (): number[] => leader()?.server?.inside.machine.sessions() ?? [];
-  const known = new Set(sessions());
+  const existingSessions = new Set(sessions());
   let grantedAt = 0;
   let takenAt = 0;
-  let behind: Life | null = null;
+  let lagging: Life | null = null;
   const onQueued = (): void => {
-    behind ??= startClient(async ({ client }) => {
+    lagging ??= startClient(async ({ client }) => {
       await client.lock(LOCK);
       takenAt = events.now;
     });
@@ -148,32 +155,37 @@ function* waitLong({ events, leader, pass, fail }: QuietTime, startClient: Start
     grantedAt = events.now;
   });
   const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
-  const come = (): number[] => sessions().filter((session) => !known.has(session));
-  yield* pass(SLACK_MS, () => come().length === 3);
-  const opened = come();
+  const newSessions = (): number[] => sessions().filter((session) => !existingSessions.has(session));
+  yield* pass(SLACK_MS, () => newSessions().length === 3);
+  const opened = newSessions();
   if (opened.length !== 3) return fail(`three clients connected, but the sessions are ${opened.join(', ')}`);
 
   const isGranted = yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => grantedAt > 0);
-  if (!isGranted) return fail(`lock ${LOCK} is not granted to the waiter after a lease of ${TTL_MS} ms has expired`);
+  if (!isGranted)
+    return fail(`lock ${LOCK} is not granted to the waiter after a lease of ${TTL_MS} ms has expired`);
   if (grantedAt < heldUntil)
     return fail(
       `lock ${LOCK} is granted to the waiter ${(heldUntil - grantedAt).toFixed(3)} ms before its holder's deadline`,
     );
-  const left = (): string => sessions().join(', ');
-  if (!(yield* pass(SLACK_MS, () => left() === opened.join(', '))))
-    return fail(`only the sessions ${opened.join(', ')} are alive, but the leader has ${left() || 'none'}`);
+  const liveSessions = (): string => sessions().join(', ');
+  if (!(yield* pass(SLACK_MS, () => liveSessions() === opened.join(', '))))
+    return fail(
+      `only the sessions ${opened.join(', ')} are alive, but the leader has ${liveSessions() || 'none'}`,
+    );
   // A new leader has not heard from any client yet, and must not expire their sessions for that reason.
-  let isOver = false;
+  let isFinished = false;
   startClient(async ({ client }) => {
     // The leader refuses this if the faults have left only one server.
     await client.members.transferLeader('').catch(() => {});
     await client.close();
-    isOver = true;
+    isFinished = true;
   });
-  yield* pass(SLACK_MS, () => isOver);
+  yield* pass(SLACK_MS, () => isFinished);
   yield* pass(SLACK_MS, () => false);
-  if (left() !== opened.join(', '))
-    return fail(`after a leader change, the sessions ${opened.join(', ')} should exist, but the leader has ${left() || 'none'}`);
+  if (liveSessions() !== opened.join(', '))
+    return fail(
+      `after a leader change, the sessions ${opened.join(', ')} should exist, but the leader has ${liveSessions() || 'none'}`,
+    );
   if (takenAt > 0) return fail(`lock ${LOCK} was revoked although its holder renews it`);
-  for (const life of [waiter, behind as Life | null, idle]) if (life !== null) life.dead = true;
+  for (const life of [waiter, lagging as Life | null, idle]) if (life !== null) life.dead = true;
 }

@@ -11,49 +11,50 @@ import { Prng } from '../../core/base/prng.ts';
 import type { Client } from '../../core/client/client.ts';
 import type { LockHandle } from '../../core/client/lock/lock.ts';
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { clientStarter } from './start-client.ts';
 
 const TTL_MS = 600_000;
-const PATIENCE_MS = 30_000;
-const BLOWS = ['kill', 'pause', 'cut'] as const;
+const TIMEOUT_MS = 30_000;
+const LEADER_FAULTS = ['kill', 'pause', 'cut'] as const;
 
-export function* loseReleases(seed: number, quiet: QuietTime): Steps {
+export function* loseReleases(seed: number, context: ScenarioContext): Steps {
   const prng = new Prng(seed);
-  for (const blow of BLOWS) yield* loseRelease(quiet, { prng, blow });
+  for (const fault of LEADER_FAULTS) yield* loseRelease(context, { prng, fault });
 }
 
 interface Round {
   readonly prng: Prng;
-  readonly blow: (typeof BLOWS)[number];
+  readonly fault: (typeof LEADER_FAULTS)[number];
 }
 
-function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
-  const { leader, pass, fail } = quiet;
-  if (!(yield* pass(PATIENCE_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
+  const { leader, advance: pass, fail } = context;
+  if (!(yield* pass(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
   const raft = leader()?.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
-  const lock = `let-go-${blow}`;
-  const startClient = clientStarter(quiet);
+  const lock = `let-go-${fault}`;
+  const startClient = clientStarter(context);
   const next = prng.pick([tryAgain, writeLate, async () => {}]);
   const pauseMs = prng.pick([0, 1, 50, 400]) * prng.fraction();
-  const first = { handle: null as LockHandle | null, hasLetGo: false, isThrough: false };
+  const first = { handle: null as LockHandle | null, hasReleased: false, isFinished: false };
   const firstLife = startClient(async ({ client, clock }) => {
     first.handle = await hold(client, lock);
-    const isAcknowledged = await first.handle.release().then(() => true, ignoreGivingUp);
-    first.hasLetGo = true;
+    const isAcknowledged = await first.handle.release().then(() => true, ignoreTimeout);
+    first.hasReleased = true;
     await clock.pause(pauseMs);
-    if (isAcknowledged) await next(client, first.handle).catch(ignoreGivingUp);
-    first.isThrough = true;
+    if (isAcknowledged) await next(client, first.handle).catch(ignoreTimeout);
+    first.isFinished = true;
   });
-  if (!(yield* pass(PATIENCE_MS, () => first.hasLetGo))) return fail(`no client gets lock ${lock} on a healthy cluster`);
+  if (!(yield* pass(TIMEOUT_MS, () => first.hasReleased)))
+    return fail(`no client gets lock ${lock} on a healthy cluster`);
 
   const victim = leader();
-  const mend = victim === null ? () => {} : strike(quiet, victim, blow);
+  const revert = victim === null ? () => {} : inject(context, victim, fault);
   yield* pass(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
-  mend();
-  if (!(yield* pass(PATIENCE_MS, () => first.isThrough))) fail(`the client of lock ${lock} gets no response`);
+  revert();
+  if (!(yield* pass(TIMEOUT_MS, () => first.isFinished))) fail(`the client of lock ${lock} gets no response`);
 
   let isTaken = false;
   const secondLife = startClient(async ({ client }) => {
@@ -63,23 +64,24 @@ function* loseRelease(quiet: QuietTime, { prng, blow }: Round): Steps {
     await client.close();
     isTaken = true;
   });
-  if (!(yield* pass(PATIENCE_MS, () => isTaken))) fail(`lock ${lock} is still held by a client that released it`);
+  if (!(yield* pass(TIMEOUT_MS, () => isTaken)))
+    fail(`lock ${lock} is still held by a client that released it`);
   firstLife.dead = true;
   secondLife.dead = true;
 }
 
 /** Injects the fault and returns a function that reverts it. */
-function strike(
-  { events, network, servers }: QuietTime,
+function inject(
+  { events, network, servers }: ScenarioContext,
   victim: ServerProcess,
-  blow: Round['blow'],
+  fault: Round['fault'],
 ): () => void {
   const { life } = victim;
-  if (blow === 'kill') {
+  if (fault === 'kill') {
     victim.kill();
     return () => victim.start();
   }
-  if (blow === 'pause' && life !== null) {
+  if (fault === 'pause' && life !== null) {
     life.paused = true;
     return () => events.resume(life);
   }
@@ -95,7 +97,7 @@ function strike(
 
 async function hold(client: Client, lock: string): Promise<LockHandle> {
   for (;;) {
-    const handle = await client.lock(lock, { ttlMs: TTL_MS }).catch(ignoreGivingUp);
+    const handle = await client.lock(lock, { ttlMs: TTL_MS }).catch(ignoreTimeout);
     if (handle !== undefined) return handle;
   }
 }
@@ -123,7 +125,7 @@ const isRefusal = (error: unknown, reason: string): boolean =>
   error instanceof RefusedError && error.reason === reason;
 
 /** Ignores timeouts, which are expected before a new leader is elected. Rethrows all other errors. */
-function ignoreGivingUp(error: unknown): undefined {
+function ignoreTimeout(error: unknown): undefined {
   if (
     error instanceof BrambleError &&
     (!error.definite || error.code === null || error.code === CODES.unavailable)

@@ -4,30 +4,32 @@
  */
 
 import { findMember, votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import { Life } from '../world/events.ts';
 
-const LED_MS_MAX = 10_000;
-const ELSEWHERE = '10.0.9.9:7700';
+const ELECTION_MS_MAX = 10_000;
+const NEW_ADDRESS = '10.0.9.9:7700';
 /** The limit for both changes together. A client waits at least one second for a response. */
 const CHANGED_MS_MAX = 900;
 const ANSWERED_MS_MAX = 11_000;
 
-export function* repeatChange({
+export function* retryMembershipChange({
   events,
   network,
   servers,
-  people,
+  clientProcess,
   leader,
   administer,
-  pass,
+  advance: pass,
   fail,
-}: QuietTime): Steps {
+}: ScenarioContext): Steps {
   const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(LED_MS_MAX, serves))) return;
+  if (!(yield* pass(ELECTION_MS_MAX, serves))) return;
   const first = leader();
   const raft = first?.server?.inside.raft;
-  const moved = servers.find((one) => one !== first && raft?.progress(one.node)?.member.voter === true);
+  const moved = servers.find(
+    (candidate) => candidate !== first && raft?.progress(candidate.node)?.member.voter === true,
+  );
   if (first === null || raft === undefined || moved === undefined) return;
   // The other voters must be able to commit the changes.
   if (votersOf(raft.configuration).length < 3) return;
@@ -38,28 +40,29 @@ export function* repeatChange({
 
   const life = new Life('impatient');
   let isConnected = false;
-  let isAnswered = false;
+  let hasResponse = false;
   events.soon(life, () => {
-    const { client } = people.connect(life, life.name);
+    const { client } = clientProcess.connect(life, life.name);
     const change = async (): Promise<void> => {
       await client.kv.put('x', 'y');
       isConnected = true;
-      await client.members.add(node, ELSEWHERE);
+      await client.members.add(node, NEW_ADDRESS);
     };
     const end = (): void => {
-      isAnswered = true;
+      hasResponse = true;
     };
     change().then(end, end);
   });
-  if (!(yield* pass(LED_MS_MAX, () => isConnected))) return fail('an administrator is not served on a healthy cluster');
+  if (!(yield* pass(ELECTION_MS_MAX, () => isConnected)))
+    return fail('an administrator is not served on a healthy cluster');
   network.cut(first.node, life.name, 1);
-  const isMoved = yield* pass(CHANGED_MS_MAX, () => isAt(ELSEWHERE));
+  const isMoved = yield* pass(CHANGED_MS_MAX, () => isAt(NEW_ADDRESS));
   administer(({ members }) => members.add(node, address));
   const isBack = isMoved && (yield* pass(CHANGED_MS_MAX, () => isAt(address)));
   network.cut(first.node, life.name, -1);
-  yield* pass(ANSWERED_MS_MAX, () => isAnswered);
+  yield* pass(ANSWERED_MS_MAX, () => hasResponse);
   life.dead = true;
   // A different leader would not know the result of the change.
   if (isBack && raft.role === 'leader' && raft.term === term && !isAt(address))
-    fail(`${node} is moved to ${ELSEWHERE} a second time, because the request was retransmitted`);
+    fail(`${node} is moved to ${NEW_ADDRESS} a second time, because the request was retransmitted`);
 }

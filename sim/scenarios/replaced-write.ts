@@ -4,48 +4,50 @@
  * written it.
  */
 
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const WRITERS = 6;
 /** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
-const LED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 const DUE_MS_MAX = 2_000;
 /** The stall lasts until a new leader is elected. After that, some fsyncs still take HICCUP_MS. */
 const STALL_MS = 1_300;
 const HICCUP_MS = 100;
-const MUTE_MS = 2_000;
+const PARTITION_MS = 2_000;
 /** Time for in-flight responses and the clients' next requests to arrive. */
-const LAST_WORDS_MS = 20;
+const DRAIN_MS = 20;
 
-export function* replaceWrites(quiet: QuietTime): Steps {
-  const { events, network, servers, leader, administer, snapshotAfterEntries, pass } = quiet;
+export function* overwritePendingWrites(context: ScenarioContext): Steps {
+  const { events, network, servers, leader, administer, snapshotAfterEntries, advance: pass } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(LED_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
-  const old = leader() as ServerProcess;
-  const { disk, server } = old;
+  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  const oldLeader = leader() as ServerProcess;
+  const { disk, server } = oldLeader;
   if (server === null) return;
   /** The number of entries after `index` until the next snapshot is due. */
-  const lacks = (index: number): number => server.inside.raft.snapshotIndex + snapshotAfterEntries - index;
-  let isOver = false;
+  const entriesUntilSnapshot = (index: number): number =>
+    server.inside.raft.snapshotIndex + snapshotAfterEntries - index;
+  let isFinished = false;
   for (let writer = 0; writer < WRITERS; writer++)
     administer(async ({ kv }) => {
-      while (!isOver) await kv.put(`writer-${writer}`, 'x').catch(() => {});
+      while (!isFinished) await kv.put(`writer-${writer}`, 'x').catch(() => {});
     });
-  const isNear = (): boolean => lacks(server.inside.raft.log.lastIndex) === 2;
+  const isNear = (): boolean => entriesUntilSnapshot(server.inside.raft.log.lastIndex) === 2;
   const isDue = (): boolean =>
-    lacks(server.inside.raft.log.lastIndex) < 0 && lacks(server.inside.appliedIndex) > 0;
+    entriesUntilSnapshot(server.inside.raft.log.lastIndex) < 0 &&
+    entriesUntilSnapshot(server.inside.appliedIndex) > 0;
   if (yield* pass(DUE_MS_MAX, isNear)) {
     disk.stalledUntil = events.now + STALL_MS;
     disk.hiccupMs = HICCUP_MS;
     yield* pass(DUE_MS_MAX, isDue);
-    for (const { node } of servers) if (node !== old.node) network.cut(old.node, node, 1);
-    yield* pass(LAST_WORDS_MS, () => false);
-    isOver = true;
-    yield* pass(MUTE_MS, () => false);
-    for (const { node } of servers) if (node !== old.node) network.cut(old.node, node, -1);
+    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, 1);
+    yield* pass(DRAIN_MS, () => false);
+    isFinished = true;
+    yield* pass(PARTITION_MS, () => false);
+    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, -1);
     disk.hiccupMs = 0;
   }
-  isOver = true;
+  isFinished = true;
 }

@@ -6,26 +6,26 @@
 
 import { CLOCK_DRIFT_MAX } from '../../core/base/limits.ts';
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { clientStarter } from './start-client.ts';
 
 const LOCK = 'files';
 const TTL_MS = 1_600;
-const LED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 const SLACK_MS = 3_000;
 /** A leadership transfer may fail and is retried. */
 const TRIES = 5;
-const HANDED_OVER_MS = 1_000;
+const TRANSFER_MS = 1_000;
 
-export function* leadAgain(quiet: QuietTime): Steps {
-  const { network, servers, leader, administer, pass, fail } = quiet;
+export function* regainLeadership(context: ScenarioContext): Steps {
+  const { network, servers, leader, administer, advance: pass, fail } = context;
   const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(LED_MS_MAX, serves))) return;
-  const old = leader() as ServerProcess;
-  const raft = old.server?.inside.raft;
+  if (!(yield* pass(ELECTION_MS_MAX, serves))) return;
+  const oldLeader = leader() as ServerProcess;
+  const raft = oldLeader.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
-  const startClient = clientStarter(quiet);
+  const startClient = clientStarter(context);
   let isHeld = false;
   let isReleasing = false;
   const holder = startClient(async ({ client, clock }) => {
@@ -37,20 +37,20 @@ export function* leadAgain(quiet: QuietTime): Steps {
   if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${LOCK} on a healthy cluster`);
 
   const cut = (change: 1 | -1): void => {
-    for (const { node } of servers) if (node !== old.node) network.cut(old.node, node, change);
+    for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, change);
   };
   cut(1);
   const { lastIndex } = raft.log;
   isReleasing = true;
   yield* pass(SLACK_MS, () => raft.log.lastIndex > lastIndex);
   holder.dead = true;
-  yield* pass(LED_MS_MAX, () => leader() !== old && serves());
+  yield* pass(ELECTION_MS_MAX, () => leader() !== oldLeader && serves());
   cut(-1);
-  for (let tries = 0; tries < TRIES && leader() !== old; tries++) {
-    administer(({ members }) => members.transferLeader(old.node));
-    yield* pass(HANDED_OVER_MS, () => leader() === old && serves());
+  for (let tries = 0; tries < TRIES && leader() !== oldLeader; tries++) {
+    administer(({ members }) => members.transferLeader(oldLeader.node));
+    yield* pass(TRANSFER_MS, () => leader() === oldLeader && serves());
   }
-  if (leader() !== old) return;
+  if (leader() !== oldLeader) return;
 
   let isTaken = false;
   const next = startClient(async ({ client }) => {
@@ -58,6 +58,6 @@ export function* leadAgain(quiet: QuietTime): Steps {
     isTaken = true;
   });
   if (!(yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
-    fail(`${old.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
+    fail(`${oldLeader.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
   next.dead = true;
 }

@@ -3,48 +3,50 @@
  * install one. After the first snapshot, the leader must catch the server up with entries.
  */
 
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 
 const WRITERS = 3;
 const SLOW_MS = [15, 25] as const;
-const AWAY_MS = 300;
+const DOWNTIME_MS = 300;
 /** With a higher snapshot threshold, the server needs no snapshot. */
 const SNAPSHOT_AFTER_MAX = 100;
 const INSTALLED_MS_MAX = 5_000;
 const WATCHED_MS = 400;
 
-export function* returnSlowly(quiet: QuietTime): Steps {
-  const { servers, leader, administer, pass, fail, snapshotAfterEntries } = quiet;
+export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
+  const { servers, leader, administer, advance: pass, fail, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  const leads = leader();
-  const raft = leads?.server?.inside.raft;
-  const away = servers.find((one) => one !== leads && raft?.progress(one.node)?.member.voter === true);
+  const currentLeader = leader();
+  const raft = currentLeader?.server?.inside.raft;
+  const absent = servers.find(
+    (candidate) => candidate !== currentLeader && raft?.progress(candidate.node)?.member.voter === true,
+  );
   // With only two members, the one that is left could not serve.
-  if (raft === undefined || away === undefined || raft.configuration.members.length < 3) return;
-  const usualMs = away.disk.syncMs;
-  let isOver = false;
-  away.kill();
+  if (raft === undefined || absent === undefined || raft.configuration.members.length < 3) return;
+  const usualMs = absent.disk.syncMs;
+  let isFinished = false;
+  absent.kill();
   for (let writer = 0; writer < WRITERS; writer++)
     administer(async ({ kv }) => {
-      while (!isOver) await kv.put(`slow-${writer}`, 'x');
+      while (!isFinished) await kv.put(`slow-${writer}`, 'x');
     });
-  yield* pass(AWAY_MS, () => false);
-  away.disk.syncMs = SLOW_MS;
-  away.start();
+  yield* pass(DOWNTIME_MS, () => false);
+  absent.disk.syncMs = SLOW_MS;
+  absent.start();
   const missed = raft.commitIndex;
-  const state = (): string | undefined => raft.progress(away.node)?.state;
+  const state = (): string | undefined => raft.progress(absent.node)?.state;
   // If the leader still has all entries that this server missed, the server comes back without a snapshot.
   let hasFetched = false;
   const isBack = (): boolean => {
     hasFetched ||= state() === 'snapshot';
-    return (away.server?.inside.appliedIndex ?? 0) >= missed && state() === 'replicate';
+    return (absent.server?.inside.appliedIndex ?? 0) >= missed && state() === 'replicate';
   };
   // An earlier fault may still remove the server from the cluster, in which case it receives no entries.
-  const isMember = (): boolean => raft.progress(away.node) !== null;
+  const isMember = (): boolean => raft.progress(absent.node) !== null;
   if (!(yield* pass(INSTALLED_MS_MAX, () => isBack() || !isMember())))
-    fail(`${away.node} receives no entries after its restart`);
+    fail(`${absent.node} receives no entries after its restart`);
   if ((yield* pass(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
-    fail(`${away.node} needs a second snapshot right after the first, because of the write load`);
-  isOver = true;
-  away.disk.syncMs = usualMs;
+    fail(`${absent.node} needs a second snapshot right after the first, because of the write load`);
+  isFinished = true;
+  absent.disk.syncMs = usualMs;
 }

@@ -5,7 +5,7 @@
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 import { clientStarter } from './start-client.ts';
 
@@ -14,40 +14,43 @@ const WRITERS = 4;
 /** A leader has at most 128 appends in flight per follower, so the write rate must be low and snapshots frequent. */
 const WRITE_EVERY_MS = 25;
 const SNAPSHOT_AFTER_MAX = 25;
-const LED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
-const UNHEARD_MS = 600;
+const UNREACHABLE_MS = 600;
 const STUCK_MS = 1_200;
 /** The snapshot's state arrives this long before the entries, and its records this long after them. */
 const STATE_BEFORE_MS = 1;
 const RECORDS_AFTER_MS = 20;
 
-export function* freeEntries(quiet: QuietTime): Steps {
-  const { events, network, servers, leader, pass, snapshotAfterEntries } = quiet;
+export function* deliverDelayedEntries(context: ScenarioContext): Steps {
+  const { events, network, servers, leader, advance: pass, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(LED_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
-  const old = leader() as ServerProcess;
-  const raft = old.server?.inside.raft;
-  const behind = servers.find((one) => one !== old && raft?.progress(one.node)?.member.voter === true);
-  if (raft === undefined || behind === undefined || votersOf(raft.configuration).length < 3) return;
-  const startClient = clientStarter(quiet);
-  let isOver = false;
+  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  const oldLeader = leader() as ServerProcess;
+  const raft = oldLeader.server?.inside.raft;
+  const lagging = servers.find(
+    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
+  );
+  if (raft === undefined || lagging === undefined || votersOf(raft.configuration).length < 3) return;
+  const startClient = clientStarter(context);
+  let isFinished = false;
 
-  network.cut(behind.node, old.node, 1);
-  yield* pass(UNHEARD_MS, () => false);
-  const others = servers.filter((one) => one !== old && one !== behind);
+  network.cut(lagging.node, oldLeader.node, 1);
+  yield* pass(UNREACHABLE_MS, () => false);
+  const others = servers.filter((candidate) => candidate !== oldLeader && candidate !== lagging);
   /** Cuts the other followers' responses, so that the leader cannot commit. */
-  const silence = (change: 1 | -1): void => {
-    for (const { node } of others) network.cut(node, old.node, change);
+  const cutResponses = (change: 1 | -1): void => {
+    for (const { node } of others) network.cut(node, oldLeader.node, change);
   };
   const freeAt = events.now + STUCK_MS;
-  const stick = (untilMs: number): void => void network.backlogs.set(behind.node, { untilMs, clearedMs: 0 });
-  stick(freeAt);
+  const delayUntil = (untilMs: number): void =>
+    void network.backlogs.set(lagging.node, { untilMs, clearedMs: 0 });
+  delayUntil(freeAt);
   const missing = raft.log.lastIndex;
-  const made = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
+  const creator = startClient(({ client }) => client.logs.create(LOG).then(() => {}));
   const writers = Array.from({ length: WRITERS }, () =>
     startClient(async ({ client, clock }) => {
-      while (!isOver) {
+      while (!isFinished) {
         await clock.pause(WRITE_EVERY_MS);
         await client.append(LOG, 'x').catch(() => {});
         // A read makes the leader send a heartbeat, which carries the commit index.
@@ -57,20 +60,20 @@ export function* freeEntries(quiet: QuietTime): Steps {
   );
   yield* pass(freeAt - events.now, () => raft.log.snapshotIndex > missing);
   // The snapshot must not include the last entries in flight.
-  silence(1);
+  cutResponses(1);
   yield* pass(2 * WRITE_EVERY_MS, () => false);
-  network.cut(behind.node, old.node, -1);
-  const left = (): number => freeAt - STATE_BEFORE_MS - events.now;
-  const isOffered = yield* pass(left(), () => raft.progress(behind.node)?.state === 'snapshot');
-  silence(-1);
+  network.cut(lagging.node, oldLeader.node, -1);
+  const remainingMs = (): number => freeAt - STATE_BEFORE_MS - events.now;
+  const isOffered = yield* pass(remainingMs(), () => raft.progress(lagging.node)?.state === 'snapshot');
+  cutResponses(-1);
   if (isOffered) {
-    stick(freeAt - STATE_BEFORE_MS);
-    yield* pass(left(), () => false);
-    stick(freeAt + RECORDS_AFTER_MS);
+    delayUntil(freeAt - STATE_BEFORE_MS);
+    yield* pass(remainingMs(), () => false);
+    delayUntil(freeAt + RECORDS_AFTER_MS);
   }
   yield* pass(freeAt + RECORDS_AFTER_MS - events.now, () => false);
-  network.backlogs.delete(behind.node);
-  isOver = true;
-  yield* pass(UNHEARD_MS, () => false);
-  for (const life of [made, ...writers]) life.dead = true;
+  network.backlogs.delete(lagging.node);
+  isFinished = true;
+  yield* pass(UNREACHABLE_MS, () => false);
+  for (const life of [creator, ...writers]) life.dead = true;
 }

@@ -7,23 +7,30 @@
  */
 
 import type { LockHandle } from '../../core/client/lock/lock.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import { Life } from '../world/events.ts';
 
 const TTL_MS = 8_000;
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 /**
  * The client checks for a suspension every second. By its own clock, the next renewal would be due only after two
  * seconds.
  */
-const NEWS_MS_MAX = 1_500;
+const DETECTION_MS_MAX = 1_500;
 
-export function* travel({ events, network, people, administer, pass, fail }: QuietTime): Steps {
+export function* suspendClient({
+  events,
+  network,
+  clientProcess,
+  administer,
+  advance: pass,
+  fail,
+}: ScenarioContext): Steps {
   const life = new Life('traveller');
   let lock: LockHandle | null = null;
   let isServed = false;
-  const journey = async (): Promise<void> => {
-    const { client } = people.connect(life, life.name);
+  const runClient = async (): Promise<void> => {
+    const { client } = clientProcess.connect(life, life.name);
     const held = await client.lock('luggage', { ttlMs: TTL_MS });
     lock = held;
     await new Promise<void>((resolve) => held.signal.addEventListener('abort', () => resolve()));
@@ -31,23 +38,24 @@ export function* travel({ events, network, people, administer, pass, fail }: Qui
     isServed = true;
   };
   events.soon(life, () => {
-    journey().catch((error: unknown) => fail(`the suspended client failed: ${(error as Error).message}`));
+    runClient().catch((error: unknown) => fail(`the suspended client failed: ${(error as Error).message}`));
   });
-  if (!(yield* pass(PATIENCE_MS, () => lock !== null))) return fail('the client does not get the lock before its suspension');
+  if (!(yield* pass(TIMEOUT_MS, () => lock !== null)))
+    return fail('the client does not get the lock before its suspension');
   events.sleep(life);
-  let isPassedOn = false;
+  let isReassigned = false;
   administer(async (client) => {
     const next = await client.lock('luggage');
-    isPassedOn = true;
+    isReassigned = true;
     await next.release();
   });
-  if (!(yield* pass(PATIENCE_MS, () => isPassedOn)))
+  if (!(yield* pass(TIMEOUT_MS, () => isReassigned)))
     return fail('the lock of a suspended client is not granted to the next waiter');
   network.move(life);
   events.resume(life);
-  if (!(yield* pass(NEWS_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
-    return fail(`a client has not noticed its lost lock ${NEWS_MS_MAX} ms after it resumed`);
-  if (!(yield* pass(PATIENCE_MS, () => isServed)))
+  if (!(yield* pass(DETECTION_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
+    return fail(`a client has not noticed its lost lock ${DETECTION_MS_MAX} ms after it resumed`);
+  if (!(yield* pass(TIMEOUT_MS, () => isServed)))
     return fail('a client that resumes at a new address is not served');
   life.dead = true;
 }

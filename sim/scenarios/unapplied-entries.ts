@@ -5,53 +5,55 @@
  */
 
 import { votersOf } from '../../core/raft/configuration.ts';
-import type { QuietTime, Steps } from '../run.ts';
+import type { ScenarioContext, Steps } from '../run.ts';
 import type { ServerProcess } from '../world/server-process.ts';
 
 const LOG = 'gone';
 /** With a higher snapshot threshold, the scenario would take too long. */
 const SNAPSHOT_AFTER_MAX = 100;
-const LED_MS_MAX = 10_000;
+const ELECTION_MS_MAX = 10_000;
 /** The duration of the disk stall. The snapshot must arrive within it. */
 const STALL_MS = 4_000;
 /** Longer than any election timeout: the leader then compacts entries that n3 lacks. */
-const UNHEARD_MS = 600;
+const UNREACHABLE_MS = 600;
 
-export function* hangWithEntries(quiet: QuietTime): Steps {
-  const { events, network, servers, leader, administer, pass, snapshotAfterEntries } = quiet;
+export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
+  const { events, network, servers, leader, administer, advance: pass, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(LED_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
-  const old = leader() as ServerProcess;
-  const raft = old.server?.inside.raft;
-  const behind = servers.find((one) => one !== old && raft?.progress(one.node)?.member.voter === true);
-  if (raft === undefined || behind === undefined || votersOf(raft.configuration).length < 3) return;
-  const goesOnAt = events.now + STALL_MS;
-  const left = (): number => goesOnAt - events.now;
+  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  const oldLeader = leader() as ServerProcess;
+  const raft = oldLeader.server?.inside.raft;
+  const lagging = servers.find(
+    (candidate) => candidate !== oldLeader && raft?.progress(candidate.node)?.member.voter === true,
+  );
+  if (raft === undefined || lagging === undefined || votersOf(raft.configuration).length < 3) return;
+  const resumesAt = events.now + STALL_MS;
+  const remainingMs = (): number => resumesAt - events.now;
   const cut = (change: 1 | -1): void => {
-    network.cut(behind.node, old.node, change);
-    network.cut(old.node, behind.node, change);
+    network.cut(lagging.node, oldLeader.node, change);
+    network.cut(oldLeader.node, lagging.node, change);
   };
 
-  behind.disk.stalledUntil = goesOnAt;
-  let isMade = false;
-  let isOver = false;
+  lagging.disk.stalledUntil = resumesAt;
+  let isCreated = false;
+  let isFinished = false;
   administer(async (client) => {
     await client.logs.create(LOG);
     await client.append(LOG, 'x');
-    isMade = true;
+    isCreated = true;
   });
-  const isBehind = (): boolean => isMade && behind.server?.inside.raft.commitIndex === raft.commitIndex;
-  yield* pass(left(), isBehind);
+  const isBehind = (): boolean => isCreated && lagging.server?.inside.raft.commitIndex === raft.commitIndex;
+  yield* pass(remainingMs(), isBehind);
   const missing = raft.log.lastIndex;
   cut(1);
-  yield* pass(UNHEARD_MS, () => false);
+  yield* pass(UNREACHABLE_MS, () => false);
   administer(async (client) => {
     await client.logs.delete(LOG);
-    while (!isOver) await client.kv.put('x', 'y');
+    while (!isFinished) await client.kv.put('x', 'y');
   });
-  yield* pass(left(), () => raft.log.snapshotIndex > missing);
-  isOver = true;
+  yield* pass(remainingMs(), () => raft.log.snapshotIndex > missing);
+  isFinished = true;
   cut(-1);
-  yield* pass(left(), () => false);
-  behind.disk.stalledUntil = 0;
+  yield* pass(remainingMs(), () => false);
+  lagging.disk.stalledUntil = 0;
 }

@@ -17,21 +17,21 @@ const VERSION_BEFORE = 1;
 /** When each server is upgraded. The spare server goes first, because it may join the cluster at any time. */
 const INSTALLED_AT_MS = [100, 1_100, 2_100, 0];
 /** When a follower is rolled back, and when it is upgraded again. */
-const TAKEN_BACK_AT_MS = 3_300;
-const AGAIN_AT_MS = 4_800;
+const ROLLBACK_AT_MS = 3_300;
+const REUPGRADE_AT_MS = 4_800;
 /** Times since SIGTERM: the server is killed, its binary is replaced, and it is started. */
-const GONE_MS = 300;
-const CHANGED_MS = 800;
-const STARTED_MS = 1_000;
+const KILL_AFTER_MS = 300;
+const REPLACE_AFTER_MS = 800;
+const START_AFTER_MS = 1_000;
 /**
  * When an administrator requests the version raise. The first requests are too early. The next arrives during the
  * rollback and is retried until it succeeds.
  */
-const ASKED_MS = [500, 1_500];
-const ASKED_AGAIN_MS = TAKEN_BACK_AT_MS + CHANGED_MS + 50;
-const ASK_EVERY_MS = 450;
+const RAISE_AT_MS = [500, 1_500];
+const RAISE_RETRY_AT_MS = ROLLBACK_AT_MS + REPLACE_AFTER_MS + 50;
+const RAISE_RETRY_MS = 450;
 /** A leader's view of another server's version may be half a second old, and the leader's clock may be slow. */
-const KNOWN_AFTER_MS = 600;
+const VERSION_STALENESS_MS = 600;
 
 export interface UpgradeOptions {
   readonly events: Events;
@@ -56,36 +56,36 @@ export class Upgrade {
     const { events, servers } = this.#options;
     for (const [index, server] of servers.entries())
       events.after(INSTALLED_AT_MS[index] ?? 0, null, () => this.#install(server, CLUSTER_VERSION));
-    events.after(TAKEN_BACK_AT_MS, null, () => {
+    events.after(ROLLBACK_AT_MS, null, () => {
       const follower = servers.find(({ server }) => server?.inside.raft.role === 'follower');
       if (follower === undefined) return;
       this.#install(follower, VERSION_BEFORE);
-      const againInMs = AGAIN_AT_MS - TAKEN_BACK_AT_MS;
+      const againInMs = REUPGRADE_AT_MS - ROLLBACK_AT_MS;
       events.after(againInMs, null, () => this.#install(follower, CLUSTER_VERSION));
     });
-    for (const atMs of ASKED_MS) events.after(atMs, null, () => this.#ask());
-    const askAgain = (): void => {
-      this.#ask();
-      if (!this.#isRaised) events.after(ASK_EVERY_MS, null, askAgain);
+    for (const atMs of RAISE_AT_MS) events.after(atMs, null, () => this.#requestRaise());
+    const retryRaise = (): void => {
+      this.#requestRaise();
+      if (!this.#isRaised) events.after(RAISE_RETRY_MS, null, retryRaise);
     };
-    events.after(ASKED_AGAIN_MS, null, askAgain);
+    events.after(RAISE_RETRY_AT_MS, null, retryRaise);
   }
 
   #install(server: ServerProcess, version: number): void {
     const { events } = this.#options;
     if (server.isUp) server.stop();
-    events.after(GONE_MS, null, () => server.kill());
-    events.after(CHANGED_MS, null, () => {
+    events.after(KILL_AFTER_MS, null, () => server.kill());
+    events.after(REPLACE_AFTER_MS, null, () => {
       // If the server was restarted in the meantime, retry the upgrade.
       if (!server.isUp) server.versionMax = version;
       else if (version !== VERSION_BEFORE) this.#install(server, version);
     });
-    events.after(STARTED_MS, null, () => {
+    events.after(START_AFTER_MS, null, () => {
       if (server.starts > 0) server.start();
     });
   }
 
-  #ask(): void {
+  #requestRaise(): void {
     if (this.#isRaised) return;
     this.#options.administer((client) => client.members.raiseVersion());
   }
@@ -101,7 +101,7 @@ export class Upgrade {
       for (const member of next.members) {
         const server = servers.find(({ node }) => node === member.node);
         const { versionMax = 0, downAt = 0 } = server ?? {};
-        if (versionMax < next.version && events.now - downAt > KNOWN_AFTER_MS)
+        if (versionMax < next.version && events.now - downAt > VERSION_STALENESS_MS)
           fail(
             `${node} raises the cluster version to ${next.version}, but ${member.node} supports only ${versionMax}`,
           );
@@ -118,7 +118,7 @@ export class Upgrade {
   }
 
   /** Whether the raised version is committed. It must be, once every member runs and supports it. */
-  isOver(leader: ServerProcess | null): boolean {
+  isFinished(leader: ServerProcess | null): boolean {
     const raft = leader?.server?.inside.raft;
     this.#isRaised ||=
       raft !== undefined && raft.log.configurationAt(raft.commitIndex).version === CLUSTER_VERSION;

@@ -9,15 +9,15 @@ import { Client } from '../../core/client/client.ts';
 import { createEndpoint } from '../../core/transport/endpoint.ts';
 import type { Endpoint } from '../../core/transport/interface.ts';
 import { clientKeyRing } from '../../core/wire/keys.ts';
-import type { Habits } from '../clients/client-profile.ts';
+import type { ClientProfile } from '../clients/client-profile.ts';
 import type { Recorder } from '../clients/recorder.ts';
-import type { Pool } from '../clients/semaphore.ts';
-import { type OnDeadline, Person } from '../clients/simulated-client.ts';
+import type { Semaphore } from '../clients/semaphore.ts';
+import { type OnDeadline, SimulatedClient } from '../clients/simulated-client.ts';
 import type { Ends } from '../clients/worker.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
 import { Life } from './events.ts';
-import { FINE } from './network.ts';
+import { HEALTHY } from './network.ts';
 import type { World } from './server-process.ts';
 
 export interface ClientProcessOptions {
@@ -27,9 +27,9 @@ export interface ClientProcessOptions {
   readonly prng: Prng;
   readonly rate: number;
   readonly recorder: Recorder;
-  readonly habits: Habits;
-  /** `pool` and `ends` are shared by all clients. */
-  readonly pool: Pool;
+  readonly profile: ClientProfile;
+  /** `semaphore` and `ends` are shared by all clients. */
+  readonly semaphore: Semaphore;
   readonly ends: Ends;
   /** Called when the client acquires a lock. */
   readonly onGranted: () => void;
@@ -38,7 +38,7 @@ export interface ClientProcessOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-interface Ground {
+interface ClientPorts {
   readonly endpoint: Endpoint;
   readonly clock: DriftingClock;
   readonly entropy: Prng;
@@ -61,7 +61,7 @@ export class ClientProcess {
   }
 
   /** Creates a client's endpoint and clock. `from` is this client's host, or a host that is exempt from faults. */
-  open(life: Life, from: string): Ground {
+  open(life: Life, from: string): ClientPorts {
     const { world, prng, rate } = this.#options;
     this.#starts += 1;
     const clock = new DriftingClock(world.events, life, { rate, origin: 77_000 * this.#starts });
@@ -83,10 +83,10 @@ export class ClientProcess {
     life: Life,
     from = this.host,
     servers = this.#options.servers,
-  ): Ground & { client: Client; timeoutMs: number } {
-    const ground = this.open(life, from);
-    const { timeoutMs } = this.#options.habits;
-    return { ...ground, timeoutMs, client: new Client({ ...ground, servers, timeoutMs }) };
+  ): ClientPorts & { client: Client; timeoutMs: number } {
+    const ports = this.open(life, from);
+    const { timeoutMs } = this.#options.profile;
+    return { ...ports, timeoutMs, client: new Client({ ...ports, servers, timeoutMs }) };
   }
 
   start(): void {
@@ -113,22 +113,33 @@ export class ClientProcess {
   }
 
   async #work(life: Life): Promise<void> {
-    const { world, recorder, habits, pool, ends, prng, onGranted, onDeadline } = this.#options;
+    const { world, recorder, profile, semaphore, ends, prng, onGranted, onDeadline } = this.#options;
     while (!this.#stopping) {
       const { client, clock } = this.connect(life);
       let second: Client | null = null;
-      const another = (): Client => {
+      const secondClient = (): Client => {
         second ??= this.connect(life).client;
         return second;
       };
-      const tools = { client, another, clock, recorder, habits, pool, ends, prng, onGranted, onDeadline };
-      let person = new Person(tools);
+      const environment = {
+        client,
+        secondClient,
+        clock,
+        recorder,
+        profile,
+        semaphore,
+        ends,
+        prng,
+        onGranted,
+        onDeadline,
+      };
+      let user = new SimulatedClient(environment);
       do {
-        if (!(await person.act())) person = new Person(tools);
-        await clock.pause(prng.fraction() * habits.pauseMs);
+        if (!(await user.act())) user = new SimulatedClient(environment);
+        await clock.pause(prng.fraction() * profile.pauseMs);
         // Occasionally close the client and reconnect. Do so more often on a faulty network, where the close request
         // may need a retransmission.
-      } while (!this.#stopping && !prng.chance(world.network.conditions === FINE ? 0.05 : 0.3));
+      } while (!this.#stopping && !prng.chance(world.network.conditions === HEALTHY ? 0.05 : 0.3));
       await Promise.all([client.close(), (second as Client | null)?.close()]);
     }
     this.kill();

@@ -45,7 +45,7 @@ export class DriftingClock implements Clock {
    * If the machine was suspended between the two, returns the start of the suspension: from then on, this clock no
    * longer tracks the time elapsed on other clocks.
    */
-  countedToWorld(time: number, from: number): number {
+  deadlineToWorld(time: number, from: number): number {
     const begin = this.toWorld(from);
     const end = this.toWorld(time);
     const sleep = this.#life.sleeps.find(({ fromMs }) => fromMs >= begin && fromMs < end);
@@ -58,9 +58,9 @@ export class DriftingClock implements Clock {
     let timer = NO_TIMER;
     const wait = (ms: number): void => {
       // Add a small margin, so that rounding never fires a timer early on its own clock.
-      timer = this.#events.after(ms / this.#rate + 1e-6, this.#life, ring);
+      timer = this.#events.after(ms / this.#rate + 1e-6, this.#life, fire);
     };
-    const ring = (): void => {
+    const fire = (): void => {
       // Timers stop while the machine is suspended, so some of the delay may remain.
       const leftMs = this.#life.sleeps.length === 0 ? 0 : due - this.now();
       if (leftMs > 0) wait(leftMs);

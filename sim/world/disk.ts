@@ -23,7 +23,7 @@ export interface Write {
   readonly cuts: boolean;
 }
 
-export class Node {
+export class Inode {
   readonly number: number;
   readonly type: FileStatus['type'];
   readonly target: string;
@@ -65,21 +65,21 @@ export class Node {
 }
 
 /** An unsynced change to a directory entry. A null `node` means that the entry was removed. */
-interface Naming {
+interface DirectoryChange {
   readonly path: string;
-  readonly node: Node | null;
+  readonly node: Inode | null;
 }
 
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(1, path.lastIndexOf('/')));
 }
 
-export function failure(code: string, operation: string, path: string): Error {
+export function fileSystemError(code: string, operation: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${operation} ${path}`), { code });
 }
 
 /** How much unsynced data survives a power cut: none, some or all. */
-export type Remains = 'synced' | 'torn' | 'all';
+export type PowerCutSurvival = 'synced' | 'torn' | 'all';
 
 export class Disk {
   capacityBytes = Number.POSITIVE_INFINITY;
@@ -97,9 +97,9 @@ export class Disk {
   usedBytes = 0;
   readonly #events: Events;
   readonly #prng: Prng;
-  #names = new Map<string, Node>();
-  #unsyncedNames: Naming[] = [];
-  #durableNames = new Map<string, Node>();
+  #names = new Map<string, Inode>();
+  #unsyncedNames: DirectoryChange[] = [];
+  #durableNames = new Map<string, Inode>();
   #namesSynced = 0;
   #numbers = 0;
   #boots = 0;
@@ -121,23 +121,23 @@ export class Disk {
     this.#cuts += 1;
   }
 
-  #make(type: FileStatus['type'], target = ''): Node {
+  #make(type: FileStatus['type'], target = ''): Inode {
     this.#numbers += 1;
-    return new Node(this.#numbers, type, target);
+    return new Inode(this.#numbers, type, target);
   }
 
   /** Simulates a power cut. The caller must kill the process that uses the disk. */
-  powerCut(remains: Remains): void {
+  powerCut(remains: PowerCutSurvival): void {
     this.#cuts += 1;
     const prng = this.#prng;
-    const left = this.#unsyncedNames;
-    const kept =
-      remains === 'all' ? left.length : remains === 'synced' ? 0 : prng.between(0, left.length + 1);
-    for (const naming of left.slice(0, kept)) applyNaming(this.#durableNames, naming);
-    this.#namesSynced += left.length;
+    const unsynced = this.#unsyncedNames;
+    const survivorCount =
+      remains === 'all' ? unsynced.length : remains === 'synced' ? 0 : prng.between(0, unsynced.length + 1);
+    for (const change of unsynced.slice(0, survivorCount)) applyDirectoryChange(this.#durableNames, change);
+    this.#namesSynced += unsynced.length;
     this.#unsyncedNames = [];
     const nodes = new Set([...this.#names.values(), ...this.#durableNames.values()]);
-    for (const node of nodes) leave(node, remains, prng);
+    for (const node of nodes) applyPowerCut(node, remains, prng);
     this.#names = new Map(this.#durableNames);
     this.#count();
   }
@@ -156,11 +156,11 @@ export class Disk {
    * for a torn write. Returns false if no segment qualifies.
    */
   flipBit(directory: string): boolean {
-    const found = [...this.#names].filter(
+    const segments = [...this.#names].filter(
       ([path, node]) => parentOf(path) === directory && node.lastWriteAt > 0,
     );
-    if (found.length === 0) return false;
-    const [, node] = this.#prng.pick(found);
+    if (segments.length === 0) return false;
+    const [, node] = this.#prng.pick(segments);
     const at = this.#prng.between(0, node.lastWriteAt);
     node.data[at] = (node.data[at] as number) ^ (1 << this.#prng.between(0, 8));
     this.isDamaged = true;
@@ -180,17 +180,17 @@ export class Disk {
 
   // --- file system operations, called only by mounted.ts -------------------------------------------------
 
-  node(path: string, operation: string): Node {
+  node(path: string, operation: string): Inode {
     const node = this.#names.get(path);
-    if (node === undefined) throw failure('ENOENT', operation, path);
+    if (node === undefined) throw fileSystemError('ENOENT', operation, path);
     return node;
   }
 
-  find(path: string): Node | null {
+  find(path: string): Inode | null {
     return this.#names.get(path) ?? null;
   }
 
-  name(path: string, node: Node | null): void {
+  name(path: string, node: Inode | null): void {
     const before = this.#names.get(path);
     if (before !== undefined && before !== node) {
       before.links -= 1;
@@ -200,9 +200,9 @@ export class Disk {
       if (node.links === 0) this.usedBytes += node.size;
       node.links += 1;
     }
-    const naming = { path, node };
-    applyNaming(this.#names, naming);
-    this.#unsyncedNames.push(naming);
+    const change = { path, node };
+    applyDirectoryChange(this.#names, change);
+    this.#unsyncedNames.push(change);
   }
 
   /** Updates the paths of a directory's descendants after the directory was renamed. */
@@ -214,8 +214,8 @@ export class Disk {
     }
   }
 
-  add(path: string, type: FileStatus['type'], target = ''): Node {
-    if (this.#names.get(parentOf(path))?.type !== 'directory') throw failure('ENOENT', 'make', path);
+  add(path: string, type: FileStatus['type'], target = ''): Inode {
+    if (this.#names.get(parentOf(path))?.type !== 'directory') throw fileSystemError('ENOENT', 'make', path);
     const node = this.#make(type, target);
     this.name(path, node);
     return node;
@@ -232,14 +232,14 @@ export class Disk {
   }
 
   /** Makes directory changes durable in order, as a journal does. */
-  syncNames(upTo = this.namings): void {
+  syncNames(upTo = this.directoryChanges): void {
     const synced = this.#unsyncedNames.splice(0, Math.max(0, upTo - this.#namesSynced));
-    for (const naming of synced) applyNaming(this.#durableNames, naming);
+    for (const change of synced) applyDirectoryChange(this.#durableNames, change);
     this.#namesSynced += synced.length;
   }
 
   /** The total number of directory changes so far. */
-  get namings(): number {
+  get directoryChanges(): number {
     return this.#namesSynced + this.#unsyncedNames.length;
   }
 
@@ -261,20 +261,20 @@ export class Disk {
     this.#events.after(isLong ? this.hiccupMs : usualMs, null, done);
   }
 
-  write(node: Node, bytes: Uint8Array, position: number): boolean {
+  write(node: Inode, bytes: Uint8Array, position: number): boolean {
     const growth = Math.max(0, position + bytes.length - node.size);
-    const room = Math.max(0, this.capacityBytes - this.usedBytes);
-    const fits = growth <= room;
-    const taken = fits ? bytes.slice() : bytes.slice(0, Math.max(0, bytes.length - growth + room));
-    const before = node.data.slice(position, Math.min(node.size, position + taken.length));
-    node.writes.push({ position, bytes: taken, before, sizeBefore: node.size, cuts: false });
+    const freeBytes = Math.max(0, this.capacityBytes - this.usedBytes);
+    const fits = growth <= freeBytes;
+    const accepted = fits ? bytes.slice() : bytes.slice(0, Math.max(0, bytes.length - growth + freeBytes));
+    const before = node.data.slice(position, Math.min(node.size, position + accepted.length));
+    node.writes.push({ position, bytes: accepted, before, sizeBefore: node.size, cuts: false });
     const sizeBefore = node.size;
-    if (taken.length > 0) node.put(taken, position);
+    if (accepted.length > 0) node.put(accepted, position);
     if (node.links > 0) this.usedBytes += node.size - sizeBefore;
     return fits;
   }
 
-  truncate(node: Node, size: number): void {
+  truncate(node: Inode, size: number): void {
     const sizeBefore = node.size;
     const before = node.data.slice(size, sizeBefore);
     node.writes.push({ position: size, bytes: new Uint8Array(0), before, sizeBefore, cuts: true });
@@ -283,18 +283,18 @@ export class Disk {
   }
 
   /** Notifies a process that its operation has completed. */
-  tell(life: Life, done: () => void): void {
+  notify(life: Life, done: () => void): void {
     this.#events.soon(life, done);
   }
 }
 
-function applyNaming(names: Map<string, Node>, { path, node }: Naming): void {
+function applyDirectoryChange(names: Map<string, Inode>, { path, node }: DirectoryChange): void {
   if (node === null) names.delete(path);
   else names.set(path, node);
 }
 
 /** Discards or tears a file's unsynced writes. */
-function leave(node: Node, remains: Remains, prng: Prng): void {
+function applyPowerCut(node: Inode, remains: PowerCutSurvival, prng: Prng): void {
   const { writes } = node;
   node.writes = [];
   node.synced = 0;

@@ -7,7 +7,7 @@ import type {
   OpenFile,
   OpenMode,
 } from '../../core/storage/fs/file-system.ts';
-import { type Disk, failure, type Node, parentOf, type Write } from './disk.ts';
+import { type Disk, fileSystemError, type Inode, parentOf, type Write } from './disk.ts';
 import type { Life } from './events.ts';
 
 export function mount(disk: Disk, life: Life): FileSystem {
@@ -38,7 +38,7 @@ class Mounted implements FileSystem {
       // The fsync completes even if the process dies, but only a live process is notified.
       this.#disk.whenSynced(() => {
         work();
-        this.#disk.tell(this.#life, resolve);
+        this.#disk.notify(this.#life, resolve);
       });
     });
   }
@@ -47,7 +47,7 @@ class Mounted implements FileSystem {
     return this.#do(() => {
       const disk = this.#disk;
       const present = disk.find(path);
-      if (mode === 'create' && present !== null) throw failure('EEXIST', 'open', path);
+      if (mode === 'create' && present !== null) throw fileSystemError('EEXIST', 'open', path);
       if (mode === 'create' || (mode === 'replace' && present === null))
         return this.#file(path, disk.add(path, 'file'));
       const node = disk.node(path, 'open');
@@ -56,7 +56,7 @@ class Mounted implements FileSystem {
     });
   }
 
-  #file(path: string, node: Node): OpenFile {
+  #file(path: string, node: Inode): OpenFile {
     const disk = this.#disk;
     const file: OpenFile = {
       read: (target, position) =>
@@ -67,7 +67,7 @@ class Mounted implements FileSystem {
         }),
       write: (bytes, position) =>
         this.#do(() => {
-          if (!disk.write(node, bytes, position)) throw failure('ENOSPC', 'write', path);
+          if (!disk.write(node, bytes, position)) throw fileSystemError('ENOSPC', 'write', path);
         }),
       writeDurably: (bytes, position) => file.write(bytes, position).then(() => file.sync()),
       sync: () => {
@@ -108,20 +108,20 @@ class Mounted implements FileSystem {
   }
 
   syncDirectory(): Promise<void> {
-    const upTo = this.#disk.namings;
+    const upTo = this.#disk.directoryChanges;
     return this.#sync(() => this.#disk.syncNames(upTo));
   }
 
   link(from: string, to: string): Promise<void> {
     return this.#do(() => {
-      if (this.#disk.find(to) !== null) throw failure('EEXIST', 'link', to);
+      if (this.#disk.find(to) !== null) throw fileSystemError('EEXIST', 'link', to);
       this.#disk.name(to, this.#disk.node(from, 'link'));
     });
   }
 
   symbolicLink(target: string, path: string): Promise<void> {
     return this.#do(() => {
-      if (this.#disk.find(path) !== null) throw failure('EEXIST', 'symlink', path);
+      if (this.#disk.find(path) !== null) throw fileSystemError('EEXIST', 'symlink', path);
       this.#disk.add(path, 'other', target);
     });
   }
@@ -129,7 +129,7 @@ class Mounted implements FileSystem {
   readLink(path: string): Promise<string> {
     return this.#do(() => {
       const node = this.#disk.node(path, 'readlink');
-      if (node.type !== 'other') throw failure('EINVAL', 'readlink', path);
+      if (node.type !== 'other') throw fileSystemError('EINVAL', 'readlink', path);
       return node.target;
     });
   }

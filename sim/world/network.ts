@@ -8,7 +8,7 @@ import type { Prng } from '../../core/base/prng.ts';
 import type { Address, DatagramSocket } from '../../core/transport/interface.ts';
 import type { Events, Life } from './events.ts';
 
-export const FINE: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
+export const HEALTHY: Conditions = { loss: 0, duplicate: 0, corrupt: 0, delayMs: 0 };
 
 /** Every heartbeat is shorter than this. */
 const LONG_BYTES = 110;
@@ -20,7 +20,7 @@ export interface Backlog {
 }
 
 /** A datagram's source and destination. */
-export interface Way {
+export interface Route {
   readonly from: Address;
   readonly to: Address;
 }
@@ -37,14 +37,14 @@ interface Socket {
 export class Network {
   /** The range of normal latency, in milliseconds. */
   latencyMs: readonly [number, number] = [0.1, 1];
-  conditions: Conditions = FINE;
+  conditions: Conditions = HEALTHY;
   /** Larger datagrams are dropped silently, as in a tunnel that filters ICMP. */
   datagramBytesMax = Number.POSITIVE_INFINITY;
   sent = 0;
   /** Called with every datagram that leaves a host. */
   overheard: (datagram: Uint8Array, from: Address, to: Address) => void = () => {};
   /** Called with every datagram that leaves a host and its arrival time, or null if it is dropped. */
-  onSent: ((datagram: Uint8Array, way: Way, arrivesAt: number | null) => void) | null = null;
+  onSent: ((datagram: Uint8Array, route: Route, arrivesAt: number | null) => void) | null = null;
   #moves = 0;
   readonly #events: Events;
   readonly #prng: Prng;
@@ -64,8 +64,8 @@ export class Network {
 
   /** Opens a socket for a process on a host. Throws if a live process holds the address, which is a simulator bug. */
   bind(address: Address, host: string, life: Life): DatagramSocket {
-    const known = this.#sockets.get(address);
-    if (known !== undefined && !known.life.dead) throw new Error(`${address} is already in use`);
+    const existing = this.#sockets.get(address);
+    if (existing !== undefined && !existing.life.dead) throw new Error(`${address} is already in use`);
     const socket: Socket = { address, host, life, handler: null, unread: [] };
     this.#sockets.set(address, socket);
     return {
@@ -98,27 +98,27 @@ export class Network {
 
   /** Adds (1) or removes (-1) one cut on the link from one host to another. */
   cut(from: string, to: string, change: 1 | -1): void {
-    const way = `${from}>${to}`;
-    const count = (this.#cuts.get(way) ?? 0) + change;
-    if (count === 0) this.#cuts.delete(way);
-    else this.#cuts.set(way, count);
+    const route = `${from}>${to}`;
+    const count = (this.#cuts.get(route) ?? 0) + change;
+    if (count === 0) this.#cuts.delete(route);
+    else this.#cuts.set(route, count);
   }
 
-  #send(datagram: Uint8Array, way: Way & { readonly host: string }): void {
+  #send(datagram: Uint8Array, route: Route & { readonly host: string }): void {
     this.sent += 1;
-    this.overheard(datagram, way.from, way.to);
-    if (datagram.length > this.datagramBytesMax || this.#loses(way)) {
-      this.onSent?.(datagram, way, null);
+    this.overheard(datagram, route.from, route.to);
+    if (datagram.length > this.datagramBytesMax || this.#shouldDrop(route)) {
+      this.onSent?.(datagram, route, null);
       return;
     }
     const { duplicate, corrupt } = this.conditions;
     const isCorrupt = corrupt > 0 && this.#prng.chance(corrupt);
     const second = duplicate > 0 ? datagram.slice() : datagram;
-    this.carry(isCorrupt ? this.#corrupted(datagram) : datagram, way);
-    if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, way);
+    this.carry(isCorrupt ? this.#corrupted(datagram) : datagram, route);
+    if (duplicate > 0 && this.#prng.chance(duplicate)) this.carry(second, route);
   }
 
-  #loses({ host, to }: Way & { readonly host: string }): boolean {
+  #shouldDrop({ host, to }: Route & { readonly host: string }): boolean {
     const target = this.#sockets.get(to);
     if (target === undefined) return true;
     if (this.#cuts.size > 0 && this.#cuts.has(`${host}>${target.host}`)) return true;
@@ -143,19 +143,19 @@ export class Network {
   }
 
   /** Delivers a datagram to the process that has the address when the datagram arrives. */
-  carry(datagram: Uint8Array, way: Way): void {
-    const { from, to } = way;
+  carry(datagram: Uint8Array, route: Route): void {
+    const { from, to } = route;
     const arrivesAt = this.#arrivesAt(datagram, to);
-    this.onSent?.(datagram, way, arrivesAt);
+    this.onSent?.(datagram, route, arrivesAt);
     this.#events.at(arrivesAt, null, () => {
       const socket = this.#sockets.get(to);
       if (socket === undefined || socket.life.dead || socket.life.isAsleep || socket.handler === null) return;
       // The end of the authentication tag serves as a hash of the datagram.
       this.#events.note(new DataView(datagram.buffer, datagram.byteOffset).getUint32(datagram.length - 4));
       const { life, unread } = socket;
-      const handOver = (): void => socket.handler?.(datagram, from);
-      if (life.datagramMs === 0 && unread.length === 0) this.#events.soon(life, handOver);
-      else if (unread.push(handOver) === 1) this.#readSlowly(socket);
+      const deliver = (): void => socket.handler?.(datagram, from);
+      if (life.datagramMs === 0 && unread.length === 0) this.#events.soon(life, deliver);
+      else if (unread.push(deliver) === 1) this.#readSlowly(socket);
     });
   }
 

@@ -27,7 +27,7 @@ import { Shaper } from '../../core/transport/shaper.ts';
 import { type KeyRing, type newClusterKey, serverKeyRing } from '../../core/wire/keys.ts';
 import { DriftingClock } from './clock.ts';
 import { simulatedCrypto } from './crypto.ts';
-import { Disk, type Remains } from './disk.ts';
+import { Disk, type PowerCutSurvival } from './disk.ts';
 import { type Events, Life } from './events.ts';
 import { mount } from './mounted.ts';
 import type { Network } from './network.ts';
@@ -125,8 +125,8 @@ export class ServerProcess {
   /** Whether free space is below the server's minimum: RESERVE_BYTES plus a reserve file of the same size. */
   get isDiskFull(): boolean {
     const { capacityBytes, usedBytes } = this.disk;
-    const ballastBytes = this.disk.read(`${DATA}/${BALLAST_NAME}`)?.length ?? 0;
-    return capacityBytes - usedBytes + ballastBytes < 2 * RESERVE_BYTES;
+    const reserveFileBytes = this.disk.read(`${DATA}/${BALLAST_NAME}`)?.length ?? 0;
+    return capacityBytes - usedBytes + reserveFileBytes < 2 * RESERVE_BYTES;
   }
 
   start(): void {
@@ -160,7 +160,7 @@ export class ServerProcess {
     this.storage = null;
   }
 
-  powerCut(remains: Remains): void {
+  powerCut(remains: PowerCutSurvival): void {
     this.kill();
     this.disk.powerCut(remains);
   }
@@ -194,7 +194,7 @@ export class ServerProcess {
     };
     const { storage, disk } = await this.#open({ life, clock, entropy, logger });
     const parts = { life, clock, entropy, logger, storage };
-    const { clusterId, founding } = await this.#belong(parts);
+    const { clusterId, founding } = await this.#resolveCluster(parts);
     const replayed = await replayBacklog(storage, clock);
     const socket = world.network.bind(this.address, node, life);
     const faultHands = disk && { disk, shaper: new Shaper(socket, clock, entropy) };
@@ -242,7 +242,7 @@ export class ServerProcess {
     clock,
     entropy,
     logger,
-  }: Omit<Parts, 'storage'>): Promise<{ storage: Storage; disk: FaultyDisk | null }> {
+  }: Omit<ServerPorts, 'storage'>): Promise<{ storage: Storage; disk: FaultyDisk | null }> {
     const { world } = this.#options;
     const mounted = mount(this.disk, life);
     const disk = world.allowsFaults === true ? new FaultyDisk(mounted, clock) : null;
@@ -268,7 +268,11 @@ export class ServerProcess {
     return { storage, disk };
   }
 
-  #endpoint({ clock, entropy, logger }: Parts, socket: DatagramSocket, clusterId: string | null): Endpoint {
+  #endpoint(
+    { clock, entropy, logger }: ServerPorts,
+    socket: DatagramSocket,
+    clusterId: string | null,
+  ): Endpoint {
     const { world } = this.#options;
     return createEndpoint({
       clock,
@@ -283,7 +287,7 @@ export class ServerProcess {
     });
   }
 
-  async #discover(parts: Parts): Promise<Discovered> {
+  async #discover(parts: ServerPorts): Promise<Discovered> {
     const { life, clock, logger, storage } = parts;
     const { world, node, peers, join } = this.#options;
     const { storageId } = storage.recovered;
@@ -297,7 +301,9 @@ export class ServerProcess {
   }
 
   /** Discovers this server's cluster, and bootstraps the cluster if necessary. */
-  async #belong(parts: Parts): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
+  async #resolveCluster(
+    parts: ServerPorts,
+  ): Promise<{ readonly clusterId: string; readonly founding: LogEntry | null }> {
     const { entropy, storage } = parts;
     const { node, peers } = this.#options;
     const stored = storedConfiguration(storage.recovered);
@@ -321,7 +327,7 @@ export class ServerProcess {
   }
 }
 
-interface Parts {
+interface ServerPorts {
   readonly life: Life;
   readonly clock: DriftingClock;
   readonly entropy: Prng;

@@ -11,7 +11,12 @@ import type { Invariants } from '../checks/invariants.ts';
  * Reports the server's recovered state, writes and fsyncs to the invariant checker. Calls `onSnapshotSave` when the
  * server starts saving a snapshot.
  */
-export function watchDisk(node: string, storage: Storage, invariants: Invariants, saves: () => void): void {
+export function watchDisk(
+  node: string,
+  storage: Storage,
+  invariants: Invariants,
+  onSnapshotSave: () => void,
+): void {
   const { storageId } = storage.recovered;
   invariants.recovered(node, storage.recovered);
   const write = storage.write.bind(storage);
@@ -29,7 +34,7 @@ export function watchDisk(node: string, storage: Storage, invariants: Invariants
     });
   storage.saveSnapshot = async (snapshot) => {
     const saving = saveSnapshot(snapshot);
-    saves();
+    onSnapshotSave();
     const saved = await saving;
     if (saved) invariants.saved(storageId, snapshot);
     return saved;
@@ -37,20 +42,20 @@ export function watchDisk(node: string, storage: Storage, invariants: Invariants
 }
 
 /** Calls `observe` with each Raft message before the endpoint sends it. */
-export function watchEndpoint(endpoint: Endpoint, see: (message: RaftMessage) => void): void {
-  const look = (message: Uint8Array): void => {
+export function watchEndpoint(endpoint: Endpoint, observe: (message: RaftMessage) => void): void {
+  const inspect = (message: Uint8Array): void => {
     if (message[0] !== MESSAGE_FAMILIES.raft) return;
     const decoded = decodeRaftMessage(message);
-    if (decoded.ok) see(decoded.value);
+    if (decoded.ok) observe(decoded.value);
   };
   const send = endpoint.send.bind(endpoint);
   const reply = endpoint.reply.bind(endpoint);
   endpoint.send = (to, message, onOver) => {
-    look(message);
+    inspect(message);
     return send(to, message, onOver);
   };
   endpoint.reply = (to, message) => {
-    look(message);
+    inspect(message);
     return reply(to, message);
   };
 }

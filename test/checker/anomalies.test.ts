@@ -1,12 +1,12 @@
-// Each history has one planted anomaly among correct operations. The checker must refuse the history, and show the
-// anomaly and little else.
+// Each history has one injected anomaly among valid operations. The checker must reject the history and report little
+// more than the anomaly.
 
 import test from 'ava';
 import { checkHistory, shortest } from '#checker/index.ts';
 import { Prng } from '#core/base/prng.ts';
 import { historyOf, type Line, line, lostLine, rightHistory } from './history-kit.ts';
 
-/** Correct lines to put around the planted ones. They use other names and other clients, at the same times. */
+/** Valid concurrent operations with other keys and clients, to surround the anomaly. */
 const noise = rightHistory(new Prng(1), {
   operations: 300,
   clients: 6,
@@ -33,11 +33,11 @@ interface Planted {
   readonly name: string;
   /** Lines of the same partition that are correct by themselves. Some of them may be part of the anomaly. */
   readonly around?: readonly Line[];
-  /** The checker must show all of these lines. */
+  /** The counterexample must include all of these lines. */
   readonly anomaly: readonly Line[];
-  /** How many more lines the checker may show. */
+  /** The number of additional lines that the counterexample may include. */
   readonly more?: number;
-  readonly says: RegExp;
+  readonly expectedMessage: RegExp;
 }
 
 const seventh = [
@@ -58,7 +58,8 @@ const anomalies: readonly Planted[] = [
     name: 'a lost record: a later read does not show it',
     around: [line(1001, free('a'), [1, 2], offset(0)), line(1002, read('audit'), [3, 4], records('a'))],
     anomaly: [line(1001, free('b'), [5, 8], offset(1)), line(1002, read('audit'), [11, 12], records('a'))],
-    says: /appended "b" to log audit and was given offset 1\. That ended 3 ms before this began: client 1002 read log audit/,
+    expectedMessage:
+      /appended "b" to log audit and was given offset 1\. That ended 3 ms before this began: client 1002 read log audit/,
   },
   {
     name: 'a lost record: its offset is given to another one',
@@ -67,13 +68,14 @@ const anomalies: readonly Planted[] = [
       line(1001, append('third', 5), [30, 32], offset(2)),
       line(1001, append('fourth', 5), [33, 35], offset(2)),
     ],
-    says: /Offset 2 of log file_1 was given out twice: .* given offset 2, and then again with "fourth"\./,
+    expectedMessage:
+      /Offset 2 of log file_1 was given out twice: .* given offset 2, and then again with "fourth"\./,
   },
   {
-    name: 'a lost record: the log goes on behind a gap',
+    name: 'a lost record: the log continues after a gap',
     around: begun,
     anomaly: [line(1001, append('third', 5), [30, 32], offset(3))],
-    says: /no append is left that can have written offset 2/,
+    expectedMessage: /no append is left that can have written offset 2/,
   },
   {
     name: 'a repeated record',
@@ -82,32 +84,33 @@ const anomalies: readonly Planted[] = [
       line(1002, free('b'), [3, 5], offset(1)),
       line(1003, read('audit'), [8, 9], records('a', 'b', 'b')),
     ],
-    says: /found "b" in log audit at offset 2, and it stands at offset 1 too, but it was appended only once/,
+    expectedMessage:
+      /found "b" in log audit at offset 2, and it is at offset 1 too, but it was appended only once/,
   },
   {
-    name: 'a repeated record of unknown outcome',
+    name: 'a duplicated record with unknown outcome',
     around: [line(1001, free('a'), [1, 2], offset(0))],
     anomaly: [line(1002, free('b'), [3, null]), line(1003, read('audit'), [8, 9], records('a', 'b', 'b'))],
-    says: /appended only once: the record is repeated/,
+    expectedMessage: /appended only once: the record is repeated/,
   },
   {
-    name: 'reordered records: offsets against the order of times',
+    name: 'reordered records: offsets contradict real-time order',
     around: begun,
     anomaly: [
       line(1001, append('third', 5), [30, 32], offset(3)),
       line(1001, append('fourth', 5), [33, 35], offset(2)),
     ],
-    says: /offset 2 is written before offset 3/,
+    expectedMessage: /offset 2 is written before offset 3/,
   },
   {
-    name: 'reordered records: a read shows them the other way round',
+    name: 'reordered records: a read returns them in reverse',
     around: [line(1001, free('a'), [1, 2], offset(0))],
     anomaly: [
       line(1001, free('b'), [3, 5], offset(1)),
       line(1002, free('c'), [6, 7], offset(2)),
       line(1003, read('audit'), [8, 9], records('a', 'c', 'b')),
     ],
-    says: /found "[bc]" there\. "[bc]" was acknowledged at offset/,
+    expectedMessage: /found "[bc]" there\. "[bc]" was acknowledged at offset/,
   },
   {
     name: 'a stale read of a register',
@@ -117,43 +120,45 @@ const anomalies: readonly Planted[] = [
       line(1002, ['put', 'x', 'b'], [7, 9]),
       line(1003, ['get', 'x', null], [12, 14], { result: 'a' }),
     ],
-    says: /client 1003 read "a" from register x, but that value had been overwritten: client 1002 put "b" into register x, which ended 3 ms before/i,
+    expectedMessage:
+      /client 1003 read "a" from register x, but that value had been overwritten: client 1002 put "b" into register x, which ended 3 ms before/i,
   },
   {
-    name: 'a register that is empty again by itself',
+    name: 'a register that loses its value without a delete',
     anomaly: [
       line(1001, ['put', 'x', 'a'], [4, 5]),
       line(1003, ['get', 'x', null], [12, 14], { result: null }),
     ],
-    says: /found nothing in register x, although client 1001 put "a"/,
+    expectedMessage: /found nothing in register x, although client 1001 put "a"/,
   },
   {
     name: 'a value that no client wrote',
     around: [line(1001, ['put', 'x', 'a'], [4, 5])],
     anomaly: [line(1003, ['get', 'x', null], [12, 14], { result: 'b' })],
-    says: /no client ever wrote "b"/,
+    expectedMessage: /no client ever wrote "b"/,
   },
   {
     name: 'a read from the future, of a register',
     around: [line(1001, ['put', 'x', 'a'], [0, 1])],
     anomaly: [line(1003, ['get', 'x', null], [2, 4], { result: 'b' }), line(1001, ['put', 'x', 'b'], [6, 8])],
-    says: /2 ms before the first to write that value had begun/,
+    expectedMessage: /2 ms before the first write of that value began/,
   },
   {
     name: 'a read from the future, of a log',
     around: [line(1001, free('a'), [1, 2], offset(0))],
     anomaly: [line(1003, read('audit'), [3, 4], records('a', 'b')), line(1001, free('b'), [6, 8], offset(1))],
-    says: /That ended 2 ms before this began: client 1001 appended "b".*a record is written before it is read/s,
+    expectedMessage:
+      /That ended 2 ms before this began: client 1001 appended "b".*a record is written before it is read/s,
   },
   {
-    name: 'a change that is made twice',
+    name: 'a cas that succeeds twice',
     around: [line(1001, ['put', 'x', 'a'], [0, 1])],
     anomaly: [
       line(1002, ['cas', 'x', { expect: 'a', value: 'b' }], [2, 6]),
       line(1003, ['cas', 'x', { expect: 'a', value: 'c' }], [3, 7]),
     ],
     more: 1,
-    says: /Clients 1002 and 1003 each changed register x from "a"/,
+    expectedMessage: /Clients 1002 and 1003 each changed register x from "a"/,
   },
   {
     name: 'a cas that failed although the value matched',
@@ -161,7 +166,7 @@ const anomalies: readonly Planted[] = [
       line(1001, ['put', 'x', 'a'], [0, 1]),
       line(1002, ['cas', 'x', { expect: 'a', value: 'b' }], [2, 6], { code: 6 }),
     ],
-    says: /was told that register x does not hold "a"/,
+    expectedMessage: /was told that register x does not hold "a"/,
   },
   {
     name: 'a double holder: both use their lock',
@@ -170,20 +175,21 @@ const anomalies: readonly Planted[] = [
       line(1002, files(false, 'b'), [21, 25], token(7)),
       line(1001, append('third', 5), [30, 32], offset(2)),
     ],
-    says: /once token 7 is granted, token 5 is over/,
+    expectedMessage: /once token 7 is granted, token 5 is over/,
   },
   {
-    name: 'a double holder: granted before the other has let go',
+    name: 'a double holder: granted before the other has released',
     around: begun,
     anomaly: [
       begun[0] as Line,
       line(1002, files(false, 'b'), [21, 25], token(7)),
       line(1001, release(5), [30, 32]),
     ],
-    says: /Lock files had two holders at once: client 1001 \(token 5\) counted on it until it asked for its release/,
+    expectedMessage:
+      /Lock files had two holders at once: client 1001 \(token 5\) relied on it until it requested the release/,
   },
   {
-    name: 'a double holder: granted before the deadline that the other counted on',
+    name: 'a double holder: granted before the lease deadline of the other',
     around: begun,
     anomaly: [
       begun[0] as Line,
@@ -191,7 +197,7 @@ const anomalies: readonly Planted[] = [
       line(1002, release(7), [30, 32]),
       lostLine(1001, 'files', 5, 29),
     ],
-    says: /two holders at once for 4 ms: client 1001 \(token 5\) counted on it until its deadline/,
+    expectedMessage: /two holders at once for 4 ms: client 1001 \(token 5\) relied on it until its deadline/,
   },
   {
     name: 'a shared holder beside an exclusive one',
@@ -201,25 +207,25 @@ const anomalies: readonly Planted[] = [
       line(1001, release(5), [20, 21]),
       line(1002, release(6), [22, 23]),
     ],
-    says: /Lock files had two holders at once/,
+    expectedMessage: /Lock files had two holders at once/,
   },
   {
     name: 'a reused token',
     around: [...begun, line(1001, release(5), [21, 22])],
     anomaly: [begun[0] as Line, line(1002, files(false, 'b'), [25, 27], token(5))],
-    says: /Token 5 of lock files was given out twice: .* with token 5, and so was client 1002\./,
+    expectedMessage: /Token 5 of lock files was given out twice: .* with token 5, and so was client 1002\./,
   },
   {
     name: 'a token that is lower than an earlier one',
     around: begun,
     anomaly: [begun[0] as Line, line(1002, files(false, 'b'), [25, 27], token(4))],
-    says: /tokens only grow/,
+    expectedMessage: /tokens only grow/,
   },
   {
     name: 'a late append that is accepted',
     around: [...begun, ...seventh],
     anomaly: [seventh[0] as Line, line(1001, append('late', 5, 'file_2'), [29, 31], offset(1))],
-    says: /once token 7 is granted, token 5 is over/,
+    expectedMessage: /once token 7 is granted, token 5 is over/,
   },
   {
     name: 'a late append of unknown outcome that a read shows',
@@ -229,7 +235,7 @@ const anomalies: readonly Planted[] = [
       line(1001, append('late', 5), [29, null]),
       line(1003, read('file_1'), [40, 42], records('first', 'second', 'third', 'late')),
     ],
-    says: /token 5 is over/,
+    expectedMessage: /token 5 is over/,
   },
   {
     name: 'a refused append that appears in the log',
@@ -238,13 +244,13 @@ const anomalies: readonly Planted[] = [
       line(1003, append('stray', 3), [21, 25], { code: 2 }),
       line(1004, read('file_1'), [30, 31], records('first', 'second', 'stray')),
     ],
-    says: /A refused append must leave nothing/,
+    expectedMessage: /A refused append must leave nothing/,
   },
   {
     name: 'a record that no client appended',
     around: begun,
     anomaly: [line(1004, read('file_1'), [30, 31], records('first', 'second', 'third'))],
-    says: /no client appended it/,
+    expectedMessage: /no client appended it/,
   },
   {
     name: 'an append under a shared token',
@@ -252,19 +258,19 @@ const anomalies: readonly Planted[] = [
       line(1001, files(true, 'a'), [10, 12], token(5)),
       line(1001, append('x', 5), [13, 15], offset(0)),
     ],
-    says: /Only an exclusive token may append/,
+    expectedMessage: /Only an exclusive token may append/,
   },
   {
     name: 'an append under a token that no client was granted',
     around: begun,
     anomaly: [begun[0] as Line, line(1003, append('third', 6), [21, 25], offset(2))],
-    says: /no client was granted that token/,
+    expectedMessage: /no client was granted that token/,
   },
   {
     name: 'a release under a token that no client was granted yet',
     around: [...begun, line(1004, files(false, 'd'), [25, null])],
     anomaly: [begun[0] as Line, line(1003, release(4), [21, 22])],
-    says: /released token 4 of lock files, but no client was granted that token/,
+    expectedMessage: /released token 4 of lock files, but no client was granted that token/,
   },
   {
     name: 'a token that is accepted after it was refused',
@@ -274,19 +280,19 @@ const anomalies: readonly Planted[] = [
       line(1001, append('no', 5), [21, 25], { code: 2 }),
       line(1001, append('third', 5), [26, 28], offset(2)),
     ],
-    says: /refused once is not accepted again/,
+    expectedMessage: /refused once is not accepted again/,
   },
   {
     name: 'an append after the release',
     around: begun,
     anomaly: [line(1001, release(5), [21, 25]), line(1001, append('third', 5), [26, 28], offset(2))],
-    says: /after its release, token 5 is over/,
+    expectedMessage: /after its release, token 5 is over/,
   },
   {
     name: 'a lock that is released more often than acquired',
     around: begun,
     anomaly: [begun[0] as Line, line(1001, release(5), [21, 25]), line(1001, release(5), [26, 28])],
-    says: /acquired once, but released 2 times/,
+    expectedMessage: /acquired once, but released 2 times/,
   },
   {
     name: 'concurrent appends whose offsets contradict their tokens',
@@ -299,25 +305,26 @@ const anomalies: readonly Planted[] = [
     ],
     // The checker need not show the grants: the two appends prove the anomaly.
     more: -2,
-    says: /The first must have come before the second, since .*; and the second before the first, since /,
+    expectedMessage:
+      /The first must have come before the second, since .*; and the second before the first, since /,
   },
 ];
 
-for (const { name, around = [], anomaly, more = 0, says } of anomalies) {
-  test(`checkHistory: refuses ${name}`, (t) => {
+for (const { name, around = [], anomaly, more = 0, expectedMessage } of anomalies) {
+  test(`checkHistory: rejects ${name}`, (t) => {
     const right = checkHistory(historyOf([...noise, ...around]));
-    t.is(right.verdict, 'linearizable', `what is around it is right: ${right.why.join(' ')}`);
+    t.is(right.verdict, 'linearizable', `the surrounding operations are valid: ${right.why.join(' ')}`);
     const planted = anomaly.filter((each) => !around.includes(each));
     const verdict = checkHistory(historyOf([...noise, ...around, ...planted]));
     t.is(verdict.verdict, 'not-linearizable');
-    t.regex(verdict.why.join('\n'), says);
+    t.regex(verdict.why.join('\n'), expectedMessage);
     const shown = shortest(verdict.finding).map((each) => JSON.stringify(each));
     const expected = anomaly.map((each) => JSON.stringify(each));
     if (more >= 0)
       t.deepEqual(
         expected.filter((each) => !shown.includes(each)),
         [],
-        'all of it is shown',
+        'the counterexample includes the whole anomaly',
       );
     t.true(shown.length <= anomaly.length + more, shown.join('\n'));
   });
@@ -351,7 +358,7 @@ test('checkHistory: a paused holder without its own deadline may learn from a re
     line(1002, release(7), [36, 37]),
   ];
   t.is(checkHistory(historyOf([...begun, ...seventh, ...unanswered])).verdict, 'linearizable');
-  // Token 6 was granted and ended before its holder got the answer.
+  // Token 6 was granted and expired before its holder received the response.
   const late = [
     line(1003, files(false, 'c'), [21, 27], token(6)),
     line(1003, release(6), [28, 29], { code: 2 }),
@@ -362,7 +369,7 @@ test('checkHistory: a paused holder without its own deadline may learn from a re
   );
 });
 
-test('checkHistory: a handle that gave up may refuse a new append while its earlier append is still under way', (t) => {
+test('checkHistory: a handle that lost its lock may reject a new append while an earlier append is in flight', (t) => {
   const history = historyOf([
     ...begun,
     line(1003, append('third', 5), [15, 40], offset(2)),
@@ -373,14 +380,14 @@ test('checkHistory: a handle that gave up may refuse a new append while its earl
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: a history of appends without grants is accepted only if its tokens never fall', (t) => {
+test('checkHistory: a history of appends without grants is accepted only if its tokens never decrease', (t) => {
   const [, ...appends] = [...begun, line(1002, append('third', 7), [26, 28], offset(2))];
   t.is(checkHistory(historyOf(appends)).verdict, 'linearizable');
   const late = line(1001, append('late', 5), [29, 31], offset(3));
   t.is(checkHistory(historyOf([...appends, late])).verdict, 'not-linearizable');
 });
 
-test('checkHistory: a holder past its lease may go on if no client waits', (t) => {
+test('checkHistory: a holder past its lease may continue if no client waits', (t) => {
   const history = historyOf([
     ...begun,
     line(1001, append('third', 5), [5_000, 5_001], offset(2)),
@@ -437,7 +444,7 @@ test('checkHistory: a read that stopped at its limit says nothing about later re
   t.is(checkHistory(history).verdict, 'linearizable');
 });
 
-test('checkHistory: operations that meet at the same instant count as overlapping', (t) => {
+test('checkHistory: operations that touch at the same instant are concurrent', (t) => {
   const at = (from: number) =>
     historyOf([line(1, ['put', 'x', 'a'], [0, 5]), line(2, ['get', 'x', null], [from, 9], { result: null })]);
   t.is(checkHistory(at(5)).verdict, 'linearizable');

@@ -27,7 +27,7 @@ async function check(t: ExecutionContext, content: string, ...flags: string[]) {
 test('check: exits with 0 and prints one line for a correct history', async (t) => {
   const { exit, stdout, stderr } = await check(t, text(stale.slice(0, 2)));
   t.is(exit, 0);
-  t.is(stdout, 'linearizable: 2 operations in 1 part\n');
+  t.is(stdout, 'linearizable: 2 operations in 1 partition\n');
   t.is(stderr, '');
 });
 
@@ -43,11 +43,11 @@ test('check: exits with 2 for a file without operations, and for a JSON array on
   for (const content of [JSON.stringify(stale), JSON.stringify(stale, null, 2)]) {
     const { exit, stderr } = await check(t, `${content}\n`);
     t.is(exit, 2);
-    t.regex(stderr, /line 1: begins a JSON array, and a history has one JSON object a line/);
+    t.regex(stderr, /line 1: begins a JSON array, but a history has one JSON object per line/);
   }
 });
 
-test('check: exits with 1 for a wrong history, and prints the reason and the shortest wrong part', async (t) => {
+test('check: exits with 1 for a non-linearizable history, and prints the reason and a minimal counterexample', async (t) => {
   const { exit, stdout } = await check(t, text(stale));
   t.is(exit, 1);
   t.regex(stdout, /^not linearizable: register x\n/);
@@ -63,7 +63,7 @@ test('check: --json prints one object and nothing else', async (t) => {
   t.is(stderr, '');
 });
 
-test('check: exits with 1 for a wrong history even if its output is not read', async (t) => {
+test('check: exits with 1 for a non-linearizable history even if its output is not read', async (t) => {
   const script = `"$0" "$1" check - <<< "$2" | true; exit "\${PIPESTATUS[0]}"`;
   const args = ['-c', script, process.execPath, ENTRY, text(stale)];
   const { code, stderr } = await startProgram(t, 'bash', args).ended;
@@ -74,10 +74,10 @@ test('check: a file that ends in the middle of a line is reported as unfinished'
   t.is((await check(t, text(stale.slice(0, 2)).trimEnd())).exit, 0, 'only the last newline is missing');
   const { exit, stderr } = await check(t, text(stale).slice(0, -9));
   t.is(exit, 2);
-  t.regex(stderr, /line 3: ends in the middle/);
+  t.regex(stderr, /line 3: is incomplete/);
 });
 
-test('check: while clients still write a history, it judges the part that is complete', async (t) => {
+test('check: checks the complete prefix of a history that is still being written', async (t) => {
   const seen = {
     ...line(2, ['get', 'x', null], [2, 3], { result: 'not written yet' }),
     underWaySinceNs: '1000000',
@@ -86,14 +86,14 @@ test('check: while clients still write a history, it judges the part that is com
   t.is(exit, 0);
   t.is(
     stdout,
-    'linearizable: 1 operations in 1 part\nNot judged yet: 1 operation at the end, since the history lacks what was under way meanwhile.\n',
+    'linearizable: 1 operations in 1 partition\nNot checked yet: 1 operation at the end, because the history lacks concurrent operations that were still in flight.\n',
   );
 });
 
 test('check: exits with 3 when it runs out of time', async (t) => {
   const { exit, stdout } = await check(t, text(stale), '--timeout', '0ms');
   t.is(exit, 3);
-  t.regex(stdout, /^unknown: could not judge register x\n/);
+  t.regex(stdout, /^unknown: could not check register x\n/);
 });
 
 test('check: exits with 2 for a file that is not a history, and names the line and the reason', async (t) => {

@@ -1,5 +1,5 @@
-// Histories for the checker's tests: helpers that write lines briefly, and a simulated service that is correct by
-// construction and records its clients' histories.
+// Test fixtures for the checker: shorthand for history lines, and a simulated service that is correct by construction
+// and records its clients' histories.
 
 import { readHistory } from '#checker/index.ts';
 import type { Prng } from '#core/base/prng.ts';
@@ -49,8 +49,8 @@ interface Grant {
   readonly owner: string;
   depth: number;
   readonly client: number;
-  /** Null until a client has been told of the grant. */
-  told: number | null;
+  /** Null until a client has received the grant. */
+  observed: number | null;
 }
 
 interface Under {
@@ -81,11 +81,11 @@ export interface ServiceOptions {
   readonly expiry?: number;
   /** How many different values the registers get. With 0, each put writes a new value. */
   readonly values?: number;
-  /** All records are alike. */
+  /** Give all records the same data. */
   readonly sameData?: boolean;
 }
 
-/** Runs clients against a service that does one thing at a time, and gives the lines that they write. */
+/** Runs clients against a sequential service and returns their history lines. */
 export function rightHistory(prng: Prng, options: ServiceOptions): Line[] {
   return new Service(prng, options).run();
 }
@@ -95,7 +95,7 @@ class Service {
   readonly #options: ServiceOptions;
   readonly #lines: Line[] = [];
   readonly #clients: Client[];
-  /** Requests whose clients no longer wait for the answer. */
+  /** Requests whose clients have stopped waiting for the response. */
   #ghosts: Under[] = [];
   readonly #registers = new Map<string, string | null>();
   readonly #logs = new Map<string, string[]>();
@@ -119,7 +119,7 @@ class Service {
       if (this.#started >= operations && busy.length === 0) break;
       this.#turn(this.#prng.pick(this.#started >= operations ? busy : this.#clients));
     }
-    // A client that still waits never got an answer.
+    // A client that is still waiting never received a response.
     for (const client of this.#clients) if (client.under !== null) this.#abandon(client);
     return this.#lines.sort(
       (a, b) => Number(a.invokeNs ?? a.heldUntilNs) - Number(b.invokeNs ?? b.heldUntilNs),
@@ -144,7 +144,7 @@ class Service {
       this.#started++;
     } else if (this.#prng.chance(unknown)) this.#abandon(client);
     else if (under.answer === null) under.answer = this.#apply(under, client.number);
-    else this.#told(client, under, under.answer);
+    else this.#observed(client, under, under.answer);
   }
 
   #abandon(client: Client): void {
@@ -157,7 +157,7 @@ class Service {
     client.held = null;
   }
 
-  #told(client: Client, under: Under, answer: Answer): void {
+  #observed(client: Client, under: Under, answer: Answer): void {
     this.#write(client.number, under, answer);
     client.under = null;
     if (under.op === 'acquire' && (answer.code ?? 0) !== 0) client.held = null;
@@ -166,7 +166,7 @@ class Service {
       const { token } = answer.result as { token: number };
       client.held = { lock: under.key, token, owner: arg.owner as string, depth: arg.depth as number };
       for (const grant of this.#grants.get(under.key) ?? [])
-        if (grant.token === token) grant.told ??= this.#time;
+        if (grant.token === token) grant.observed ??= this.#time;
     } else if (under.op === 'release' && client.held !== null) {
       client.held = { ...client.held, depth: client.held.depth - 1 };
       if (answer.code === 2 || client.held.depth === 0) client.held = null;
@@ -179,7 +179,7 @@ class Service {
     this.#lines.push(line(client, [op, key, arg], [from, to], answer ?? {}));
   }
 
-  // --- what clients ask ---
+  // --- client requests ---
 
   #ask(client: Client): Under {
     const { registers, locks, logsPerLock, freeLogs } = this.#options;
@@ -252,7 +252,7 @@ class Service {
     return this.#options.sameData === true ? 'x' : `record ${this.#started}`;
   }
 
-  // --- what the service does, one thing after the other ---
+  // --- sequential execution ---
 
   #log(name: string): string[] {
     const log = this.#logs.get(name) ?? [];
@@ -316,7 +316,7 @@ class Service {
     // The client lost its lock meanwhile, and the service grants nothing more to the same owner.
     if (depth > 1) return { code: 4 };
     if (grants.length > 0 && !(shared && grants.every((grant) => grant.shared))) return null;
-    const grant = { token: ++this.#token, shared, owner, depth: 1, client, told: null };
+    const grant = { token: ++this.#token, shared, owner, depth: 1, client, observed: null };
     this.#grants.set(key, [...grants, grant]);
     return { result: { token: grant.token } };
   }
@@ -328,7 +328,7 @@ class Service {
     );
   }
 
-  /** Takes the lock from a holder. The holder's handle knows of the loss in time. */
+  /** Revokes a lock. The holder's handle learns of the loss in time. */
   #expire(): void {
     const held = [...this.#grants].flatMap(([lock, grants]) => grants.map((grant) => ({ lock, grant })));
     if (held.length === 0) return;
@@ -340,7 +340,7 @@ class Service {
   }
 }
 
-/** Changes one answer, time or argument, or removes one line. The result is usually wrong, but may be correct. */
+/** Mutates one result, time or argument, or removes one line. The history usually becomes invalid. */
 export function mutated(prng: Prng, lines: readonly Line[]): Line[] {
   if (lines.length === 0) return [];
   const at = prng.between(0, lines.length);

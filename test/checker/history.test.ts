@@ -18,7 +18,7 @@ const right: readonly Line[] = [
   lostLine(0, 'files', 7, 4),
 ];
 
-test('readHistory: takes a line of every kind, and empty lines', (t) => {
+test('readHistory: accepts a line of every kind, and empty lines', (t) => {
   const { operations, lost, truncated } = readHistory([
     ...right.map((each) => JSON.stringify(each)),
     '',
@@ -59,7 +59,7 @@ test('readHistory: times far from zero stay exact to the nanosecond', (t) => {
   t.is(operations[0]?.complete, 1);
 });
 
-test('readHistory: bytes in base64 are not the text of the same letters', (t) => {
+test('readHistory: base64 data differs from a string with the same characters', (t) => {
   const { operations } = readHistory([
     JSON.stringify(line(0, ['append', 'l', { data: 'eA==', encoding: 'base64' }], [0, null])),
     JSON.stringify(line(0, ['append', 'l', { data: 'eA==' }], [0, null])),
@@ -87,11 +87,11 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['no operation', { ...put, op: undefined }, /"op" must be .* not nothing/],
   ['a client without number', { ...put, client: 'a' }, /"client" must be a whole number from 0, not "a"/],
   ['a negative client', { ...put, client: -1 }, /"client" must be/],
-  ['no key', { ...put, key: null }, /"key" must be a text, not null/],
-  ['a time that is a number', { ...put, invokeNs: 12 }, /"invokeNs" must be nanoseconds as a text/],
+  ['no key', { ...put, key: null }, /"key" must be a string, not null/],
+  ['a time that is a number', { ...put, invokeNs: 12 }, /"invokeNs" must be nanoseconds as a string/],
   ['a time with a fraction', { ...put, completeNs: '1.5' }, /"completeNs" must be nanoseconds/],
   ['a negative time', { ...put, invokeNs: '-1' }, /"invokeNs" must be/],
-  ['an end before the beginning', { ...put, invokeNs: '9', completeNs: '8' }, /"completeNs" lies before/],
+  ['an end before the beginning', { ...put, invokeNs: '9', completeNs: '8' }, /"completeNs" is earlier than/],
   ['a line without the field definite', { ...put, definite: undefined }, /"definite" must be true or false/],
   ['an unknown outcome with an end', { ...unknown, completeNs: '5' }, /"completeNs" must be null where/],
   ['an unknown outcome with a code', { ...unknown, code: 0 }, /"code" must be null where/],
@@ -100,23 +100,23 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a definite outcome without a code', { ...put, code: null }, /"code" must be a return code/],
   ['a code with a fraction', { ...put, code: 0.5 }, /"code" must be a return code/],
   ['code 3, which is no outcome', { ...put, code: 3 }, /code 3 means in progress/],
-  ['a put of a number', { ...put, arg: 1 }, /"arg" must be a text, not 1/],
-  ['a get of a list', { ...get, result: [] }, /"result" must be a text or null/],
-  ['a cas without value', { ...cas, arg: { expect: 'a' } }, /"arg.value" must be a text, not nothing/],
-  ['a cas of a number', { ...cas, arg: { expect: 1, value: 'a' } }, /"arg.expect" must be a text or null/],
+  ['a put of a number', { ...put, arg: 1 }, /"arg" must be a string, not 1/],
+  ['a get of a list', { ...get, result: [] }, /"result" must be a string or null/],
+  ['a cas without value', { ...cas, arg: { expect: 'a' } }, /"arg.value" must be a string, not nothing/],
+  ['a cas of a number', { ...cas, arg: { expect: 1, value: 'a' } }, /"arg.expect" must be a string or null/],
   ['an acquire without arg', { ...acquire, arg: null }, /"arg" must be a JSON object/],
   ['an acquire without token', { ...acquire, result: {} }, /"result.token" must be/],
   ['an acquire at depth 0', { ...acquire, arg: { depth: 0 } }, /"arg.depth" must be/],
   ['an acquire whose shared is not a boolean', { ...acquire, arg: { shared: 1 } }, /"arg.shared" must be/],
   ['an acquire of a list of owners', { ...acquire, arg: { owner: [] } }, /"arg.owner" must be/],
   ['a release without token', { ...release, arg: {} }, /"arg.token" must be/],
-  ['an append without data', { ...append, arg: { lock: null } }, /"arg.data" must be a text/],
+  ['an append without data', { ...append, arg: { lock: null } }, /"arg.data" must be a string/],
   ['an append without token', { ...append, arg: { data: 'x', lock: 'l' } }, /"arg.token" is missing/],
   ['an append without lock', { ...append, arg: { data: 'x', token: 7 } }, /without "arg.lock"/],
   ['an append without offset', { ...append, result: null }, /"result" must be a JSON object/],
   ['a token that is not exact', { ...release, arg: { token: 2 ** 53 } }, /"arg.token" must be/],
   ['a read of nothing', { ...read, result: null }, /"result" of a read must be a list/],
-  ['a read of bare texts', { ...read, result: ['x'] }, /"result\[0\]" must be a record, not "x"/],
+  ['a read of bare strings', { ...read, result: ['x'] }, /"result\[0\]" must be a record, not "x"/],
   ['a read without offset', { ...read, result: [{ data: 'x' }] }, /"result\[0\].offset" must be/],
   ['an unknown field', { ...get, reslut: 'x' }, /unknown field "reslut"/],
   ['a misspelt argument', { ...acquire, arg: { Shared: true } }, /unknown field "arg.Shared"/],
@@ -126,11 +126,11 @@ const wrong: readonly (readonly [string, unknown, RegExp])[] = [
   ['a loss without time', { ...lost, heldUntilNs: null }, /"heldUntilNs" must be/],
 ];
 
-for (const [name, json, says] of wrong) {
+for (const [name, json, expectedMessage] of wrong) {
   test(`readHistory: refuses ${name}`, (t) => {
     const text = typeof json === 'string' ? json : JSON.stringify(json);
     const error = t.throws(() => readHistory([JSON.stringify(put), text]), { instanceOf: HistoryError });
-    t.regex(error?.message ?? '', says);
+    t.regex(error?.message ?? '', expectedMessage);
     t.regex(error?.message ?? '', /^line 2: /);
   });
 }

@@ -1,4 +1,4 @@
-// Histories of any size with twenty clients and twenty keys. The checker must judge them in bounded time and memory.
+// Histories of any size with twenty clients and twenty keys. The checker must check them in bounded time and memory.
 
 import { Prng } from '#core/base/prng.ts';
 import { historyOf, rightHistory } from './history-kit.ts';

@@ -1,4 +1,4 @@
-// The checker judges a large history. If a history is too hard, it says so within its limits of time and memory.
+// The checker handles a large history, and reports unknown within its time and memory limits if it is too hard.
 
 import test from 'ava';
 import { checkHistory } from '#checker/index.ts';
@@ -6,7 +6,7 @@ import { scale } from '../support/scale.ts';
 import { historyOf, line } from './history-kit.ts';
 import { crowdedHistory, largeHistory } from './large-histories.ts';
 
-test('checkHistory: judges a large history', (t) => {
+test('checkHistory: checks a large history', (t) => {
   const history = largeHistory(scale(100_000));
   const startedAt = performance.now();
   const { verdict, operations } = checkHistory(history);
@@ -14,7 +14,7 @@ test('checkHistory: judges a large history', (t) => {
   t.is(verdict, 'linearizable');
 });
 
-test('checkHistory: finds the one wrong answer in a large history', (t) => {
+test('checkHistory: finds the one wrong result in a large history', (t) => {
   const { operations } = largeHistory(scale(100_000));
   const lines = operations.map(({ source }) => source);
   const gets = operations.filter(({ action }) => action.type === 'get' && action.value !== null);
@@ -28,25 +28,25 @@ test('checkHistory: finds the one wrong answer in a large history', (t) => {
   );
 });
 
-test('checkHistory: says unknown when there are more orders than it may hold', (t) => {
+test('checkHistory: reports unknown when the search exceeds its state limit', (t) => {
   const { verdict, why, finding } = checkHistory(crowdedHistory(2_000), { statesMax: 500 });
   t.is(verdict, 'unknown');
   t.regex(why.join(), /memory/);
   t.is(finding, null);
 });
 
-test('checkHistory: says unknown when its time is over', (t) => {
+test('checkHistory: reports unknown on a timeout', (t) => {
   let nowMs = 0;
   const { verdict, why, partition } = checkHistory(crowdedHistory(2_000), {
     clock: { now: () => nowMs++ },
     timeoutMs: 20,
   });
   t.is(verdict, 'unknown');
-  t.regex(why.join(), /time was over/);
+  t.regex(why.join(), /timed out/);
   t.is(partition, 'register r0');
 });
 
-test('checkHistory: a certain error decides the verdict, even if another part could not be judged', (t) => {
+test('checkHistory: a violation decides the verdict even if another partition is inconclusive', (t) => {
   const hard = crowdedHistory(2_000).operations.map(({ source }) => source);
   const wrong = line(9_999, ['get', 'other', null], [1, 2], { result: 'x' });
   t.is(checkHistory(historyOf([...hard, wrong]), { statesMax: 500 }).verdict, 'not-linearizable');

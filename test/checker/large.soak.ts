@@ -1,5 +1,5 @@
-// A hundred thousand operations by twenty clients, over twenty keys or on one register. The checker may fail to judge
-// the single register, but must then give up in time.
+// 100,000 operations by twenty clients, over twenty keys or on one register. The check of the single register may be
+// inconclusive, but must respect the timeout.
 
 import test from 'ava';
 import { checkHistory } from '#checker/index.ts';
@@ -8,7 +8,7 @@ import { scale } from '../support/scale.ts';
 import { crowdedHistory, largeHistory } from './large-histories.ts';
 
 for (const [name, make] of Object.entries({ largeHistory, crowdedHistory })) {
-  test(`checkHistory: judges 100,000 operations (${name}) or says unknown`, (t) => {
+  test(`checkHistory: checks 100,000 operations (${name}) or reports unknown`, (t) => {
     const history = make(scale(100_000));
     const startedAt = performance.now();
     const { verdict, operations, why } = checkHistory(history, { clock: nodeClock });

@@ -25,7 +25,7 @@ export function naiveVerdict(history: History): boolean {
   return !hasOverlap(history) && hasOrder(history.operations.filter((each) => !isOwnRefusal(each, history)));
 }
 
-/** A handle that has given up refuses without asking the servers, so its refusal says nothing about them. */
+/** A handle that has lost its lock rejects calls locally, which proves nothing about the servers. */
 function isOwnRefusal({ action, key, code, complete }: Operation, { lost }: History): boolean {
   if (code !== 2 || (action.type !== 'append' && action.type !== 'release')) return false;
   const lock = action.type === 'append' ? action.lock : key;
@@ -62,7 +62,7 @@ function put<T>(map: ReadonlyMap<string, T>, key: string, value: T): ReadonlyMap
   return new Map(map).set(key, value);
 }
 
-/** The possible states after an operation that got the recorded answer. Empty if that answer is impossible. */
+/** The possible states after an operation with the recorded result. Empty if that result is impossible. */
 function next(state: State, operation: Operation, all: readonly Operation[]): State[] {
   const { action, key, outcome, code } = operation;
   const done = outcome === 'done';
@@ -127,7 +127,7 @@ function isRecorded(lock: string, all: readonly Operation[]): boolean {
   );
 }
 
-/** If the history does not record the grants, the only rule is that tokens never fall. */
+/** If the history does not record the grants, the only rule is that tokens never decrease. */
 function usedUntold(state: State, lock: string, token: number): State[] {
   return token < (state.tokens.get(lock) ?? 0) ? [] : [{ ...state, tokens: put(state.tokens, lock, token) }];
 }
@@ -248,7 +248,7 @@ function hasOverlap(history: History): boolean {
     for (const each of lost) if (each.key === key && each.token === token) ends.push(each.heldUntil);
     const known = ends.filter((each) => each !== undefined);
     if (known.length === 0 && isRefused) continue;
-    // If no end is known, the client held the lock at least at the moment of the answer.
+    // If no end is known, the client held the lock at least at the moment of the response.
     const until = known.length === 0 ? complete + 0.5 : Math.min(...known);
     if (until > complete) holds.push({ lock: key, token, shared, from: complete, until });
   }
@@ -257,7 +257,8 @@ function hasOverlap(history: History): boolean {
       (b) =>
         a.lock === b.lock &&
         a.token !== b.token &&
-        // If two clients got their answers at the same moment, the first may have held the lock only for that moment.
+        // If two clients received their grants at the same instant, the first may have held the lock only for that
+        // instant.
         !(a.from === b.from && isMoment(a.token < b.token ? a : b)) &&
         !(a.shared && b.shared) &&
         a.from < b.until &&

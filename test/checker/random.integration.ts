@@ -23,7 +23,7 @@ function seededService(prng: Prng): Line[] {
   });
 }
 
-test('checkHistory: never refuses the history of a correct service', (t) => {
+test('checkHistory: never rejects the history of a correct service', (t) => {
   let unknown = 0;
   const seeds = scale(5_000);
   for (let seed = 1; seed <= seeds; seed++) {
@@ -31,11 +31,11 @@ test('checkHistory: never refuses the history of a correct service', (t) => {
     if (verdict === 'unknown') unknown++;
     else if (verdict !== 'linearizable') return t.fail(`seed ${seed}: ${why.join(' ')}`);
   }
-  t.log(`${seeds} histories, ${unknown} of them could not be judged`);
+  t.log(`${seeds} histories, ${unknown} of them inconclusive`);
   t.true(unknown <= seeds / 100);
 });
 
-/** One operation every 5 ms; each began up to `wideMs` before its place and ended as long after it. */
+/** One operation every 5 ms. Each interval extends up to `wideMs` on both sides of its linearization point. */
 function crowdedRegister(prng: Prng): Line[] {
   const wideMs = prng.between(10, 60);
   const values = prng.between(2, 6);
@@ -52,7 +52,7 @@ function crowdedRegister(prng: Prng): Line[] {
   });
 }
 
-test('checkHistory: never refuses a correct register, however many operations overlap', (t) => {
+test('checkHistory: never rejects a correct register, however many operations overlap', (t) => {
   let decided = 0;
   for (let seed = 1; seed <= scale(1_000); seed++) {
     const history = historyOf(crowdedRegister(new Prng(seed)));
@@ -63,7 +63,7 @@ test('checkHistory: never refuses a correct register, however many operations ov
   t.true(decided > 0, 'the checker does not give up on every history');
 });
 
-test('checkHistory: the part that it shows of a wrong history is short, and is wrong by itself', (t) => {
+test('checkHistory: a counterexample is short and is itself not linearizable', (t) => {
   let refused = 0;
   let longest = 0;
   for (let seed = 1; seed <= scale(2_000); seed++) {
@@ -77,7 +77,7 @@ test('checkHistory: the part that it shows of a wrong history is short, and is w
     const again = checkHistory(historyOf(lines));
     if (again.verdict !== 'not-linearizable') t.fail(`seed ${seed}: ${JSON.stringify(lines)}`);
   }
-  t.log(`${refused} refused; the longest part has ${longest} operations`);
+  t.log(`${refused} rejected; the longest counterexample has ${longest} operations`);
   t.true(refused > scale(2_000) / 10);
   t.true(longest <= 20);
 });

@@ -1,4 +1,4 @@
-// Forty histories that Jepsen recorded against etcd. Each must get its known verdict, and the part shown must prove it.
+// Forty histories that Jepsen recorded against etcd. Each must get its known verdict, and the counterexample must prove it.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ test('checkHistory: the forty recorded histories get their verdicts', (t) => {
   t.deepEqual(judged, expected);
 });
 
-test('checkHistory: the part that it shows of a wrong recorded history is short, and is wrong by itself', (t) => {
+test('checkHistory: the counterexample of a recorded history is short and is itself not linearizable', (t) => {
   for (const [name, right] of Object.entries(verdicts)) {
     const { finding } = checkHistory(read(name));
     t.is(finding === null, right, name);

@@ -31,7 +31,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, get, [4, 5], { code: 1 }),
   },
   {
-    name: 'a put that was refused leaves nothing',
+    name: 'a rejected put has no effect',
     right: [line(1, put('a'), [0, 1]), line(1, put('b'), [2, 3], { code: 9 })],
     wrong: line(1, get, [4, 5], { result: 'b' }),
   },
@@ -107,7 +107,7 @@ const rules: readonly Rule[] = [
     wrong: line(2, acquire('b', { depth: 2 }), [6, 7], token(2)),
   },
   {
-    name: 'a shared re-entry may reveal an exclusive grant that was never answered',
+    name: 'a shared re-entry may reveal an exclusive grant that got no response',
     right: [
       line(1, acquire('a'), [0, null]),
       line(2, acquire('a', { shared: true, depth: 2 }), [2, 3], token(1)),
@@ -154,7 +154,7 @@ const rules: readonly Rule[] = [
     wrong: line(1, release(1), [2, 3], { code: 2 }),
   },
   {
-    name: 'a release that another client asked for does not say how long the holder counted on its lock',
+    name: 'a release by another client does not show how long the holder relied on its lock',
     right: [
       line(1, acquire('a'), [0, 1], token(1)),
       line(2, acquire('b'), [2, 3], token(2)),
@@ -231,7 +231,7 @@ for (const { name, right, wrong } of rules) {
   });
 }
 
-test('checkHistory: when two acquires were never answered, it does not refuse the history on a guess about their tokens', (t) => {
+test('checkHistory: does not reject a history based on a guess about the tokens of two acquires without a response', (t) => {
   const history = historyOf([
     line(1, acquire('a'), [0, null]),
     line(2, guarded('x', 1), [1, 2], offset(0)),
@@ -241,7 +241,7 @@ test('checkHistory: when two acquires were never answered, it does not refuse th
   t.not(checkHistory(history).verdict, 'not-linearizable');
 });
 
-test('checkHistory: says unknown for a truncated history, even if the part that it read is correct', (t) => {
+test('checkHistory: reports unknown for a truncated history, even if the part that it read is correct', (t) => {
   const history = historyOf([line(1, put('a'), [0, 1])]);
   t.is(checkHistory({ ...history, truncated: true }).verdict, 'unknown');
 });

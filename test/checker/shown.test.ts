@@ -1,4 +1,4 @@
-// How the checker shows a verdict: as text, as a table for a terminal, and as a web page.
+// How the checker renders a verdict: as JSON, as a terminal table and as an HTML page.
 
 import test from 'ava';
 import { checkHistory, drawing, timeline, verdictJson } from '#checker/index.ts';
@@ -39,7 +39,7 @@ test('timeline: shows each operation as a line with a bar, and marks the impossi
   ]);
 });
 
-test('timeline: an unknown outcome has no end, and a lost lock is a moment', (t) => {
+test('timeline: an unknown outcome has no end, and a lost lock is an instant', (t) => {
   const files = { shared: false, owner: 'a', depth: 1 };
   const { finding } = checkHistory(
     historyOf([
@@ -51,7 +51,7 @@ test('timeline: an unknown outcome has no end, and a lost lock is a moment', (t)
   );
   const text = finding === null ? '' : timeline(finding).join('\n');
   t.regex(text, /release token 2 → \? +6 ms +\? .*▷/);
-  t.regex(text, /gave up token 1 at its deadline +5 ms +5 ms .*│/);
+  t.regex(text, /lost token 1 at its deadline +5 ms +5 ms .*│/);
 });
 
 test('drawing: the page loads nothing from elsewhere and runs no script', (t) => {
@@ -78,5 +78,5 @@ test('drawing: text from a history cannot inject markup into the page', (t) => {
 test('drawing: draws a page for correct and for undecided histories too', (t) => {
   t.regex(drawing(checkHistory(historyOf([])), 'empty'), /Linearizable/);
   const unknown = checkHistory(historyOf(stale), { timeoutMs: 0, clock: { now: () => 5 } });
-  t.regex(drawing(unknown, 'hard'), /Could not tell/);
+  t.regex(drawing(unknown, 'hard'), /Inconclusive/);
 });

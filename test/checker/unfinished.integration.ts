@@ -1,4 +1,4 @@
-// Histories that are still being written. The writer notes what is under way, so each prefix of a correct one passes.
+// Histories that are still being written. The writer records in-flight operations, so every valid prefix passes.
 
 import test from 'ava';
 import { checkHistory, HistoryReader } from '#checker/index.ts';
@@ -6,7 +6,7 @@ import { Prng } from '#core/base/prng.ts';
 import { scale } from '../support/scale.ts';
 import { historyOf, type Line, line, rightHistory } from './history-kit.ts';
 
-/** The lines as a writer writes them: each at its operation's end, or when its client gives up. */
+/** Returns the lines in the order in which they are written: at completion, or when the client times out. */
 function asWritten(prng: Prng, lines: readonly Line[]): Line[] {
   const timed = lines.map((each) => {
     const from = Number(each.invokeNs ?? each.heldUntilNs);
@@ -45,7 +45,7 @@ test('checkHistory: accepts every prefix of a correct history', (t) => {
       if (isRefused(beginning.map(({ underWaySinceNs: _, ...each }) => each))) alarms++;
     }
   }
-  t.log(`${alarms} false alarms if the lines did not say what is under way`);
+  t.log(`${alarms} false alarms without the in-flight markers`);
   t.true(alarms > 0);
 });
 

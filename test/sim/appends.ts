@@ -1,7 +1,7 @@
 // One client appends to three servers over a simulated network that loses datagrams. This measures the simulated time
 // and the datagrams of each append. Neither depends on the machine or its load.
 
-import { FINE } from '#sim/world/network.ts';
+import { HEALTHY } from '#sim/world/network.ts';
 import { Cluster, simulated, type Times } from './cluster.ts';
 
 export interface Appends extends Times {
@@ -9,7 +9,7 @@ export interface Appends extends Times {
   readonly count: number;
   /** The share of datagrams that is lost in each direction. */
   readonly loss: number;
-  /** One follower is cut off meanwhile, so that each commit depends on the other one. */
+  /** Partition one follower, so that each commit depends on the other one. */
   readonly isOneAway?: boolean;
 }
 
@@ -36,9 +36,9 @@ function run({ seed, count, loss, isOneAway, ...times }: Appends): Took {
   const appending = cluster.client(async (client) => {
     const text = 'x'.repeat(100);
     await client.logs.create('log', {});
-    // Both ends know their round trips when the loss begins.
+    // Let both ends measure their round-trip times before the packet loss starts.
     for (let left = WARM_UP; left > 0; left--) await client.append('log', text);
-    network.conditions = { ...FINE, loss };
+    network.conditions = { ...HEALTHY, loss };
     if (isOneAway === true) cluster.isolate(cluster.followers[0]?.node as string);
     before = { datagrams: network.sent, term: cluster.term };
     while (tookMs.length < count) {

@@ -29,7 +29,7 @@ test('SnapshotSender: a follower catches up although each log is trimmed wheneve
   t.true(lag <= 0, `${lag} entries are missing after 5 s`);
 });
 
-test('SnapshotSender: a leader whose records are damaged says so, and another one sends them', async (t) => {
+test('SnapshotSender: a leader with corrupt records logs an error, and another server sends them', async (t) => {
   const errors: string[] = [];
   const lag = await simulated(() => {
     const log = (who: string, message: string) => {
@@ -86,7 +86,7 @@ test('Reads: a record that is damaged at the leader can soon be read from anothe
   t.true(refusals > 0, 'it was not damaged');
 });
 
-test('SnapshotReceiver: a follower whose files are ahead of every snapshot still makes a majority with the new leader', async (t) => {
+test('SnapshotReceiver: a follower whose files are ahead of every snapshot still forms a majority with the new leader', async (t) => {
   const isServed = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [5, 8], syncMs: [0.5, 2], snapshotAfterEntries: 50 });
     cluster.pass(() => cluster.leader !== null);

@@ -1,5 +1,5 @@
-// How many datagrams an operation takes on each way, in simulated time. A client that works alone
-// waits until each of them is sealed and opened.
+// The number of datagrams per operation on each link, in simulated time. Encrypting and decrypting each one adds to the
+// latency of a single client.
 
 import test from 'ava';
 import type { Client } from '#core/client/client.ts';
@@ -9,7 +9,7 @@ const put = async (client: Client, caller: number): Promise<void> =>
   void (await client.kv.put(`${caller}`, 'x'));
 const cycle = async (client: Client, name: string): Promise<void> => (await client.lock(name)).release();
 
-/** Datagrams for each operation, by the way that they take: between the client, the leader and one follower. */
+/** Datagrams per operation, by link between the client, the leader and one follower. */
 function datagrams(callers: number, operation: (client: Client, caller: number) => Promise<void>) {
   const cluster = new Cluster(1, { latencyMs: [0.1, 0.2], syncMs: [0.15, 0.2] });
   cluster.pass(() => cluster.leader !== null);
@@ -49,14 +49,14 @@ const WORKS = [
     run: () => datagrams(1, (client) => cycle(client, 'a')),
   },
   {
-    name: 'a lock that 16 callers pass on',
+    name: 'a lock that 16 callers contend for',
     each: 1,
     run: () => datagrams(16, (client) => cycle(client, 'a')),
   },
 ];
 
 for (const { name, each, run } of WORKS) {
-  test(`${name}: ${each} on each way, besides heartbeats`, async (t) => {
+  test(`${name}: ${each} per link, excluding heartbeats`, async (t) => {
     for (const [way, count] of await simulated(run)) {
       t.log(`${way}: ${count.toFixed(2)}`);
       t.true(count < 1.1 * each, way);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Events, Life } from '#sim/world/events.ts';
 
-test('Events: run by time, then in the order in which they were made, and not before their time', (t) => {
+test('Events: run in time order, then in creation order, and never early', (t) => {
   const events = new Events(() => {});
   const seen: string[] = [];
   const note = (what: string) => () => seen.push(`${what}@${events.now}`);

@@ -1,4 +1,4 @@
-// Seeds that no earlier commit has tried: each commit has others, and none may violate anything.
+// Runs seeds derived from the commit, so that each commit tests new ones. None may find a violation.
 
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -15,7 +15,7 @@ const KINDS = [
 ];
 
 for (const { title, flags, seeds } of KINDS) {
-  test(`${title}: ${seeds} fresh seeds violate nothing`, (t) => {
+  test(`${title}: ${seeds} fresh seeds find no violation`, (t) => {
     const args = [
       SIM,
       ...flags,

@@ -82,7 +82,7 @@ const REMEDIES = {
 };
 
 for (const [name, remedy] of Object.entries(REMEDIES)) {
-  test.serial(`three full disks take a new client's ${name}`, (t) =>
+  test.serial(`three full disks accept a new client's ${name}`, (t) =>
     simulated(() => {
       const cluster = start();
       limit(cluster, cluster.servers, ROOM_BYTES);
@@ -192,7 +192,7 @@ for (const [where, version] of [
   );
 }
 
-test.serial('servers restart on full disks and take a deletion', (t) =>
+test.serial('servers restart on full disks and accept a deletion', (t) =>
   simulated(() => {
     const cluster = start();
     limit(cluster, cluster.servers, ROOM_BYTES);
@@ -205,7 +205,7 @@ test.serial('servers restart on full disks and take a deletion', (t) =>
   }),
 );
 
-test.serial('sessions that come and go do not use up the reserve', (t) =>
+test.serial('session churn does not exhaust the reserve', (t) =>
   simulated(() => {
     const cluster = start();
     limit(cluster, cluster.servers, ROOM_BYTES);
@@ -223,7 +223,7 @@ test.serial('sessions that come and go do not use up the reserve', (t) =>
   }),
 );
 
-test.serial('a server that has no room for the snapshot that would free a deleted log says so', (t) =>
+test.serial('a server that has no room for the snapshot that would free a deleted log logs a warning', (t) =>
   simulated(() => {
     const logged: string[] = [];
     const cluster = start({ snapshotAfterEntries: 10, log: (_who, message) => void logged.push(message) });
@@ -232,7 +232,7 @@ test.serial('a server that has no room for the snapshot that would free a delete
       for (let count = 0; count < 20; count++) await append(client);
     });
     cluster.pass(() => false, 2_000);
-    // The ballast of an earlier release does not cover the next snapshot.
+    // The reserve file of an earlier release does not cover the next snapshot.
     for (const server of cluster.servers) {
       const { disk } = server;
       server.kill();

@@ -1,4 +1,4 @@
-// What lost datagrams cost one client, in simulated time: the same figures on every machine, however busy it is.
+// The cost of packet loss for one client, in simulated time and thus independent of machine load.
 
 import test from 'ava';
 import { type Appends, appends } from './appends.ts';
@@ -6,7 +6,7 @@ import { Cluster, simulated } from './cluster.ts';
 
 const LOSS = 0.05;
 
-/** One append in a hundred loses a datagram twice, so that the 99th of a hundred takes about two repetitions. */
+/** One append in a hundred loses a datagram twice, so the 99th percentile includes about two retransmissions. */
 const NETWORKS: readonly (Pick<Appends, 'latencyMs' | 'syncMs'> & {
   readonly name: string;
   readonly p99MsMax: number;
@@ -17,7 +17,7 @@ const NETWORKS: readonly (Pick<Appends, 'latencyMs' | 'syncMs'> & {
 ];
 
 for (const { name, p99MsMax, ...times } of NETWORKS) {
-  test(`append: 5 % lost datagrams cost a few repetitions and no election: ${name}`, async (t) => {
+  test(`append: 5 % lost datagrams cost a few retransmissions and no election: ${name}`, async (t) => {
     const fine = await appends({ seed: 1, count: 200, loss: 0, ...times });
     const lossy = await appends({ seed: 1, count: 1_000, loss: LOSS, ...times });
     const sorted = lossy.tookMs.toSorted((a, b) => a - b);
@@ -31,7 +31,7 @@ for (const { name, p99MsMax, ...times } of NETWORKS) {
   });
 }
 
-test('append: of two servers that are left, the leader keeps its place though a fifth of all datagrams is lost', async (t) => {
+test('append: with two servers left, the leader stays in office at 20% packet loss', async (t) => {
   const runs = [1, 2, 3].map((seed) =>
     appends({ seed, count: 500, loss: 0.2, isOneAway: true, latencyMs: [0.1, 0.3], syncMs: [0.2, 0.4] }),
   );
@@ -42,7 +42,7 @@ test('append: of two servers that are left, the leader keeps its place though a 
   t.deepEqual(elections, [0, 0, 0]);
 });
 
-/** Counts the new terms in half a minute. Now and then all datagrams take up to 125 ms longer for a moment. */
+/** Counts the new terms in 30 s with occasional latency spikes of up to 125 ms. */
 function electionsOnSlowLinks(seed: number): number {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   const { events, network, prng } = cluster;
@@ -62,7 +62,7 @@ function electionsOnSlowLinks(seed: number): number {
   return cluster.term - term;
 }
 
-test('when two servers are left, the leader stays, though the network is slow now and then', async (t) => {
+test('with two servers left, the leader stays in office despite latency spikes', async (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     t.is(await simulated(() => electionsOnSlowLinks(seed)), 0, `seed ${seed}`);
   }

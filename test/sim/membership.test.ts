@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Cluster, simulated } from './cluster.ts';
 
-test('PeerService: a removed server is let in again, though it never learned of its removal', async (t) => {
+test('PeerService: a removed server can rejoin although it never learned of its removal', async (t) => {
   const done = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
     // By then no server remembers the join requests from when the cluster formed.
@@ -16,7 +16,7 @@ test('PeerService: a removed server is let in again, though it never learned of 
   t.deepEqual(done, [true, true]);
 });
 
-test('PeerService: a server that was removed says so in its log, once, and what to do', async (t) => {
+test('PeerService: a removed server logs its removal once, with the remedy', async (t) => {
   const said = await simulated(() => {
     const lines: string[] = [];
     const cluster = new Cluster(1, {
@@ -39,7 +39,7 @@ test('PeerService: a server that was removed says so in its log, once, and what 
   );
 });
 
-test('Peers: servers that all have other addresses than the cluster knows find each other, and say what to do', async (t) => {
+test('Peers: servers whose addresses have all changed find each other and log the remedy', async (t) => {
   const { isServed, said } = await simulated(() => {
     const lines: string[] = [];
     const cluster = new Cluster(1, {
@@ -48,7 +48,7 @@ test('Peers: servers that all have other addresses than the cluster knows find e
       log: (_who, line) => lines.push(line),
     });
     cluster.pass(() => false, 2_000);
-    // As after a new router: the servers' own lists of peers are right, and what the cluster knows is not.
+    // As after a router change: each server's peer list is correct, but the cluster configuration is outdated.
     for (const { node } of cluster.servers) {
       const change = cluster.client(({ members }) => members.add(node, `10.9.9.${node.slice(1)}:7700`));
       cluster.pass(() => change.isDone, 10_000);

@@ -7,11 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import test from 'ava';
 import { MISTAKES } from '../../sim/mutations/index.ts';
-import { editsOf } from '../../sim/mutations/mutation.ts';
-import type { Planted } from './mutations/run-mutant.ts';
+import { mutationEdits } from '../../sim/mutations/mutation.ts';
+import type { MutantResult } from './mutations/run-mutant.ts';
 
 const run = promisify(execFile);
-const PLANT = fileURLToPath(new URL('mutations/run-mutant.ts', import.meta.url));
+const RUN_MUTANT = fileURLToPath(new URL('mutations/run-mutant.ts', import.meta.url));
 const QUICK = [
   'no fsync before the acknowledgement',
   'a deadline is measured from the response to the acquire',
@@ -19,8 +19,8 @@ const QUICK = [
 ];
 
 test('mutation: each pattern occurs exactly once in its file', async (t) => {
-  for (const { title, file, from } of MISTAKES.flatMap((one) =>
-    editsOf(one).map((edit) => ({ ...one, ...edit })),
+  for (const { title, file, from } of MISTAKES.flatMap((candidate) =>
+    mutationEdits(candidate).map((edit) => ({ ...candidate, ...edit })),
   )) {
     const source = await readFile(new URL(`../../${file}`, import.meta.url), 'utf8');
     t.is(source.split(from).length - 1, 1, `${title}: ${from}`);
@@ -29,9 +29,9 @@ test('mutation: each pattern occurs exactly once in its file', async (t) => {
 
 for (const title of QUICK) {
   test.serial(`mutation: ${title}`, async (t) => {
-    const number = MISTAKES.findIndex((mistake) => mistake.title === title);
-    const { stdout } = await run(process.execPath, [PLANT, String(number)]);
-    const { found } = JSON.parse(stdout) as Planted;
+    const number = MISTAKES.findIndex((mutation) => mutation.title === title);
+    const { stdout } = await run(process.execPath, [RUN_MUTANT, String(number)]);
+    const { found } = JSON.parse(stdout) as MutantResult;
     t.truthy(found);
     t.log(`after ${found?.seeds} seeds: ${found?.failure.slice(0, 200)}`);
   });

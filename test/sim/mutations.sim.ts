@@ -5,10 +5,10 @@ import test from 'ava';
 import { MISTAKES } from '../../sim/mutations/index.ts';
 import { search } from './mutations/search.ts';
 
-for (const mistake of MISTAKES) {
-  test(`mutation: ${mistake.title}`, async (t) => {
-    const found = await search(mistake);
-    t.truthy(found, `not found within ${mistake.within} seeds`);
+for (const mutation of MISTAKES) {
+  test(`mutation: ${mutation.title}`, async (t) => {
+    const found = await search(mutation);
+    t.truthy(found, `not found within ${mutation.within} seeds`);
     t.log(`seed ${found?.seed}, try ${found?.seeds}: ${found?.failure.slice(0, 200)}`);
   });
 }

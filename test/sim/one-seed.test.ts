@@ -4,7 +4,7 @@ import test from 'ava';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import { FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/simulation.ts';
 
-test('simulate: a cluster under faults and leader changes violates nothing and stays linearizable', async (t) => {
+test('simulate: a cluster under faults and leader changes keeps its invariants and stays linearizable', async (t) => {
   const { failure, verdict, leaders, faults } = await runSeed(6);
   t.is(failure, null);
   t.is(verdict?.verdict, 'linearizable');

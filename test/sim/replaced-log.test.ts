@@ -2,7 +2,7 @@ import test from 'ava';
 import type { RefusedError } from '#core/base/errors.ts';
 import { Cluster, simulated } from './cluster.ts';
 
-test('tail: the reader does not go on at its old offset in a log that was deleted and made anew', async (t) => {
+test('tail: the reader does not resume at its old offset in a log that was deleted and recreated', async (t) => {
   const { seen, ended } = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
     const { events } = cluster;

@@ -1,4 +1,4 @@
-// Requests that outlive the leader which had them, on simulated servers: a wait that is over leaves no waiter in the queue.
+// Requests that outlive their leader, on simulated servers: a wait that has ended leaves no waiter in the queue.
 
 import test from 'ava';
 import { Cluster, simulated } from './cluster.ts';

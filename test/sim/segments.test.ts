@@ -7,7 +7,7 @@ import { Cluster, simulated } from './cluster.ts';
 const RECORD_BYTES = 20_000;
 const KEPT_BYTES = 400_000;
 
-test('a follower that was away gets a log in segments by a snapshot, while retention keeps trimming it', async (t) => {
+test('a follower that was down receives a segmented log in a snapshot, while retention keeps trimming it', async (t) => {
   const found = await simulated(() => {
     const logged: string[] = [];
     const log = (_who: string, message: string) => void logged.push(message);

@@ -1,10 +1,10 @@
-// Many separate clients on slow servers, in simulated time. Their repetitions must not keep the servers from working.
+// Many separate clients on slow servers, in simulated time. Their retransmissions must not overload the servers.
 
 import test from 'ava';
 import type { LockHandle } from '#core/index.ts';
 import { Cluster, simulated } from './cluster.ts';
 
-interface Crowd {
+interface Load {
   readonly clients: number;
   /** How long a server works on one datagram. */
   readonly datagramMs: number;
@@ -15,15 +15,15 @@ interface Crowd {
 /** All clients have begun by this time. */
 const SLOW_AT_MS = 4_000;
 
-const CROWDS: readonly Crowd[] = [
+const LOADS: readonly Load[] = [
   { clients: 20, datagramMs: 8, killsLeader: true, withinMs: 6_000 },
   { clients: 200, datagramMs: 0.5, killsLeader: true, withinMs: 2_500 },
   { clients: 500, datagramMs: 0.5, killsLeader: true, withinMs: 6_000 },
   { clients: 500, datagramMs: 0.5, killsLeader: false, withinMs: 6_000 },
 ];
 
-/** The servers become slow, and all clients write a key within 200 ms. Returns how many have no answer in time. */
-function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }: Crowd): number {
+/** Slows the servers down and has all clients write a key within 200 ms. Returns the number of timeouts. */
+function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }: Load): number {
   const cluster = new Cluster(seed, { latencyMs: [0.1, 0.5], syncMs: [0.5, 5] });
   const { events, prng } = cluster;
   const pause = (ms: number) => new Promise<void>((resolve) => events.after(ms, null, resolve));
@@ -47,11 +47,11 @@ function unanswered(seed: number, { clients, datagramMs, killsLeader, withinMs }
   return left;
 }
 
-for (const crowd of CROWDS) {
-  const leader = crowd.killsLeader ? 'the leader dies' : 'the leader lives';
-  test(`crowd: ${crowd.clients} clients are answered at ${crowd.datagramMs} ms a datagram, and ${leader}`, async (t) => {
+for (const load of LOADS) {
+  const leader = load.killsLeader ? 'the leader dies' : 'the leader lives';
+  test(`overload: ${load.clients} clients are served at ${load.datagramMs} ms per datagram, and ${leader}`, async (t) => {
     for (let seed = 1; seed <= 2; seed++)
-      t.is(await simulated(() => unanswered(seed, crowd)), 0, `seed ${seed}`);
+      t.is(await simulated(() => unanswered(seed, load)), 0, `seed ${seed}`);
   });
 }
 
@@ -75,6 +75,6 @@ function lostLocks(seed: number, clients: number): number {
   return locks.filter(({ held }) => !held).length;
 }
 
-test('crowd: 200 holders keep their locks at 0.5 ms a datagram, and the leader dies', async (t) => {
+test('overload: 200 holders keep their locks at 0.5 ms per datagram, and the leader dies', async (t) => {
   for (let seed = 1; seed <= 3; seed++) t.is(await simulated(() => lostLocks(seed, 200)), 0, `seed ${seed}`);
 });

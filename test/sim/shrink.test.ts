@@ -6,7 +6,7 @@ function runOf(failure: string | null): Run {
   return { seed: 1, failure, schedule: Array.from({ length: 12 }, () => ({})) } as unknown as Run;
 }
 
-test('shrink: leaves exactly the faults that the failure needs, wherever they stand', async (t) => {
+test('shrink: leaves exactly the faults that the failure needs, at any position', async (t) => {
   for (const needed of [[], [0], [11], [2, 7], [0, 5, 11]]) {
     let runs = 0;
     const { faults, run } = await shrink(runOf('broken'), async (tried) => {

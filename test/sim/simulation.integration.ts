@@ -4,7 +4,7 @@ import test from 'ava';
 import { runSeed } from '#sim/cli/run-seed.ts';
 import { ENTRIES_MIN, FAULT_KINDS_MIN, LEADERS_MIN } from '#sim/simulation.ts';
 
-test('simulate: a handful of seeds violates nothing, and each seed has enough leaders, entries and kinds of fault', async (t) => {
+test('simulate: a few seeds find no violation, and each reaches the minimum coverage', async (t) => {
   for (const seed of [1, 2, 3]) {
     const run = await runSeed(seed);
     t.is(run.failure, null, `seed ${seed}`);
@@ -28,16 +28,16 @@ test('simulate: a seed gives the same trace each time, whatever ran before', asy
 });
 
 test.serial(
-  'simulate: the leader gets time to remove a key that a client binds after its lease is over',
+  'simulate: the leader gets time to delete an ephemeral key that is created after its lease has expired',
   async (t) => {
-    // In the first run the client is cut off while it binds the key. In the second its machine sleeps.
+    // In the first run the client is partitioned while it creates the key. In the second it is suspended.
     t.is((await runSeed(3_042_370_464_011, { faults: [0, 3, 4] })).failure, null);
     t.is((await runSeed(3_042_370_464_150, { faults: [3, 5, 6, 8] })).failure, null);
   },
 );
 
 test.serial(
-  'simulate: the leader may repeat its answer to a late copy of a change that has been undone since',
+  'simulate: the leader may return its cached result for a late duplicate of a change that has since been undone',
   async (t) => {
     t.is((await runSeed(7_200_000_000_449, { faults: [0, 1, 3, 4, 5, 7, 9] })).failure, null);
   },

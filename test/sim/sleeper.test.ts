@@ -1,11 +1,11 @@
-// A simulated client whose machine sleeps while it waits for a lock. The lock is granted to it and passes on, and the client
-// dies right after it has woken and heard of its grant. What it believed then must not look like a second holder.
+// A client is suspended while it waits for a lock. The lock is granted to it, expires and goes to another client. The
+// first client resumes, receives its grant and dies. The history must not show two concurrent holders.
 
 import test from 'ava';
 import { Prng } from '#core/base/prng.ts';
 import type { LockHandle } from '#core/client/lock/lock-handle.ts';
 import { Recorder } from '#sim/clients/recorder.ts';
-import { Pool } from '#sim/clients/semaphore.ts';
+import { Semaphore } from '#sim/clients/semaphore.ts';
 import { checkHistory, readHistory } from '#sim/index.ts';
 import { ClientProcess } from '#sim/world/client-process.ts';
 import { Cluster, simulated } from './cluster.ts';
@@ -51,7 +51,7 @@ function hold(cluster: Cluster, recorder: Recorder, isEnough: () => boolean) {
   };
 }
 
-test('simulate: a client that slept through its lease, and dies when it hears of its grant, is no second holder', async (t) => {
+test('simulate: a client that is suspended for its whole lease and dies on receiving its grant is not a second holder', async (t) => {
   const { heard, history } = await simulated(() => {
     const cluster = new Cluster(1, { latencyMs: [0.1, 0.5], syncMs: [0.5, 2] });
     const { events, network, key } = cluster;
@@ -79,8 +79,8 @@ test('simulate: a client that slept through its lease, and dies when it hears of
       prng: new Prng(1),
       rate: 1,
       recorder,
-      habits: HABITS,
-      pool: new Pool(),
+      profile: HABITS,
+      semaphore: new Semaphore(),
       ends: new Map(),
       onGranted: () => {
         if (first.isDone) {

@@ -1,5 +1,4 @@
-// Servers on cores that they share with other work: each of them runs for a moment and stands still for a longer one, in
-// simulated time.
+// Servers that share their cores with other work, in simulated time: each runs briefly and then stalls for longer.
 
 import test from 'ava';
 import { Cluster, simulated } from './cluster.ts';
@@ -24,7 +23,7 @@ function sharedCores(seed: number): { readonly terms: number; readonly lost: num
     };
     events.after(about(RUNS_MS), null, standStill);
   }
-  // The servers first have to measure how late their timers ring.
+  // The servers first have to measure how late their timers fire.
   cluster.pass(() => false, 5_000);
   const { term } = cluster;
   let lost = 0;
@@ -38,7 +37,7 @@ function sharedCores(seed: number): { readonly terms: number; readonly lost: num
   return { terms: cluster.term - term, lost };
 }
 
-test('servers that stand still for most of the time keep one leader, and their clients their locks', async (t) => {
+test('servers that are stalled most of the time keep one leader, and their clients keep their locks', async (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     t.deepEqual(await simulated(() => sharedCores(seed)), { terms: 0, lost: 0 }, `seed ${seed}`);
   }

@@ -1,4 +1,4 @@
-// How many syncs a lock cycle waits for on slow disks, in simulated time: the same on every machine, however busy it is.
+// The number of fsyncs that a lock cycle waits for on slow disks, in simulated time.
 
 import test from 'ava';
 import type { Client } from '#core/client/client.ts';
@@ -7,7 +7,7 @@ import { Cluster, simulated } from './cluster.ts';
 const SYNC_MS = 15;
 const SECONDS = 2;
 
-/** Lock cycles a second of callers that each have a lock of their own. */
+/** Lock cycles per second, for callers that each have their own lock. */
 function cyclesPerSecond(callers: number): number {
   const cluster = new Cluster(1, { latencyMs: [0.1, 0.3], syncMs: [0.97 * SYNC_MS, 1.03 * SYNC_MS] });
   cluster.pass(() => cluster.leader !== null);
@@ -32,7 +32,7 @@ for (const callers of [1, 64]) {
   test(`lock and release: ${callers} at once wait for little more than one sync`, async (t) => {
     const rate = await simulated(() => cyclesPerSecond(callers));
     const syncs = (callers * 1_000) / rate / SYNC_MS;
-    t.log(`${rate.toFixed(0)} cycles a second, ${syncs.toFixed(2)} syncs each`);
+    t.log(`${rate.toFixed(0)} cycles per second, ${syncs.toFixed(2)} syncs each`);
     t.true(syncs < 1.4);
   });
 }

@@ -11,9 +11,9 @@ export const FILE = 'file_0';
 export async function useCoursework(user: User): Promise<void> {
   const { workload, prng } = user;
   const { cluster, environment } = workload;
-  const { clock, entropy, ...ground } = cluster.ports(user.life);
+  const { clock, entropy, ...transport } = cluster.ports(user.life);
   const rpc = new RpcCalls(
-    { clock, entropy, open: async () => ground },
+    { clock, entropy, open: async () => transport },
     prng.pick(['coursework', 'default']),
   );
   environment.observer.onApi?.('rpc', rpc);
@@ -36,7 +36,7 @@ async function append(user: User, rpc: RpcCalls, isHolder: boolean): Promise<voi
   const text = user.workload.record();
   const call = await user.call(['rpc.append', text], () => rpc.append(FILE, text));
   const isDone = call.type === 'ok' && call.value === CODES.done;
-  if (isDone && !isHolder && user.workload.isCalm) user.check(call, 'it succeeded without the lock');
+  if (isDone && !isHolder && user.workload.isFaultFree) user.check(call, 'it succeeded without the lock');
   if (!isDone && call.type !== 'unknown') return;
   const apply = ({ logs }: Model): string | null => {
     const log = logs.get(FILE);

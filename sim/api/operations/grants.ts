@@ -9,7 +9,7 @@ import type { Grant } from '../model.ts';
 import type { Call, User } from '../user.ts';
 import type { Workload } from '../workload.ts';
 
-export class Tenure {
+export class GrantRecord {
   readonly token: number;
   readonly grant: Grant;
   /** When a client first knew of the grant. */
@@ -35,8 +35,8 @@ export class Tenure {
         return null;
       },
     });
-    user.workload.held.tokens.push({ lock: grant.lock, token });
-    user.workload.part(Grants).tenures.set(token, this);
+    user.workload.issued.tokens.push({ lock: grant.lock, token });
+    user.workload.part(Grants).records.set(token, this);
   }
 
   /** The grant lasts at least until this time, unless it is released by force. */
@@ -53,7 +53,7 @@ export class Tenure {
   renewed({ clock }: User, remainingMs: number, ttlMs: number): void {
     if (remainingMs <= 0) return;
     const deadline = clock.now() + remainingMs;
-    this.#deadlineMs = Math.max(this.#deadlineMs, clock.countedToWorld(deadline, deadline - ttlMs));
+    this.#deadlineMs = Math.max(this.#deadlineMs, clock.deadlineToWorld(deadline, deadline - ttlMs));
     this.#end.fromMs = Math.min(this.#deadlineMs, this.#releasedMs);
   }
 
@@ -69,7 +69,7 @@ export class Tenure {
 }
 
 export class Grants {
-  readonly tenures = new Map<number, Tenure>();
+  readonly records = new Map<number, GrantRecord>();
   /**
    * The intervals in which a client may have waited for a lock or held it unknowingly. The model contains only the
    * grants that a client learned of.
@@ -94,7 +94,7 @@ export class Grants {
     const overlaps = this.#attempts.some(
       (other) => other !== own && other.lock === lock && other.fromMs < call.toMs && other.toMs > call.fromMs,
     );
-    return overlaps || !this.#workload.isCalm;
+    return overlaps || !this.#workload.isFaultFree;
   }
 
   force(lock: string): void {

@@ -85,7 +85,7 @@ const REQUESTS: readonly (readonly [Reason, () => RequestBody])[] = [
   ['malformed', () => numbered({ ...ACQUIRE, owner: 0 })],
 ];
 
-export async function callWrongly(user: User): Promise<void> {
+export async function makeInvalidCall(user: User): Promise<void> {
   const [reason, run] = user.prng.pick(CALLS);
   const call = await user.call([`${run}`], () => run(user.client), { refusals: [reason] });
   user.check(call, call.type === 'refused' ? null : `it was not refused with ${reason}`);
@@ -96,13 +96,13 @@ const ABOUT = { action: 'Cannot send an invalid request' };
 /** Runs `send` on a channel without the library's checks. It must be refused with `reason`. */
 async function expectRefusal(
   user: User,
-  what: unknown,
+  description: unknown,
   reason: Reason,
   send: (channel: Channel) => Promise<unknown>,
 ): Promise<void> {
   const { servers, ...ports } = user.workload.cluster.ports(user.life);
   const channel = new Channel({ ...ports, tracker: new LeaderTracker(servers) });
-  const call = await user.call(['request', what], () => send(channel), { refusals: [reason] });
+  const call = await user.call(['request', description], () => send(channel), { refusals: [reason] });
   user.check(call, call.type === 'ok' ? `it was not refused with ${reason}` : null);
   await channel.close();
 }
@@ -119,7 +119,7 @@ async function request(
   if (outcome.type !== 'response') throw failure(ABOUT, outcome, ANSWER_TIMEOUT_MS);
 }
 
-export function requestWrongly(user: User): Promise<void> {
+export function sendInvalidRequest(user: User): Promise<void> {
   const [reason, make] = user.prng.pick(REQUESTS);
   const body = make();
   return expectRefusal(user, body, reason, (channel) => request(channel, body, 1, 1));
@@ -128,7 +128,7 @@ export function requestWrongly(user: User): Promise<void> {
 /** Breaks a rule of the session protocol. A fault could end the session first, so this needs a fault-free run. */
 export async function misuseSession(user: User): Promise<void> {
   const { workload, prng } = user;
-  if (!workload.isCalm) return;
+  if (!workload.isFaultFree) return;
   const reason = prng.pick(['not-this-owner', 'already-waiting', 'above-window'] as const);
   const acquire = { ...ACQUIRE, lock: workload.text(0), mode: 'exclusive' } as const;
   await expectRefusal(user, reason, reason, async (channel) => {

@@ -3,34 +3,34 @@
 import { hex } from '../../../core/base/bytes.ts';
 import { SESSIONS_MAX, TTL_MAX_MS, TTL_MIN_MS } from '../../../core/base/limits.ts';
 import type { Lease, LeaseOptions } from '../../../core/client/lock/leases.ts';
-import { differs, NEVER } from '../history.ts';
+import { mismatch, NEVER } from '../history.ts';
 import type { Grant } from '../model.ts';
 import type { Call, User } from '../user.ts';
 import { LOCKS } from '../workload.ts';
-import { Grants, holdersMax, Tenure } from './grants.ts';
+import { GrantRecord, Grants, holdersMax } from './grants.ts';
 import { acquire } from './locks.ts';
 
-export interface Named {
+export interface NamedLease {
   /** Undefined until the library has generated a name. */
   name: string | undefined;
   readonly lock: string;
   readonly ttlMs: number;
   readonly sinceMs: number;
   /** All grants requested under this name. */
-  readonly asked: Grant[];
-  tenure: Tenure | null;
+  readonly requested: Grant[];
+  grantRecord: GrantRecord | null;
   /** When the first release with an unknown outcome began. It may end any later grant, too. */
-  doubtMs: number;
+  indefiniteReleaseMs: number;
   /** The start time of the last renewal that confirmed the lock. */
   renewedMs: number;
   isBusy: boolean;
 }
 
 export class Leases {
-  readonly all: Named[] = [];
+  readonly all: NamedLease[] = [];
 }
 
-function newLease(user: User, lock: string, ttlMs: number): Named {
+function newLease(user: User, lock: string, ttlMs: number): NamedLease {
   const { prng, workload } = user;
   const name = prng.chance(0.7) ? hex(prng.bytes(16)) : undefined;
   return {
@@ -38,9 +38,9 @@ function newLease(user: User, lock: string, ttlMs: number): Named {
     lock,
     ttlMs,
     sinceMs: workload.now(),
-    asked: [],
-    tenure: null,
-    doubtMs: NEVER,
+    requested: [],
+    grantRecord: null,
+    indefiniteReleaseMs: NEVER,
     renewedMs: Number.NEGATIVE_INFINITY,
     isBusy: false,
   };
@@ -76,14 +76,14 @@ export async function useLease(user: User): Promise<void> {
 
 export async function acquireLease(
   user: User,
-  lease: Named,
+  lease: NamedLease,
   lock: string,
   given: LeaseOptions,
 ): Promise<Call<Lease>> {
   const grant = { lock, holdersMax: holdersMax(given) };
   const options = { ...given, ttlMs: lease.ttlMs, lease: lease.name };
-  const differsFromEarlier = lease.asked.some((earlier) => !isSame(earlier, grant));
-  lease.asked.push(grant);
+  const differsFromEarlier = lease.requested.some((earlier) => !isSame(earlier, grant));
+  lease.requested.push(grant);
   user.workload.part(Grants).attempt(lock);
   const call = await user.call(
     ['leases.acquire', lock, options],
@@ -99,44 +99,51 @@ export async function acquireLease(
   );
   if (call.type !== 'ok') return call;
   lease.name = call.value.lease;
-  user.check(call, differs(lock, call.value.lock));
-  noteGrant(user, lease, call, grant);
+  user.check(call, mismatch(lock, call.value.lock));
+  recordGrant(user, lease, call, grant);
   return call;
 }
 
 const isSame = (a: Grant, b: Grant): boolean => a.lock === b.lock && a.holdersMax === b.holdersMax;
 
 /** `grant`: what the response promises; null if that is not known. */
-function noteGrant(user: User, lease: Named, call: Call<Lease> & { type: 'ok' }, grant: Grant | null): void {
+function recordGrant(
+  user: User,
+  lease: NamedLease,
+  call: Call<Lease> & { type: 'ok' },
+  grant: Grant | null,
+): void {
   const { token, remainingMs, ttlMs } = call.value;
   if (token === null) return notHeld(user, lease, call);
-  if (lease.tenure?.token !== token) {
+  if (lease.grantRecord?.token !== token) {
     if (grant === null) return;
     // An earlier call may have created the grant that this call reports.
-    lease.tenure = new Tenure(user, { ...call, fromMs: lease.sinceMs }, token, grant);
-    lease.tenure.releasing(lease.doubtMs);
+    lease.grantRecord = new GrantRecord(user, { ...call, fromMs: lease.sinceMs }, token, grant);
+    lease.grantRecord.releasing(lease.indefiniteReleaseMs);
   }
-  const { tenure } = lease;
-  const isPromised = grant === null || isSame(grant, tenure.grant);
+  const { grantRecord } = lease;
+  const isPromised = grant === null || isSame(grant, grantRecord.grant);
   user.check(
     call,
-    isPromised ? null : `token ${token} was granted for up to ${tenure.grant.holdersMax} holders`,
+    isPromised ? null : `token ${token} was granted for up to ${grantRecord.grant.holdersMax} holders`,
   );
   user.observe(call, (model) => (model.grants.has(token) ? null : `token ${token} has ended`));
 
-  tenure.renewed(user, remainingMs, ttlMs);
+  grantRecord.renewed(user, remainingMs, ttlMs);
 }
 
-function notHeld(user: User, { tenure }: Named, call: Call<unknown>): void {
-  if (tenure !== null)
-    user.observe(call, (model) => (model.grants.has(tenure.token) ? `it holds token ${tenure.token}` : null));
+function notHeld(user: User, { grantRecord }: NamedLease, call: Call<unknown>): void {
+  if (grantRecord !== null)
+    user.observe(call, (model) =>
+      model.grants.has(grantRecord.token) ? `it holds token ${grantRecord.token}` : null,
+    );
 }
 
-async function renew(user: User, lease: Named): Promise<void> {
+async function renew(user: User, lease: NamedLease): Promise<void> {
   const name = lease.name as string;
   const options = {
     ...user.maybe(0.3, { holder: 'another script' }),
-    ...user.maybe(0.3, { token: lease.tenure?.token ?? 1 }),
+    ...user.maybe(0.3, { token: lease.grantRecord?.token ?? 1 }),
   };
   const call = await user.call(
     ['leases.renew', name, options],
@@ -148,14 +155,14 @@ async function renew(user: User, lease: Named): Promise<void> {
   );
   if (call.type === 'refused') notHeld(user, lease, call);
   if (call.type !== 'ok') return;
-  user.check(call, differs(options.token ?? call.value.token, call.value.token));
+  user.check(call, mismatch(options.token ?? call.value.token, call.value.token));
   if (call.value.token !== null) lease.renewedMs = call.fromMs;
-  const [first] = lease.asked as [Grant];
-  noteGrant(user, lease, call, lease.asked.every((grant) => isSame(grant, first)) ? first : null);
+  const [first] = lease.requested as [Grant];
+  recordGrant(user, lease, call, lease.requested.every((grant) => isSame(grant, first)) ? first : null);
 }
 
 /** `withinMs`: keep the lease if it was renewed within this time; null releases it unconditionally. */
-async function releaseLease(user: User, lease: Named, withinMs: number | null): Promise<void> {
+async function releaseLease(user: User, lease: NamedLease, withinMs: number | null): Promise<void> {
   const name = lease.name as string;
   const { leases } = user.client;
   const run = () =>
@@ -165,17 +172,17 @@ async function releaseLease(user: User, lease: Named, withinMs: number | null): 
     refusals: ['lease-ended'],
   });
   if (call.type === 'refused') notHeld(user, lease, call);
-  if (call.type === 'unknown') lease.doubtMs = Math.min(lease.doubtMs, call.fromMs);
+  if (call.type === 'unknown') lease.indefiniteReleaseMs = Math.min(lease.indefiniteReleaseMs, call.fromMs);
   if (call.type !== 'unknown' && !(call.type === 'ok' && call.value)) return;
   // A lease that was renewed in time must have ended in another way.
   if (call.type === 'ok' && withinMs !== null && lease.renewedMs >= call.fromMs - withinMs)
     return notHeld(user, lease, call);
-  lease.tenure?.releasing(call.fromMs);
-  if (call.type === 'ok') lease.tenure?.released(call.toMs);
+  lease.grantRecord?.releasing(call.fromMs);
+  if (call.type === 'ok') lease.grantRecord?.released(call.toMs);
 }
 
 /** Lets a lease expire without waiters, then acquires its lock. Waiting is cheap only with a single server. */
-export async function outwaitLease(user: User): Promise<void> {
+export async function acquireAfterExpiry(user: User): Promise<void> {
   if (user.workload.plan.servers > 1) return;
   const lock = user.prng.pick(LOCKS);
   const call = await acquireLease(user, newLease(user, lock, TTL_MIN_MS), lock, { waitMs: 0 });
@@ -187,7 +194,7 @@ export async function outwaitLease(user: User): Promise<void> {
 /** Takes more leases than there can be sessions. Other clients must still be served. */
 export async function acquireManyLeases(user: User): Promise<void> {
   const { workload } = user;
-  if (workload.part(Grants).tenures.size > SESSIONS_MAX) return;
+  if (workload.part(Grants).records.size > SESSIONS_MAX) return;
   for (let count = 0; count <= SESSIONS_MAX; count++) {
     const lock = `job-${workload.number()}`;
     await acquireLease(user, newLease(user, lock, TTL_MAX_MS), lock, { waitMs: 0 });

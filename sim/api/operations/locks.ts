@@ -6,7 +6,7 @@ import type { LockOptions } from '../../../core/client/lock/locks.ts';
 import { NEVER } from '../history.ts';
 import type { Call, User } from '../user.ts';
 import { LOCKS } from '../workload.ts';
-import { Grants, holdersMax, type Sharing, Tenure } from './grants.ts';
+import { GrantRecord, Grants, holdersMax, type Sharing } from './grants.ts';
 
 const SHARINGS: readonly Sharing[] = [
   {},
@@ -20,8 +20,8 @@ const SHARINGS: readonly Sharing[] = [
   { slots: 3 },
 ];
 
-const tenureOf = ({ workload }: User, { token }: LockHandle): Tenure =>
-  workload.part(Grants).tenures.get(token) as Tenure;
+const grantRecordFor = ({ workload }: User, { token }: LockHandle): GrantRecord =>
+  workload.part(Grants).records.get(token) as GrantRecord;
 
 function drawOptions(user: User): LockOptions {
   const { prng, workload } = user;
@@ -56,8 +56,8 @@ export async function acquire(
   });
   if (call.type === 'ok') {
     const handle = call.value;
-    const tenure = new Tenure(user, call, handle.token, grant);
-    const renewed = (): void => tenure.renewed(user, handle.remainingMs, handle.ttlMs);
+    const grantRecord = new GrantRecord(user, call, handle.token, grant);
+    const renewed = (): void => grantRecord.renewed(user, handle.remainingMs, handle.ttlMs);
     renewed();
     handle.onRenewed(renewed);
     user.handles.push(handle);
@@ -104,11 +104,11 @@ export async function release(user: User): Promise<void> {
   const { prng, workload } = user;
   if (user.handles.length === 0) return;
   const handle = prng.pick(user.handles);
-  const tenure = tenureOf(user, handle);
+  const grantRecord = grantRecordFor(user, handle);
   const isLast = handle.depth <= 1;
   const wasHeld = handle.held;
   if (isLast) {
-    tenure.releasing(workload.now());
+    grantRecord.releasing(workload.now());
     user.handles = user.handles.filter((other) => other !== handle);
   }
   const how = prng.pick(['plain', 'plain', 'dispose', 'durable', 'plain, then durable'] as const);
@@ -118,8 +118,8 @@ export async function release(user: User): Promise<void> {
     if (how === 'durable' || (how !== 'plain' && isLast)) await handle.release({ durable: true });
   });
   // Only the loss of a leader can undo a deferred release.
-  if (call.type === 'ok' && isLast && wasHeld && (how.endsWith('durable') || workload.isCalm))
-    tenure.released(call.toMs);
+  if (call.type === 'ok' && isLast && wasHeld && (how.endsWith('durable') || workload.isFaultFree))
+    grantRecord.released(call.toMs);
 }
 
 export async function forceRelease(user: User, lock = user.prng.pick(LOCKS)): Promise<Call<unknown>> {
@@ -150,7 +150,7 @@ export async function listLocks(user: User): Promise<void> {
   if (call.type !== 'ok') return;
   const listed = new Map(call.value.flatMap(({ lock, grants }) => grants.map(({ token }) => [token, lock])));
   user.workload.checks.push(() => {
-    for (const { token, grant, knownMs, certainMs, endedMs } of grants.tenures.values()) {
+    for (const { token, grant, knownMs, certainMs, endedMs } of grants.records.values()) {
       const isCertain =
         knownMs < call.fromMs && certainMs > call.toMs && !grants.wasForced(grant.lock, call.toMs);
       if (isCertain && limit === undefined && listed.get(token) !== grant.lock)
@@ -172,7 +172,7 @@ export async function acquireMany(user: User): Promise<void> {
 /** Closes the user's client, which releases its locks. */
 export async function close(user: User): Promise<void> {
   const { client, workload, prng } = user;
-  for (const handle of user.handles.splice(0)) tenureOf(user, handle).releasing(workload.now());
+  for (const handle of user.handles.splice(0)) grantRecordFor(user, handle).releasing(workload.now());
   await user.call(['close'], () => (prng.chance(0.5) ? client.close() : client[Symbol.asyncDispose]()));
 }
 

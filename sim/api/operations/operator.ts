@@ -4,7 +4,7 @@ import type { Reason } from '../../../core/base/codes.ts';
 import { SERVER_FAULT_KINDS } from '../../../core/base/faults.ts';
 import { SESSIONS_MAX } from '../../../core/base/limits.ts';
 import type { Client } from '../../../core/client/client.ts';
-import { differs } from '../history.ts';
+import { mismatch } from '../history.ts';
 import type { Call, User } from '../user.ts';
 import { single } from './requests.ts';
 import { perform } from './writes.ts';
@@ -13,7 +13,7 @@ export async function monitor(user: User): Promise<void> {
   const { client, prng, workload } = user;
   const nodes = workload.cluster.servers.map(({ node }) => node);
   const isKnown = (node: string | null): string | null =>
-    nodes.includes(node as string) || (node === null && !workload.isCalm) ? null : `it names ${node}`;
+    nodes.includes(node as string) || (node === null && !workload.isFaultFree) ? null : `it names ${node}`;
   switch (prng.pick(['ping', 'status', 'raftNotes', 'incidents'] as const)) {
     case 'ping': {
       const call = await user.call(['ping'], () => client.ping());
@@ -25,10 +25,10 @@ export async function monitor(user: User): Promise<void> {
       const call = await user.call(['status', options], () => client.status(options));
       if (call.type !== 'ok') return;
       user.check(call, isKnown(call.value.leader));
-      if (workload.isCalm)
+      if (workload.isFaultFree)
         user.check(
           call,
-          differs(
+          mismatch(
             nodes,
             call.value.members.map(({ id }) => id),
           ),
@@ -134,9 +134,9 @@ export async function injectFault(user: User): Promise<void> {
   if (call.type !== 'ok' || action === 'list') return;
   user.check(
     call,
-    differs(
+    mismatch(
       isAllowed && action === 'add',
-      call.value.some((standing) => standing.id === id),
+      call.value.some((active) => active.id === id),
     ),
   );
 }

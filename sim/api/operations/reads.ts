@@ -6,14 +6,14 @@ import type { SnapshotOptions } from '../../../core/client/data/listing.ts';
 import type { LogRecord } from '../../../core/client/data/log-record.ts';
 import type { KvChange } from '../../../core/state-machine/commands.ts';
 import type { KvEntry } from '../../../core/wire/client-messages.ts';
-import { differs, shown } from '../history.ts';
+import { abbreviate, mismatch } from '../history.ts';
 import { latestStart, type Model } from '../model.ts';
 import { type Call, collect, type User } from '../user.ts';
-import { type Held, KEYS, LOGS } from '../workload.ts';
+import { type IssuedValues, KEYS, LOGS } from '../workload.ts';
 
 const PREFIXES = ['', '', 'dir/', 'a', 'none'];
 
-export function entriesOf({ keys }: Model, prefix: string): KvEntry[] {
+export function modelEntries({ keys }: Model, prefix: string): KvEntry[] {
   const names = [...keys.keys()].filter((key) => key.startsWith(prefix)).sort();
   return names.map((key) => ({ key, value: keys.get(key)!.value, revision: keys.get(key)!.revision }));
 }
@@ -23,7 +23,7 @@ export function entriesDiffer(expected: readonly KvEntry[], actual: readonly KvE
   for (let at = 0; at < Math.max(expected.length, actual.length); at++) {
     const [a, b] = [expected[at], actual[at]];
     if (a?.revision !== b?.revision || a?.key !== b?.key || a?.value !== b?.value)
-      return `expected ${shown(a ?? null)} as entry ${at}, got ${shown(b ?? null)}`;
+      return `expected ${abbreviate(a ?? null)} as entry ${at}, got ${abbreviate(b ?? null)}`;
   }
   return null;
 }
@@ -35,7 +35,7 @@ export async function get(user: User): Promise<void> {
   if (call.type !== 'ok') return;
   const actual = call.value === null ? [] : [call.value];
   if (call.value !== null) user.workload.seen.set(key, call.value);
-  const expected = (model: Model): KvEntry[] => entriesOf(model, key).filter((entry) => entry.key === key);
+  const expected = (model: Model): KvEntry[] => modelEntries(model, key).filter((entry) => entry.key === key);
   user.observe(call, (model) => entriesDiffer(expected(model), actual), options.stale);
 }
 
@@ -56,7 +56,7 @@ export async function list(
     collect(user.client.kv.list(prefix, options)),
   );
   if (call.type === 'ok')
-    user.observe(call, (model) => entriesDiffer(entriesOf(model, prefix), call.value), options.stale);
+    user.observe(call, (model) => entriesDiffer(modelEntries(model, prefix), call.value), options.stale);
   return call;
 }
 
@@ -70,7 +70,7 @@ export async function snapshot(user: User): Promise<void> {
   const { revision, entries } = call.value;
   user.observe(
     call,
-    (model) => differs(model.revision, revision) ?? entriesDiffer(entriesOf(model, prefix), entries),
+    (model) => mismatch(model.revision, revision) ?? entriesDiffer(modelEntries(model, prefix), entries),
     options.stale,
   );
 }
@@ -79,7 +79,7 @@ export async function watch(user: User): Promise<void> {
   const { prng, workload } = user;
   const prefix = prng.pick(PREFIXES);
   let hasGap = false;
-  const since = prng.pick([0, workload.seen.get(workload.key())?.revision ?? 0, workload.held.revision]);
+  const since = prng.pick([0, workload.seen.get(workload.key())?.revision ?? 0, workload.issued.revision]);
   const begin = prng.chance(0.5)
     ? { since, ...user.maybe(0.4, { keys: KEYS }) }
     : user.maybe(0.6, { initial: true });
@@ -111,21 +111,23 @@ function watchProblem(
   const last = seen.at(-1) as KvChange;
   if (last.revision > revision) return `revision ${last.revision} is not reached`;
   for (const [at, change] of seen.entries()) {
-    if (change.revision < (seen[at - 1]?.revision ?? 0)) return `revisions go back: ${shown(seen)}`;
+    if (change.revision < (seen[at - 1]?.revision ?? 0)) return `revisions go back: ${abbreviate(seen)}`;
     // A deletion that the servers have compacted gets the revision at which the watch was.
     if (change.revision <= base || (change.value === null && !mayBeComplete)) continue;
     const real = changes[change.revision - base - 1];
-    if (real?.key !== change.key || real.value !== change.value) return differs(real, change);
+    if (real?.key !== change.key || real.value !== change.value) return mismatch(real, change);
   }
   const isComplete = since >= base && (mayBeComplete || (revision < KV_CHANGES_KEPT / 4 && since > 0));
-  const needed = isComplete ? changes.filter(({ key }) => key.startsWith(prefix)) : entriesOf(model, prefix);
+  const needed = isComplete
+    ? changes.filter(({ key }) => key.startsWith(prefix))
+    : modelEntries(model, prefix);
   const missed = needed.find(
-    (one) =>
-      one.revision > since &&
-      one.revision < last.revision &&
-      !seen.some((change) => change.revision === one.revision),
+    (item) =>
+      item.revision > since &&
+      item.revision < last.revision &&
+      !seen.some((change) => change.revision === item.revision),
   );
-  return missed === undefined ? null : `it missed ${shown(missed)}`;
+  return missed === undefined ? null : `it missed ${abbreviate(missed)}`;
 }
 
 export async function listLogs(
@@ -140,13 +142,13 @@ export async function listLogs(
       if (log === undefined) return `there is no log ${name}`;
       if (start < log.startMin || start > latestStart(log, call.toMs))
         return `${name} cannot start at ${start}`;
-      const problem = differs(
+      const problem = mismatch(
         [name, log.guard, log.records.length, log.keep.bytes, log.keep.ageMs],
         [name, guard, count, keep.bytes, keep.ageMs],
       );
       if (problem !== null) return problem;
     }
-    return differs(
+    return mismatch(
       [...logs.keys()].sort(),
       call.value.map(({ name }) => name),
     );
@@ -155,7 +157,7 @@ export async function listLogs(
   return call;
 }
 
-type Cursor = Held['cursors'][number];
+type Cursor = IssuedValues['cursors'][number];
 
 /** Where a read begins: at the log's start, at an offset, after a cursor, or before its end. */
 function drawBegin({ prng, workload }: User): {
@@ -164,7 +166,7 @@ function drawBegin({ prng, workload }: User): {
   cursor?: Cursor;
 } {
   const log = prng.pick(LOGS);
-  const { cursors } = workload.held;
+  const { cursors } = workload.issued;
   if (cursors.length > 0 && prng.chance(0.3)) {
     const cursor = prng.pick(cursors);
     return { log: cursor.log, begin: { from: cursor.cursor }, cursor };
@@ -196,7 +198,7 @@ export async function read(user: User, given?: string): Promise<Call<unknown>> {
   const records = call.type === 'ok' ? call.value.records : [];
   const limit = Math.min(options.limit ?? Number.POSITIVE_INFINITY, options.last ?? Number.POSITIVE_INFINITY);
   user.check(call, records.length > limit ? `${records.length} records` : null);
-  judgeRead(user, call, {
+  checkRead(user, call, {
     log,
     options,
     cursor,
@@ -221,10 +223,10 @@ export async function tail(user: User): Promise<void> {
   const run = () =>
     collect(user.client.tail(log, follow ? { ...begin, ...following } : begin), records, limit);
   const call = await user.call(['tail', log, { ...begin, follow }], run, READ_REFUSALS);
-  judgeRead(user, call, { log, options: begin, cursor, records, isToEnd: call.type === 'ok' && !follow });
+  checkRead(user, call, { log, options: begin, cursor, records, isToEnd: call.type === 'ok' && !follow });
 }
 
-function judgeRead(
+function checkRead(
   user: User,
   call: Call<unknown>,
   { log: name, options, cursor, records, isToEnd }: Reading,
@@ -271,13 +273,13 @@ function judgeRead(
     const log = logOf(model);
     if (log === undefined) return 'there is no such log';
     const wrong = records.findIndex(({ offset }, at) => log.records[offset]?.text !== texts[at]);
-    if (wrong >= 0) return differs(log.records[records[wrong]!.offset]?.text, texts[wrong]);
+    if (wrong >= 0) return mismatch(log.records[records[wrong]!.offset]?.text, texts[wrong]);
     const end = next ?? (options.last === undefined ? latestStart(log, call.toMs) : log.records.length);
     return isToEnd && end < log.records.length ? `it ends at ${end} of ${log.records.length} records` : null;
   });
   // A record of one byte is not unique, so it does not identify its log.
   if (last !== undefined && last.data.length > 1 && LOGS.includes(name))
-    workload.held.cursors.push({
+    workload.issued.cursors.push({
       log: name,
       cursor: last.cursor,
       offset: last.offset,

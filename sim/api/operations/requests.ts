@@ -22,7 +22,7 @@ import { LOCKS, LOGS } from '../workload.ts';
 
 /** A write without the options that all writes share. */
 export interface Request {
-  readonly what: readonly unknown[];
+  readonly description: readonly unknown[];
   /** The cluster version that it needs. */
   readonly needs: number;
   readonly writes: readonly Write[];
@@ -32,7 +32,7 @@ export interface Request {
   readonly effect: (model: Model, fence: Fence | null, call: { fromMs: number; toMs: number }) => Result;
 }
 
-function versionOf(write: Write): number {
+function requiredVersion(write: Write): number {
   if ('append' in write) return 1;
   if ('ttlMs' in write) return 5;
   if ('add' in write || 'ifRevision' in write || 'bound' in write || !OLD_KEY_PATTERN.test(keyOf(write)))
@@ -42,53 +42,56 @@ function versionOf(write: Write): number {
 }
 
 const fenceFor = (writes: readonly Write[]): Request['fence'] =>
-  writes.some((one) => 'bound' in one) ? 'required' : 'optional';
+  writes.some((operation) => 'bound' in operation) ? 'required' : 'optional';
 
 /** A single write through its dedicated method, such as `kv.put`. */
-export function single({ workload, prng }: User, one: Write): Request {
+export function single({ workload, prng }: User, operation: Write): Request {
   const isBinary = prng.chance(0.5);
   const run = async (client: Client, options: WriteOptions): Promise<number> => {
-    if ('append' in one) {
+    if ('append' in operation) {
       const { offset } = await client.append(
-        one.append,
-        isBinary ? utf8(one.data as string) : one.data,
+        operation.append,
+        isBinary ? utf8(operation.data as string) : operation.data,
         options,
       );
-      workload.offsets.set(one.append, offset);
+      workload.offsets.set(operation.append, offset);
       return offset;
     }
-    if ('add' in one) {
-      const { add, by, ...own } = one;
-      return (await client.kv.add(add, by, { ...options, ...own })).value;
+    if ('add' in operation) {
+      const { add, by, ...extraOptions } = operation;
+      return (await client.kv.add(add, by, { ...options, ...extraOptions })).value;
     }
-    const { revision } = await changeKey(client, one, options);
-    if ('value' in one) workload.seen.set(keyOf(one), { value: one.value, revision });
-    workload.held.revision = Math.max(workload.held.revision, revision);
+    const { revision } = await changeKey(client, operation, options);
+    if ('value' in operation) workload.seen.set(keyOf(operation), { value: operation.value, revision });
+    workload.issued.revision = Math.max(workload.issued.revision, revision);
     return revision;
   };
   return {
-    what: ['append' in one ? 'append' : 'kv', one],
-    needs: versionOf(one),
-    writes: [one],
-    fence: fenceFor([one]),
+    description: ['append' in operation ? 'append' : 'kv', operation],
+    needs: requiredVersion(operation),
+    writes: [operation],
+    fence: fenceFor([operation]),
     run: async (client, options) => [await run(client, options)],
     effect: (model, fence, { fromMs }) =>
-      'append' in one && !model.logs.has(one.append) ? 'no-such-log' : model.transact([one], fence, fromMs),
+      'append' in operation && !model.logs.has(operation.append)
+        ? 'no-such-log'
+        : model.transact([operation], fence, fromMs),
   };
 }
 
 function changeKey(
   { kv }: Client,
-  one: Exclude<Write, { append: string } | { add: string }>,
+  operation: Exclude<Write, { append: string } | { add: string }>,
   options: WriteOptions,
 ): Promise<{ readonly revision: number }> {
-  if ('cas' in one) {
-    const { cas, expect, value, ...own } = one;
-    return kv.cas(cas, expect, value, { ...options, ...own });
+  if ('cas' in operation) {
+    const { cas, expect, value, ...extraOptions } = operation;
+    return kv.cas(cas, expect, value, { ...options, ...extraOptions });
   }
-  if ('delete' in one) return kv.delete(one.delete, { ...options, ifRevision: one.ifRevision });
-  const { put, value, ...own } = one;
-  return kv.put(put, value, { ...options, ...own });
+  if ('delete' in operation)
+    return kv.delete(operation.delete, { ...options, ifRevision: operation.ifRevision });
+  const { put, value, ...extraOptions } = operation;
+  return kv.put(put, value, { ...options, ...extraOptions });
 }
 
 export function transaction(writes: readonly Write[]): Request {
@@ -98,8 +101,8 @@ export function transaction(writes: readonly Write[]): Request {
   const isSingle =
     writes.length === 1 && ['add', 'ifRevision', 'bound', 'ttlMs'].some((field) => field in first);
   return {
-    what: isSingle ? ['kv', first] : ['write', writes],
-    needs: Math.max(4, ...writes.map(versionOf)),
+    description: isSingle ? ['kv', first] : ['write', writes],
+    needs: Math.max(4, ...writes.map(requiredVersion)),
     writes,
     fence: fenceFor(writes),
     run: async (client, options) => (await client.write(writes, options)).results,
@@ -112,23 +115,23 @@ export function drawChange(user: User, mayBind = true): Write {
   const key = workload.key();
   const seen = prng.chance(0.8) ? workload.seen.get(key) : undefined;
   const condition = user.maybe(0.2, { ifRevision: seen?.revision ?? 0 });
-  const own = {
+  const extraOptions = {
     ...condition,
-    ...user.maybe(mayBind && workload.held.tokens.length > 0 ? 0.3 : 0, { bound: true }),
+    ...user.maybe(mayBind && workload.issued.tokens.length > 0 ? 0.3 : 0, { bound: true }),
     ...user.maybe(workload.has('key-ttls') ? 0.3 : 0, { ttlMs: prng.pick([1, 100, 1_000, KEY_TTL_MAX_MS]) }),
   };
   switch (prng.pick(['put', 'put', 'put', 'delete', 'cas', 'add'] as const)) {
     case 'put':
-      return { put: key, value: workload.value(), ...own };
+      return { put: key, value: workload.value(), ...extraOptions };
     case 'delete':
       return { delete: key, ...condition };
     case 'cas':
-      return { cas: key, expect: seen?.value ?? null, value: workload.value(), ...own };
+      return { cas: key, expect: seen?.value ?? null, value: workload.value(), ...extraOptions };
     case 'add':
       return {
         add: prng.chance(0.7) ? 'count' : key,
         ...user.maybe(0.6, { by: prng.pick([-3, 0, 7, COUNTER_MAX]) }),
-        ...own,
+        ...extraOptions,
       };
   }
 }
@@ -165,13 +168,13 @@ export function drawManyKeys({ workload, prng }: User): Request {
 }
 
 function onLog(
-  what: readonly unknown[],
+  description: readonly unknown[],
   needs: number,
   run: (client: Client, options: WriteOptions) => Promise<unknown>,
   effect: Request['effect'],
 ): Request {
   return {
-    what,
+    description,
     needs,
     writes: [],
     fence: 'none',
@@ -180,12 +183,12 @@ function onLog(
   };
 }
 
-export function createLog(name: string, own: CreateLogOptions = {}): Request {
+export function createLog(name: string, extraOptions: CreateLogOptions = {}): Request {
   return onLog(
-    ['logs.create', name, own],
-    own.keep === undefined ? 1 : 4,
-    ({ logs }, options) => logs.create(name, { ...options, ...own }),
-    (model) => model.createLog(name, own.guard ?? null, own.keep ?? {}),
+    ['logs.create', name, extraOptions],
+    extraOptions.keep === undefined ? 1 : 4,
+    ({ logs }, options) => logs.create(name, { ...options, ...extraOptions }),
+    (model) => model.createLog(name, extraOptions.guard ?? null, extraOptions.keep ?? {}),
   );
 }
 

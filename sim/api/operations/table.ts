@@ -1,14 +1,14 @@
 /**
  * The generator's operations. A new operation or option of the library needs a row here, or a place in one of these
- * operations: test/sim/api-coverage.integration.ts fails until the generator uses it.
+ * operations: test/sim/api/library.integration.ts fails until the generator uses it.
  */
 
 import type { Feature, Plan } from '../plan.ts';
 import type { User } from '../user.ts';
 import { LOGS } from '../workload.ts';
 import { useCoursework } from './coursework.ts';
-import { callWrongly, misuseSession, requestWrongly } from './invalid.ts';
-import { acquireManyLeases, outwaitLease, useLease } from './leases.ts';
+import { makeInvalidCall, misuseSession, sendInvalidRequest } from './invalid.ts';
+import { acquireAfterExpiry, acquireManyLeases, useLease } from './leases.ts';
 import { acquire, acquireMany, forceRelease, listLocks, reconnect, reenter, release } from './locks.ts';
 import {
   changeMembers,
@@ -67,7 +67,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['locks', 1, listLocks],
   ['leases', 10, useLease],
   ['leases', 1, listLocks],
-  ['leases', 1, outwaitLease],
+  ['leases', 1, acquireAfterExpiry],
   ['many-grants', 1, acquireMany],
   ['many-grants', 1, acquireManyLeases],
   ['many-grants', 1, reconnect],
@@ -76,8 +76,8 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
   ['observers', 4, monitor],
   ['observers', 1, useRestrictedKey],
   ['observers', 1, injectFault],
-  ['invalid-requests', 4, callWrongly],
-  ['invalid-requests', 3, requestWrongly],
+  ['invalid-requests', 4, makeInvalidCall],
+  ['invalid-requests', 3, sendInvalidRequest],
   ['invalid-requests', 1, misuseSession],
   ['members', 3, changeMembers],
   ['members', 1, removeDuringOutage],
@@ -85,7 +85,7 @@ const OPERATIONS: readonly (readonly [Feature, number, Operation])[] = [
 ];
 
 /** The operations of a plan, each as often as its weight says. */
-export function operationsOf({ features }: Plan): Operation[] {
+export function weightedOperations({ features }: Plan): Operation[] {
   return OPERATIONS.flatMap(([feature, weight, operation]) =>
     features.includes(feature) ? Array<Operation>(weight).fill(operation) : [],
   );

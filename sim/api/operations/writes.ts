@@ -4,7 +4,7 @@ import type { Reason } from '../../../core/base/codes.ts';
 import { CLIENT_IDS_MAX, LOGS_MAX, RECORD_BYTES_MAX, SEQUENCE_WINDOW } from '../../../core/base/limits.ts';
 import type { FenceOptions, WriteOptions } from '../../../core/client/data/fence.ts';
 import type { OnceOptions } from '../../../core/client/data/idempotent-writes.ts';
-import { differs, NEVER } from '../history.ts';
+import { mismatch, NEVER } from '../history.ts';
 import { FENCE_REASONS, keyOf, type Model, type Result } from '../model.ts';
 import type { Call, User } from '../user.ts';
 import type { Workload } from '../workload.ts';
@@ -28,8 +28,8 @@ class Retries {
   readonly #numbers = new Map<string, number>();
 
   /** Equal requests get the same number. For an ephemeral key, the fencing token is part of the request. */
-  numberOf({ what, fence }: Request, token: unknown): number {
-    const content = JSON.stringify([what, fence === 'required' && token]);
+  numberOf({ description, fence }: Request, token: unknown): number {
+    const content = JSON.stringify([description, fence === 'required' && token]);
     if (!this.#numbers.has(content)) this.#numbers.set(content, this.#numbers.size);
     return this.#numbers.get(content) as number;
   }
@@ -45,10 +45,10 @@ export async function perform(
   const { lock, token, idempotencyKey, clientId, sender } = options;
   const fence = lock === undefined ? (token ?? null) : { lock: lock.name, token: lock.token };
   const isOnce = (idempotencyKey ?? clientId) !== undefined;
-  const isFencedKey = fence !== null && request.what[0] !== 'append';
+  const isFencedKey = fence !== null && request.description[0] !== 'append';
   const needs = Math.max(request.needs, isFencedKey ? 2 : 1, isOnce ? 4 : 1, clientId === undefined ? 1 : 5);
-  const what = [...request.what, { ...options, lock: lock?.token }];
-  const call = await user.call(what, () => request.run(user.client, options), {
+  const description = [...request.description, { ...options, lock: lock?.token }];
+  const call = await user.call(description, () => request.run(user.client, options), {
     needs,
     refusals: REFUSALS,
     isFencedRetry: isOnce && lock !== undefined,
@@ -58,41 +58,43 @@ export async function perform(
   const number = isOnce ? workload.part(Retries).numberOf(request, fence) : 0;
   const isUnknownId =
     clientId !== undefined &&
-    !workload.held.clientIds.some(
+    !workload.issued.clientIds.some(
       (id) => id.clientId === clientId && id.sender === sender && id.workload === workload,
     );
   const apply = (model: Model): string | null => {
     const execute = (): Result => request.effect(model, fence, { fromMs: call.fromMs, toMs });
-    const answers = model.answers.size;
+    const cachedResults = model.cachedResults.size;
     const result = isUnknownId
       ? 'client-id-unknown'
       : isOnce
         ? model.once(options, number, execute)
         : execute();
     if (call.type === 'unknown')
-      return typeof result === 'string' && answers === model.answers.size ? 'it has no effect' : null;
-    if (call.type === 'ok') return differs(result, call.value);
+      return typeof result === 'string' && cachedResults === model.cachedResults.size
+        ? 'it has no effect'
+        : null;
+    if (call.type === 'ok') return mismatch(result, call.value);
     // If several things are wrong with a fence, any of them may be reported.
     const isFenced = FENCE_REASONS.includes(result) && FENCE_REASONS.includes(call.reason);
-    return isFenced ? null : differs(result, call.reason);
+    return isFenced ? null : mismatch(result, call.reason);
   };
   const group = call.type === 'unknown' && fence === null && !isOnce ? request : undefined;
   if (call.type === 'refused' && !isOnce) user.observe(call, (model) => apply(model.copy()));
   else user.change({ ...call, toMs, apply, group });
-  for (const one of call.type === 'refused' ? [] : request.writes) {
-    if (!('ttlMs' in one) || one.ttlMs === undefined) continue;
-    noteExpiry(
+  for (const item of call.type === 'refused' ? [] : request.writes) {
+    if (!('ttlMs' in item) || item.ttlMs === undefined) continue;
+    recordExpiry(
       workload,
-      keyOf(one),
-      call.fromMs + one.ttlMs,
-      workload.isCalm ? toMs + one.ttlMs + EXPIRY_LATE_MS : NEVER,
+      keyOf(item),
+      call.fromMs + item.ttlMs,
+      workload.isFaultFree ? toMs + item.ttlMs + EXPIRY_LATE_MS : NEVER,
     );
   }
   return call;
 }
 
 /** Records the step that deletes a key whose TTL expires no earlier than `expiresMs`. */
-export function noteExpiry({ steps }: Workload, key: string, expiresMs: number, toMs: number): void {
+export function recordExpiry({ steps }: Workload, key: string, expiresMs: number, toMs: number): void {
   const apply = (model: Model): string | null => {
     if (model.keys.get(key)?.expiresMs !== expiresMs) return toMs === NEVER ? 'it has no effect' : null;
     model.remove(key);
@@ -113,7 +115,7 @@ export async function write(user: User, request: Request): Promise<void> {
 }
 
 function drawFence({ prng, handles, workload }: User, isRequired: boolean): FenceOptions {
-  const { tokens } = workload.held;
+  const { tokens } = workload.issued;
   if (handles.length > 0 && prng.chance(0.7)) return { lock: prng.pick(handles) };
   if (tokens.length > 0 && (isRequired || prng.chance(0.3)))
     return { token: prng.pick(prng.chance(0.7) ? tokens.slice(-2) : tokens) };
@@ -122,7 +124,7 @@ function drawFence({ prng, handles, workload }: User, isRequired: boolean): Fenc
 
 function drawOnce(user: User): OnceOptions | null {
   const { workload, prng } = user;
-  const { clientIds } = workload.held;
+  const { clientIds } = workload.issued;
   if (clientIds.length > 0 && prng.chance(0.5)) {
     const id = prng.pick(clientIds.slice(-2));
     id.sequence += prng.pick([1, 1, 1, SEQUENCE_WINDOW - 1, SEQUENCE_WINDOW]);
@@ -155,7 +157,7 @@ export async function retry(user: User): Promise<void> {
 
 export async function newClientId(user: User): Promise<void> {
   const { workload } = user;
-  const { clientIds } = workload.held;
+  const { clientIds } = workload.issued;
   const options = user.maybe(0.4, { sender: 'an importer' });
   const call = await user.call(['newClientId', options], () => user.client.newClientId(options), {
     needs: 5,
@@ -181,8 +183,8 @@ export async function createManyLogs(user: User): Promise<void> {
 export async function burst(user: User): Promise<void> {
   const { workload, prng } = user;
   // Only a slow disk lets the server's queue overflow, and a calm cluster must not refuse anything.
-  const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isCalm;
-  const most = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
+  const mayOverflow = workload.plan.syncMs[0] > 1 && !workload.isFaultFree;
+  const burstMax = workload.plan.disks === 'full' ? 20 : mayOverflow ? 50 : 6;
   const request = single(user, { append: 'bulk', data: workload.text(Math.min(RECORD_BYTES_MAX, 20_000)) });
-  await Promise.all(Array.from({ length: prng.between(2, most) }, () => perform(user, request)));
+  await Promise.all(Array.from({ length: prng.between(2, burstMax) }, () => perform(user, request)));
 }

@@ -1,10 +1,10 @@
-// Fixed seeds of the API simulation. They violate nothing, and use every public call and option of the library.
+// Fixed seeds of the API simulation find no violation and cover every public call and option of the library.
 
 import test from 'ava';
-import { Reach } from './reach.ts';
+import { Coverage } from './reach.ts';
 
-test('api simulation: fixed seeds violate nothing, and use every call and option of the library', async (t) => {
-  const reach = new Reach();
+test('api simulation: fixed seeds find no violation and cover every call and option of the library', async (t) => {
+  const reach = new Coverage();
   const missing = (): string[] => [...reach.offered].filter((name) => !reach.reached.has(name));
   const seeds = await reach.run(missing, { seedsMin: 100, seedsMax: 600 });
   t.deepEqual(missing(), [], 'add these to sim/api/operations');

@@ -1,4 +1,4 @@
-// Records what seeds of the API simulation reach: calls and options of the library, requests, and refusals.
+// Measures the coverage of the API simulation: library calls and options, request types, and rejection reasons.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { WRITE_FIELDS } from '#core/client/option-names.ts';
@@ -64,7 +64,7 @@ function methodsOf(api: object): (string | symbol)[] {
   return Reflect.ownKeys(owner).filter((key) => key !== 'constructor' && isMethod(key));
 }
 
-export class Reach {
+export class Coverage {
   /** Each call of the library as `client.kv.put`, and each option as `client.kv.put ttlMs`. */
   readonly offered = new Set<string>([
     ...Object.entries(OPTIONS).flatMap(([call, types]) =>

@@ -4,7 +4,7 @@ import test from 'ava';
 import { REASONS, type Reason } from '#core/base/codes.ts';
 import { ANSWER_OF } from '#core/client/request/response-types.ts';
 import type { Operation } from '#core/state-machine/commands.ts';
-import { Reach } from './reach.ts';
+import { Coverage } from './reach.ts';
 
 /** The reasons that the generator cannot be relied on to reach, each with the cause. */
 const UNREACHED: Readonly<Partial<Record<Reason, string>>> = {
@@ -45,7 +45,7 @@ test('api simulation: seeds reach every request, every operation and every reaso
     ...Object.keys(OPERATIONS).map((type) => `operation ${type}`),
     ...REASONS.filter((reason) => !(reason in UNREACHED)).map((reason) => `reason ${reason}`),
   ];
-  const reach = new Reach();
+  const reach = new Coverage();
   const missing = (): string[] => wanted.filter((name) => !reach.reached.has(name));
   const seeds = await reach.run(missing, { seedsMin: 1, seedsMax: 3_000 });
   t.deepEqual(missing(), []);

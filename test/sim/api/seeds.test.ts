@@ -1,11 +1,11 @@
-// A few seeds of the API simulation, and its judge on histories that are written by hand.
+// A few seeds of the API simulation, and tests of its checker on handwritten histories.
 
 import test from 'ava';
-import { differs, judge, NEVER, type Step } from '#sim/api/history.ts';
+import { checkSteps, mismatch, NEVER, type Step } from '#sim/api/history.ts';
 import { Model } from '#sim/api/model.ts';
 import { runApiSeed } from '#sim/cli/run-api-seed.ts';
 
-test.serial('api simulation: a few seeds violate nothing, and a seed replays exactly', async (t) => {
+test.serial('api simulation: a few seeds find no violation, and a seed replays exactly', async (t) => {
   const runs = [];
   for (const seed of [5, 10, 15, 5]) runs.push(await runApiSeed(seed));
   for (const { seed, failure, operations } of runs) {
@@ -28,29 +28,35 @@ const get = (value: string, fromMs: number, toMs: number): Step => ({
   fromMs,
   toMs,
   isRead: true,
-  apply: (model) => differs(model.keys.get('key')?.value, value),
+  apply: (model) => mismatch(model.keys.get('key')?.value, value),
 });
 
-test('judge: concurrent writes may take effect in either order, but only in one', (t) => {
+test('checkSteps: concurrent writes may take effect in either order, but only in one', (t) => {
   const writes = [put('a', 0, 5), put('b', 1, 6)];
-  t.is(judge(new Model(), [...writes, get('a', 7, 8)]), null);
-  t.is(judge(new Model(), [...writes, get('b', 7, 8)]), null);
-  t.regex(judge(new Model(), [...writes, get('a', 7, 8), get('b', 9, 10)]) ?? '', /cannot explain: get b/);
+  t.is(checkSteps(new Model(), [...writes, get('a', 7, 8)]), null);
+  t.is(checkSteps(new Model(), [...writes, get('b', 7, 8)]), null);
+  t.regex(
+    checkSteps(new Model(), [...writes, get('a', 7, 8), get('b', 9, 10)]) ?? '',
+    /cannot explain: get b/,
+  );
 });
 
-test('judge: a read must not return a value that was overwritten before it began', (t) => {
+test('checkSteps: a read must not return a value that was overwritten before it began', (t) => {
   t.regex(
-    judge(new Model(), [put('a', 0, 1), put('b', 2, 3), get('a', 4, 5)]) ?? '',
+    checkSteps(new Model(), [put('a', 0, 1), put('b', 2, 3), get('a', 4, 5)]) ?? '',
     /expected "b", got "a"/,
   );
 });
 
-test('judge: a write with an unknown outcome takes effect late or never, but not early or twice', (t) => {
+test('checkSteps: a write with an unknown outcome takes effect late or never, but not early or twice', (t) => {
   const history = [put('a', 0, 1), put('doubt', 4, NEVER), get('a', 5, 6)];
-  t.is(judge(new Model(), history), null);
-  t.is(judge(new Model(), [...history, get('doubt', 90, 91)]), null);
-  t.not(judge(new Model(), [...history, get('doubt', 2, 3)]), null);
-  t.not(judge(new Model(), [...history, get('doubt', 7, 8), put('b', 9, 10), get('doubt', 11, 12)]), null);
+  t.is(checkSteps(new Model(), history), null);
+  t.is(checkSteps(new Model(), [...history, get('doubt', 90, 91)]), null);
+  t.not(checkSteps(new Model(), [...history, get('doubt', 2, 3)]), null);
+  t.not(
+    checkSteps(new Model(), [...history, get('doubt', 7, 8), put('b', 9, 10), get('doubt', 11, 12)]),
+    null,
+  );
 });
 
 test.serial(
@@ -69,8 +75,11 @@ const grant = (token: number, fromMs: number, toMs: number): Step => ({
   apply: (model) => model.grant(token, { lock: `lock-${token}`, holdersMax: 1 }),
 });
 
-test('judge: many concurrent grants find their order, and a token that shrinks has none', (t) => {
+test('checkSteps: many concurrent grants find their order, and a token that shrinks has none', (t) => {
   const falling = Array.from({ length: 40 }, (_, at) => grant(40 - at, 0, 1));
-  t.is(judge(new Model(), falling), null);
-  t.regex(judge(new Model(), [grant(2, 0, 1), grant(1, 2, 3)]) ?? '', /cannot explain: grant 2.*token 1/);
+  t.is(checkSteps(new Model(), falling), null);
+  t.regex(
+    checkSteps(new Model(), [grant(2, 0, 1), grant(1, 2, 3)]) ?? '',
+    /cannot explain: grant 2.*token 1/,
+  );
 });

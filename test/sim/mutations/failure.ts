@@ -2,10 +2,10 @@
 
 import { runApiSeed } from '#sim/cli/run-api-seed.ts';
 import { runSeed } from '#sim/cli/run-seed.ts';
-import type { Mistake } from '../../../sim/mutations/mutation.ts';
+import type { Mutation } from '../../../sim/mutations/mutation.ts';
 
 /** Returns the violation that the seed finds, or null. */
-export async function failureOf(seed: number, { isApi = false, kinds }: Mistake): Promise<string | null> {
+export async function findFailure(seed: number, { isApi = false, kinds }: Mutation): Promise<string | null> {
   const { failure } = await (isApi ? runApiSeed(seed) : runSeed(seed, { kinds: kinds ?? null }));
   return failure;
 }

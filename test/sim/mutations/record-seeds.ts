@@ -10,9 +10,9 @@ import { MISTAKES } from '../../../sim/mutations/index.ts';
 import { search } from './search.ts';
 
 const seeds = await Promise.all(
-  MISTAKES.map(async (mistake) => {
-    const { title, within } = mistake;
-    const found = await search(mistake);
+  MISTAKES.map(async (mutation) => {
+    const { title, within } = mutation;
+    const found = await search(mutation);
     const outcome = found === null ? `none of ${within} seeds finds it` : `seed ${found.seed}`;
     process.stdout.write(`${title}: ${outcome}\n`);
     if (found === null) process.exitCode = 1;

@@ -9,10 +9,10 @@ import { registerHooks } from 'node:module';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { MISTAKES } from '../../../sim/mutations/index.ts';
-import { editsOf } from '../../../sim/mutations/mutation.ts';
+import { mutationEdits } from '../../../sim/mutations/mutation.ts';
 
 /** This program's output. `found` is null if no seed detected the mutation. */
-export interface Planted {
+export interface MutantResult {
   readonly title: string;
   readonly within: number;
   readonly found: { readonly seeds: number; readonly seed: number; readonly failure: string } | null;
@@ -22,19 +22,20 @@ const { values, positionals } = parseArgs({
   options: { first: { type: 'string' }, within: { type: 'string' } },
   allowPositionals: true,
 });
-const mistake = MISTAKES[Number(positionals[0])];
-if (mistake === undefined) throw new Error(`there is no mutation ${positionals[0]}`);
-const { step = 1 } = mistake;
-const edits = editsOf(mistake);
-const unplanted = new Set(edits);
+const mutation = MISTAKES[Number(positionals[0])];
+if (mutation === undefined) throw new Error(`there is no mutation ${positionals[0]}`);
+const { step = 1 } = mutation;
+const edits = mutationEdits(mutation);
+const unapplied = new Set(edits);
 
 registerHooks({
   load(url, context, nextLoad) {
     let loaded = nextLoad(url, context);
     for (const edit of edits.filter(({ file }) => new URL(url).pathname.endsWith(`/${file}`))) {
       const pieces = String(loaded.source).split(edit.from);
-      if (pieces.length !== 2) throw new Error(`${edit.file} has ${pieces.length - 1} occurrences of: ${edit.from}`);
-      unplanted.delete(edit);
+      if (pieces.length !== 2)
+        throw new Error(`${edit.file} has ${pieces.length - 1} occurrences of: ${edit.from}`);
+      unapplied.delete(edit);
       loaded = { ...loaded, source: pieces.join(edit.to) };
     }
     return loaded;
@@ -42,16 +43,16 @@ registerHooks({
 });
 
 // Import after registering the hook, so that it sees every file.
-const { failureOf } = await import('./failure.ts');
+const { findFailure: failureOf } = await import('./failure.ts');
 
-const first = Number(values.first ?? mistake.first ?? 1);
-const within = Number(values.within ?? mistake.within);
-let found: Planted['found'] = null;
+const first = Number(values.first ?? mutation.first ?? 1);
+const within = Number(values.within ?? mutation.within);
+let found: MutantResult['found'] = null;
 for (let count = 1; count <= within && found === null; count++) {
   const seed = first + (count - 1) * step;
-  const failure = await failureOf(seed, mistake);
-  for (const { file } of unplanted) throw new Error(`${file} is not loaded by the simulator`);
+  const failure = await failureOf(seed, mutation);
+  for (const { file } of unapplied) throw new Error(`${file} is not loaded by the simulator`);
   if (failure !== null) found = { seeds: count, seed, failure: failure.split('\n', 1)[0] as string };
 }
-const planted: Planted = { title: mistake.title, within, found };
-process.stdout.write(`${JSON.stringify(planted)}\n`);
+const result: MutantResult = { title: mutation.title, within, found };
+process.stdout.write(`${JSON.stringify(result)}\n`);
