@@ -66,7 +66,7 @@ export class Model {
       keys: new Map(keys),
       logs: new Map(logs),
       grants: new Map(grants),
-      answers: new Map(cachedResults),
+      cachedResults: new Map(cachedResults),
       sequences: new Map(sequences),
     });
   }

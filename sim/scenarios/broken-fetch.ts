@@ -18,7 +18,7 @@ export function* interruptSnapshotFetch({
   servers,
   leader,
   administer,
-  advance: pass,
+  advance,
   fail,
 }: ScenarioContext): Steps {
   const oldLeader = leader();
@@ -39,17 +39,17 @@ export function* interruptSnapshotFetch({
     }
     isDone = true;
   });
-  if (!(yield* pass(WORK_MS_MAX, () => isDone)))
+  if (!(yield* advance(WORK_MS_MAX, () => isDone)))
     return fail('two of three servers do not serve while the third is down');
   const { id = 0 } = inside.machine.log(FIRST_LOG) ?? {};
   absent.start();
   // If the leader still has all entries, it sends them instead of a snapshot. They fill this log as well.
   const hasBegun = (): boolean => absent.storage?.fileState(id)?.count === RECORDS;
-  if (!(yield* pass(WORK_MS_MAX, hasBegun)))
+  if (!(yield* advance(WORK_MS_MAX, hasBegun)))
     return fail(`${absent.node} receives no records after its restart`);
   oldLeader.kill();
   other.kill();
   other.start();
-  if (!(yield* pass(RECOVERY_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
+  if (!(yield* advance(RECOVERY_MS_MAX, () => leader()?.server?.inside.raft.serving === true)))
     fail(`${absent.node} and ${other.node} form a majority but do not serve`);
 }

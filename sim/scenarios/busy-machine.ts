@@ -15,7 +15,7 @@ const QUEUED_MS_MAX = 20_000;
 const ELECTION_MS_MAX = 60_000;
 
 export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartClient): Steps {
-  const { servers, leader, advance: pass, fail } = options;
+  const { servers, leader, advance, fail } = options;
   const voters = leader()?.server?.inside.raft.configuration.members.filter(({ voter }) => voter) ?? [];
   // With fewer voters, the others cannot elect a leader while this one is down.
   if (voters.length < 3) return;
@@ -34,7 +34,7 @@ export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartC
     };
     await Promise.all(Array.from({ length: WAITERS }, (_, number) => wait(number)));
   });
-  yield* pass(QUEUED_MS_MAX, () => queued >= WAITERS - LOCKS);
+  yield* advance(QUEUED_MS_MAX, () => queued >= WAITERS - LOCKS);
   for (const { life } of servers) if (life !== null) life.datagramMs = DATAGRAM_MS;
   const killedLeader = leader();
   killedLeader?.kill();
@@ -48,11 +48,11 @@ export function* waitOnBusyMachine(options: ScenarioContext, startClient: StartC
         () => {},
       );
   });
-  if (!(yield* pass(ELECTION_MS_MAX, () => isWritten)))
+  if (!(yield* advance(ELECTION_MS_MAX, () => isWritten)))
     fail(`${WAITERS} lock waiters keep slow servers from committing a write for ${ELECTION_MS_MAX} ms`);
   sharedClient.dead = true;
   writer.dead = true;
   for (const { life } of servers) if (life !== null) life.datagramMs = 0;
   killedLeader?.start();
-  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
 }

@@ -23,7 +23,7 @@ const DRAIN_MS = 15_000;
 const LEADER_HEAD_START_MS = 20;
 
 export function* stallCluster(options: ScenarioContext, startClient: StartClient): Steps {
-  const { events, network, servers, leader, advance: pass, fail } = options;
+  const { events, network, servers, leader, advance, fail } = options;
   const served: number[] = [];
   let arrived = 0;
   let isReleasing = false;
@@ -39,7 +39,7 @@ export function* stallCluster(options: ScenarioContext, startClient: StartClient
     while (!isReleasing) await clock.pause(10);
     await handle.release().catch(markIndefinite);
   });
-  yield* pass(SLACK_MS, () => arrived === 1);
+  yield* advance(SLACK_MS, () => arrived === 1);
   const waiters: Life[] = [];
   for (let number = 0; number < WAITERS; number++) {
     const onQueued = (): void => {
@@ -54,25 +54,25 @@ export function* stallCluster(options: ScenarioContext, startClient: StartClient
         markIndefinite(error);
       }
     });
-    yield* pass(SLACK_MS, () => arrived === 2 + number);
+    yield* advance(SLACK_MS, () => arrived === 2 + number);
     waiters.push(waiter);
   }
   const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
-  yield* pass(SLACK_MS, () => false);
+  yield* advance(SLACK_MS, () => false);
   const sessions = (): readonly number[] => leader()?.server?.inside.machine.sessions() ?? [];
   const existingSessions = sessions();
 
   const first = leader();
   network.conditions = { ...HEALTHY, loss: 1 };
   for (const { life } of servers) if (life !== null) life.paused = true;
-  yield* pass(STALL_MS, () => false);
+  yield* advance(STALL_MS, () => false);
   network.conditions = HEALTHY;
   isReleasing = true;
   if (first?.life != null) events.resume(first.life);
-  yield* pass(LEADER_HEAD_START_MS, () => false);
+  yield* advance(LEADER_HEAD_START_MS, () => false);
   for (const { life } of servers) if (life?.paused === true) events.resume(life);
 
-  const isServed = yield* pass(DRAIN_MS, () => served.length === WAITERS || isIndefinite);
+  const isServed = yield* advance(DRAIN_MS, () => served.length === WAITERS || isIndefinite);
   const order = served.join(', ');
   if (!isServed)
     return fail(

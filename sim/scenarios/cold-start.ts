@@ -7,13 +7,13 @@ import type { ServerProcess } from '../world/server-process.ts';
 const RECOVERY_MS_MAX = 60_000;
 
 export function* coldStart(
-  { leader, advance: pass, fail }: ScenarioContext,
+  { leader, advance, fail }: ScenarioContext,
   members: readonly ServerProcess[],
 ): Steps {
   for (const server of members) server.powerCut('synced');
   for (const server of members) server.start();
   const serve = (): boolean =>
     members.every(({ server }) => server !== null) && leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(RECOVERY_MS_MAX, serve)))
+  if (!(yield* advance(RECOVERY_MS_MAX, serve)))
     fail(`the servers do not serve a minute after a power cut: ${describeProgress(members)}`);
 }

@@ -17,8 +17,8 @@ const TIMEOUT_MS = 15_000;
 const SERVER_SWEEP_MS = 3_000;
 
 export function* rejectFromStaleState(context: ScenarioContext): Steps {
-  const { events, network, servers, clientProcess, leader, advance: pass } = context;
-  if (!(yield* pass(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+  const { events, network, servers, clientProcess, leader, advance } = context;
+  if (!(yield* advance(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
   const oldLeader = leader();
   const { server, life: oldLife } = oldLeader ?? {};
   if (!oldLeader || !server || !oldLife || votersOf(server.inside.raft.configuration).length < 3) return;
@@ -33,7 +33,7 @@ export function* rejectFromStaleState(context: ScenarioContext): Steps {
   const holder = clientStarter(context)(({ client }) =>
     client.lock(LOCK, { ttlMs: TTL_MS }).then(ignore, ignore),
   );
-  yield* pass(TIMEOUT_MS, () => server.inside.machine.lock(LOCK) !== null);
+  yield* advance(TIMEOUT_MS, () => server.inside.machine.lock(LOCK) !== null);
 
   const waiter = new Life('denied');
   let isGranted = false;
@@ -47,13 +47,13 @@ export function* rejectFromStaleState(context: ScenarioContext): Steps {
     };
     work().catch(ignore);
   });
-  yield* pass(TIMEOUT_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
+  yield* advance(TIMEOUT_MS, () => server.inside.machine.lock(LOCK)?.waiters.length === 1);
   holder.dead = true;
   oldLife.paused = true;
   cutOff(oldLeader.node, 1);
-  if (yield* pass(TIMEOUT_MS, () => isGranted)) yield* pass(SERVER_SWEEP_MS, () => false);
+  if (yield* advance(TIMEOUT_MS, () => isGranted)) yield* advance(SERVER_SWEEP_MS, () => false);
   events.resume(oldLife);
-  yield* pass(SERVER_SWEEP_MS, () => false);
+  yield* advance(SERVER_SWEEP_MS, () => false);
   cutOff(oldLeader.node, -1);
   waiter.dead = true;
 }

@@ -12,7 +12,7 @@ const STALL_MS = 2_500;
 
 /** `members`: the servers of the converged cluster. */
 export function* changeMembershipEarly(
-  { events, leader, advance: pass }: ScenarioContext,
+  { events, leader, advance }: ScenarioContext,
   members: readonly ServerProcess[],
 ): Steps {
   const oldLeader = leader();
@@ -23,8 +23,8 @@ export function* changeMembershipEarly(
   for (const server of [oldLeader, wiped]) server.kill();
   wiped.wipe();
   for (const server of [oldLeader, wiped]) server.start();
-  if (!(yield* pass(ELECTION_MS_MAX, () => leader() !== null))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, () => leader() !== null))) return;
   const stalled = members.filter((member) => member !== leader() && member !== wiped);
   for (const { disk } of stalled) disk.stalledUntil = events.now + STALL_MS;
-  yield* pass(STALL_MS, () => false);
+  yield* advance(STALL_MS, () => false);
 }

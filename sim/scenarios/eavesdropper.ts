@@ -24,9 +24,9 @@ export class Eavesdropper {
     };
   }
 
-  *replay({ advance: pass }: ScenarioContext): Steps {
+  *replay({ advance }: ScenarioContext): Steps {
     this.#network.overheard = () => {};
     for (const { datagram, from, to } of this.#recorded) this.#network.carry(datagram, { from, to });
-    yield* pass(DELIVERY_MS, () => false);
+    yield* advance(DELIVERY_MS, () => false);
   }
 }

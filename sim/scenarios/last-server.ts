@@ -15,13 +15,7 @@ const TRIES = 10;
 /** Longer than a leader stays in office without a quorum. */
 const STEP_DOWN_MS_MAX = 3_000;
 
-export function* leaveOneServer({
-  network,
-  leader,
-  administer,
-  advance: pass,
-  fail,
-}: ScenarioContext): Steps {
+export function* leaveOneServer({ network, leader, administer, advance, fail }: ScenarioContext): Steps {
   /** The members, once their configuration is committed. Empty before that, and while there is no leader. */
   const members = (): readonly Member[] => {
     const raft = leader()?.server?.inside.raft;
@@ -31,14 +25,14 @@ export function* leaveOneServer({
   const hasLeader = (): boolean => members().length > 0;
   const remove = (node: string): void => administer((client) => client.members.remove(node));
 
-  for (let tries = 0; (yield* pass(ELECTION_MS_MAX, hasLeader)) && members().length > 2; tries++) {
+  for (let tries = 0; (yield* advance(ELECTION_MS_MAX, hasLeader)) && members().length > 2; tries++) {
     const count = members().length;
     if (tries === TRIES) return fail(`none of ${count} members can be removed`);
     const candidate = members().find(({ node }) => node !== leader()?.node) as Member;
     remove(candidate.node);
-    if (yield* pass(CHANGE_MS_MAX, () => hasLeader() && members().length < count)) tries = 0;
+    if (yield* advance(CHANGE_MS_MAX, () => hasLeader() && members().length < count)) tries = 0;
   }
-  if (!(yield* pass(ELECTION_MS_MAX, () => hasLeader() && members().every(({ voter }) => voter)))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, () => hasLeader() && members().every(({ voter }) => voter)))) return;
   const last = leader();
   const other = members().find(({ node }) => node !== last?.node);
   if (last === null || other === undefined) return;
@@ -47,8 +41,8 @@ export function* leaveOneServer({
   const raft = last.server?.inside.raft;
   const remaining = raft?.configuration.members.filter(({ node }) => node !== last.node) ?? [];
   raft?.proposeConfiguration({ ...raft.configuration, members: remaining });
-  yield* pass(STEP_DOWN_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
+  yield* advance(STEP_DOWN_MS_MAX, () => last.server?.inside.raft.role !== 'leader');
   network.cut(last.node, other.node, -1);
-  if (!(yield* pass(ELECTION_MS_MAX, hasLeader)))
+  if (!(yield* advance(ELECTION_MS_MAX, hasLeader)))
     fail(`no leader is elected after the removal of ${last.node}, which only that server has in its log`);
 }

@@ -22,10 +22,7 @@ async function retryUntilDefinite<T>(send: () => Promise<T>): Promise<T> {
   }
 }
 
-export function* retryAfterTenMinutes(
-  { advance: pass, fail }: ScenarioContext,
-  startClient: StartClient,
-): Steps {
+export function* retryAfterTenMinutes({ advance, fail }: ScenarioContext, startClient: StartClient): Steps {
   const offsets: number[] = [];
   const send = function* (): Steps {
     const attempt = offsets.length;
@@ -38,14 +35,14 @@ export function* retryAfterTenMinutes(
       await client.members.transferLeader('').catch(() => {});
       offsets.push(offset);
     });
-    if (!(yield* pass(6 * SLACK_MS, () => offsets.length > attempt)))
+    if (!(yield* advance(6 * SLACK_MS, () => offsets.length > attempt)))
       fail('an append gets no response on a healthy cluster');
     life.dead = true;
   };
   yield* send();
-  yield* pass(FIRST_ANSWER_KEPT_MS / 2, () => false);
+  yield* advance(FIRST_ANSWER_KEPT_MS / 2, () => false);
   yield* send();
-  yield* pass(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
+  yield* advance(FIRST_ANSWER_KEPT_MS / 2 - 4 * SLACK_MS, () => false);
   yield* send();
   if (offsets[0] !== offsets[1] || offsets[0] !== offsets[2])
     fail(`a request that is retried within ten minutes gets the offsets ${offsets.join(', ')}`);

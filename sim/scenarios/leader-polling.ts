@@ -19,7 +19,7 @@ const MEASUREMENT_MS = 5_000;
 const REQUESTS_MAX = 300;
 
 export function* countLeaderPolls(options: ScenarioContext, startClient: StartClient): Steps {
-  const { network, servers, leader, advance: pass, fail } = options;
+  const { network, servers, leader, advance, fail } = options;
   let queued = 0;
   let sent = (): number => 0;
   const sharedClient = startClient(async ({ client, endpoint }) => {
@@ -31,9 +31,9 @@ export function* countLeaderPolls(options: ScenarioContext, startClient: StartCl
     await Promise.all(Array.from({ length: WAITERS + 1 }, wait));
   });
   function* count(outage: string): Steps {
-    yield* pass(DETECTION_MS, () => false);
+    yield* advance(DETECTION_MS, () => false);
     const before = sent();
-    yield* pass(MEASUREMENT_MS, () => false);
+    yield* advance(MEASUREMENT_MS, () => false);
     const requests = sent() - before;
     if (requests > REQUESTS_MAX)
       fail(
@@ -44,15 +44,15 @@ export function* countLeaderPolls(options: ScenarioContext, startClient: StartCl
     for (const from of servers)
       for (const to of servers) if (from !== to) network.cut(from.node, to.node, change);
   };
-  yield* pass(QUEUED_MS_MAX, () => queued >= WAITERS);
+  yield* advance(QUEUED_MS_MAX, () => queued >= WAITERS);
   network.conditions = { ...HEALTHY, loss: 1 };
   yield* count('no server responds');
   network.conditions = HEALTHY;
   cutServers(1);
   // A leader that is the only voter does not step down.
   const isLeaderless = (): boolean => servers.every(({ server }) => server?.inside.raft.serving !== true);
-  if (yield* pass(STEPPED_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
+  if (yield* advance(STEPPED_DOWN_MS_MAX, isLeaderless)) yield* count('no server leads');
   cutServers(-1);
   sharedClient.dead = true;
-  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
 }

@@ -25,8 +25,8 @@ const SHORT_LOCK = 'ledger';
 const SHORT_TTL_MS = 1_600;
 
 export function* longRun(options: ScenarioContext): Steps {
-  const { leader, advance: pass } = options;
-  yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
+  const { leader, advance } = options;
+  yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true);
   const startClient = clientStarter(options);
   yield* crashWaiter(options, startClient);
   yield* waitBehindWriter(options, startClient);
@@ -40,7 +40,7 @@ export function* longRun(options: ScenarioContext): Steps {
  * The leader must neither revoke a grant on behalf of a crashed waiter nor grant that waiter the lock. A try-lock must
  * succeed once the holder's lease has expired.
  */
-function* crashWaiter({ leader, advance: pass, fail }: ScenarioContext, startClient: StartClient): Steps {
+function* crashWaiter({ leader, advance, fail }: ScenarioContext, startClient: StartClient): Steps {
   const tokens = (): string =>
     Array.from(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [], ({ token }) => token).join();
   let isQueued = false;
@@ -50,7 +50,7 @@ function* crashWaiter({ leader, advance: pass, fail }: ScenarioContext, startCli
     await client.lock(SHORT_LOCK, { ttlMs: SLACK_MS, autoRenew: false });
     isHeld = true;
   });
-  if (!(yield* pass(SLACK_MS, () => isHeld)))
+  if (!(yield* advance(SLACK_MS, () => isHeld)))
     return fail(`no client gets lock ${SHORT_LOCK} on a healthy cluster`);
   holder.dead = true;
   const onQueued = (): void => {
@@ -59,27 +59,27 @@ function* crashWaiter({ leader, advance: pass, fail }: ScenarioContext, startCli
   const waiter = startClient(({ client }) =>
     client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS, onQueued }).then(() => {}),
   );
-  yield* pass(SLACK_MS, () => isQueued);
+  yield* advance(SLACK_MS, () => isQueued);
   waiter.dead = true;
   const held = tokens();
-  yield* pass(2 * SLACK_MS, () => false);
+  yield* advance(2 * SLACK_MS, () => false);
   if (held === '' || tokens() !== held)
     return fail(`token ${held} of lock ${SHORT_LOCK} was revoked on behalf of a crashed waiter`);
   const next = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { ttlMs: SHORT_TTL_MS });
     isGranted = true;
   });
-  if (!(yield* pass(SHORT_TTL_MS / 2, () => isGranted)))
+  if (!(yield* advance(SHORT_TTL_MS / 2, () => isGranted)))
     fail(`lock ${SHORT_LOCK} has expired but is not granted to the only live waiter`);
   next.dead = true;
-  yield* pass(2 * SLACK_MS, () => false);
+  yield* advance(2 * SLACK_MS, () => false);
   // If the crashed client caused a rejection here, the error would fail the run.
   let isTaken = false;
   const tryLocker = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { try: true });
     isTaken = true;
   });
-  yield* pass(SLACK_MS, () => isTaken);
+  yield* advance(SLACK_MS, () => isTaken);
   tryLocker.dead = true;
 }
 
@@ -87,29 +87,26 @@ function* crashWaiter({ leader, advance: pass, fail }: ScenarioContext, startCli
  * A reader holds a lock, a writer waits for it, and a second reader waits behind the writer. The second reader must not
  * overtake the writer, and must get the lock once the writer has crashed, although no grant ends.
  */
-function* waitBehindWriter(
-  { leader, advance: pass, fail }: ScenarioContext,
-  startClient: StartClient,
-): Steps {
+function* waitBehindWriter({ leader, advance, fail }: ScenarioContext, startClient: StartClient): Steps {
   let arrived = 0;
   let isJoined = false;
   const onQueued = (): void => {
     arrived += 1;
   };
   const holder = startClient(({ client }) => client.lock(SHORT_LOCK, { shared: true }).then(onQueued));
-  yield* pass(SLACK_MS, () => arrived === 1);
+  yield* advance(SLACK_MS, () => arrived === 1);
   const writer = startClient(({ client }) => client.lock(SHORT_LOCK, { onQueued }).then(() => {}));
-  yield* pass(SLACK_MS, () => arrived === 2);
+  yield* advance(SLACK_MS, () => arrived === 2);
   const reader = startClient(async ({ client }) => {
     await client.lock(SHORT_LOCK, { shared: true, onQueued });
     isJoined = true;
   });
-  if (!(yield* pass(SLACK_MS, () => arrived === 3)))
+  if (!(yield* advance(SLACK_MS, () => arrived === 3)))
     return fail(`only ${arrived} of three clients hold or wait for lock ${SHORT_LOCK}`);
-  if (yield* pass(SLACK_MS, () => isJoined))
+  if (yield* advance(SLACK_MS, () => isJoined))
     return fail(`a reader got lock ${SHORT_LOCK} ahead of a waiting writer`);
   writer.dead = true;
-  if (!(yield* pass(SLACK_MS, () => isJoined)))
+  if (!(yield* advance(SLACK_MS, () => isJoined)))
     return fail(`a reader of lock ${SHORT_LOCK} is blocked by a crashed writer`);
   const grants = [...(leader()?.server?.inside.machine.grants(SHORT_LOCK) ?? [])];
   if (grants.length !== 2)
@@ -121,13 +118,13 @@ function* waitBehindWriter(
     await client.lock(SHORT_LOCK);
     isTaken = true;
   });
-  if (yield* pass(SLACK_MS, () => isTaken))
+  if (yield* advance(SLACK_MS, () => isTaken))
     fail(`a reader of lock ${SHORT_LOCK} lost it because another reader's lease expired`);
   for (const life of [reader, next]) life.dead = true;
 }
 
 function* waitForLongLease(
-  { events, leader, advance: pass, fail }: ScenarioContext,
+  { events, leader, advance, fail }: ScenarioContext,
   startClient: StartClient,
 ): Steps {
   let heldUntil = 0;
@@ -135,7 +132,7 @@ function* waitForLongLease(
     const handle = await client.lock(LOCK, { ttlMs: TTL_MS, autoRenew: false });
     heldUntil = clock.toWorld(handle.deadline);
   });
-  if (!(yield* pass(SLACK_MS + TTL_MS, () => heldUntil > 0)))
+  if (!(yield* advance(SLACK_MS + TTL_MS, () => heldUntil > 0)))
     return fail(`no client gets lock ${LOCK} on a healthy cluster`);
   holder.dead = true;
 
@@ -156,11 +153,11 @@ function* waitForLongLease(
   });
   const idle = startClient(({ client }) => client.kv.put('idle', 'yes').then(() => {}));
   const newSessions = (): number[] => sessions().filter((session) => !existingSessions.has(session));
-  yield* pass(SLACK_MS, () => newSessions().length === 3);
+  yield* advance(SLACK_MS, () => newSessions().length === 3);
   const opened = newSessions();
   if (opened.length !== 3) return fail(`three clients connected, but the sessions are ${opened.join(', ')}`);
 
-  const isGranted = yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => grantedAt > 0);
+  const isGranted = yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => grantedAt > 0);
   if (!isGranted)
     return fail(`lock ${LOCK} is not granted to the waiter after a lease of ${TTL_MS} ms has expired`);
   if (grantedAt < heldUntil)
@@ -168,7 +165,7 @@ function* waitForLongLease(
       `lock ${LOCK} is granted to the waiter ${(heldUntil - grantedAt).toFixed(3)} ms before its holder's deadline`,
     );
   const liveSessions = (): string => sessions().join(', ');
-  if (!(yield* pass(SLACK_MS, () => liveSessions() === opened.join(', '))))
+  if (!(yield* advance(SLACK_MS, () => liveSessions() === opened.join(', '))))
     return fail(
       `only the sessions ${opened.join(', ')} are alive, but the leader has ${liveSessions() || 'none'}`,
     );
@@ -180,8 +177,8 @@ function* waitForLongLease(
     await client.close();
     isFinished = true;
   });
-  yield* pass(SLACK_MS, () => isFinished);
-  yield* pass(SLACK_MS, () => false);
+  yield* advance(SLACK_MS, () => isFinished);
+  yield* advance(SLACK_MS, () => false);
   if (liveSessions() !== opened.join(', '))
     return fail(
       `after a leader change, the sessions ${opened.join(', ')} should exist, but the leader has ${liveSessions() || 'none'}`,

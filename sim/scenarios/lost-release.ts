@@ -30,8 +30,8 @@ interface Round {
 }
 
 function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
-  const { leader, advance: pass, fail } = context;
-  if (!(yield* pass(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
+  const { leader, advance, fail } = context;
+  if (!(yield* advance(TIMEOUT_MS, () => leader()?.server?.inside.raft.serving === true))) return;
   const raft = leader()?.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
   const lock = `let-go-${fault}`;
@@ -47,14 +47,15 @@ function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
     if (isAcknowledged) await next(client, first.handle).catch(ignoreTimeout);
     first.isFinished = true;
   });
-  if (!(yield* pass(TIMEOUT_MS, () => first.hasReleased)))
+  if (!(yield* advance(TIMEOUT_MS, () => first.hasReleased)))
     return fail(`no client gets lock ${lock} on a healthy cluster`);
 
   const victim = leader();
   const revert = victim === null ? () => {} : inject(context, victim, fault);
-  yield* pass(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
+  yield* advance(prng.pick([100, 700, 2_000]) * prng.fraction(), () => false);
   revert();
-  if (!(yield* pass(TIMEOUT_MS, () => first.isFinished))) fail(`the client of lock ${lock} gets no response`);
+  if (!(yield* advance(TIMEOUT_MS, () => first.isFinished)))
+    fail(`the client of lock ${lock} gets no response`);
 
   let isTaken = false;
   const secondLife = startClient(async ({ client }) => {
@@ -64,7 +65,7 @@ function* loseRelease(context: ScenarioContext, { prng, fault }: Round): Steps {
     await client.close();
     isTaken = true;
   });
-  if (!(yield* pass(TIMEOUT_MS, () => isTaken)))
+  if (!(yield* advance(TIMEOUT_MS, () => isTaken)))
     fail(`lock ${lock} is still held by a client that released it`);
   firstLife.dead = true;
   secondLife.dead = true;

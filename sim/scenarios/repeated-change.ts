@@ -20,11 +20,11 @@ export function* retryMembershipChange({
   clientProcess,
   leader,
   administer,
-  advance: pass,
+  advance,
   fail,
 }: ScenarioContext): Steps {
   const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(ELECTION_MS_MAX, serves))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, serves))) return;
   const first = leader();
   const raft = first?.server?.inside.raft;
   const moved = servers.find(
@@ -53,14 +53,14 @@ export function* retryMembershipChange({
     };
     change().then(end, end);
   });
-  if (!(yield* pass(ELECTION_MS_MAX, () => isConnected)))
+  if (!(yield* advance(ELECTION_MS_MAX, () => isConnected)))
     return fail('an administrator is not served on a healthy cluster');
   network.cut(first.node, life.name, 1);
-  const isMoved = yield* pass(CHANGED_MS_MAX, () => isAt(NEW_ADDRESS));
+  const isMoved = yield* advance(CHANGED_MS_MAX, () => isAt(NEW_ADDRESS));
   administer(({ members }) => members.add(node, address));
-  const isBack = isMoved && (yield* pass(CHANGED_MS_MAX, () => isAt(address)));
+  const isBack = isMoved && (yield* advance(CHANGED_MS_MAX, () => isAt(address)));
   network.cut(first.node, life.name, -1);
-  yield* pass(ANSWERED_MS_MAX, () => hasResponse);
+  yield* advance(ANSWERED_MS_MAX, () => hasResponse);
   life.dead = true;
   // A different leader would not know the result of the change.
   if (isBack && raft.role === 'leader' && raft.term === term && !isAt(address))

@@ -20,9 +20,9 @@ const PARTITION_MS = 2_000;
 const DRAIN_MS = 20;
 
 export function* overwritePendingWrites(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, administer, snapshotAfterEntries, advance: pass } = context;
+  const { events, network, servers, leader, administer, snapshotAfterEntries, advance } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
   const oldLeader = leader() as ServerProcess;
   const { disk, server } = oldLeader;
   if (server === null) return;
@@ -38,14 +38,14 @@ export function* overwritePendingWrites(context: ScenarioContext): Steps {
   const isDue = (): boolean =>
     entriesUntilSnapshot(server.inside.raft.log.lastIndex) < 0 &&
     entriesUntilSnapshot(server.inside.appliedIndex) > 0;
-  if (yield* pass(DUE_MS_MAX, isNear)) {
+  if (yield* advance(DUE_MS_MAX, isNear)) {
     disk.stalledUntil = events.now + STALL_MS;
     disk.hiccupMs = HICCUP_MS;
-    yield* pass(DUE_MS_MAX, isDue);
+    yield* advance(DUE_MS_MAX, isDue);
     for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, 1);
-    yield* pass(DRAIN_MS, () => false);
+    yield* advance(DRAIN_MS, () => false);
     isFinished = true;
-    yield* pass(PARTITION_MS, () => false);
+    yield* advance(PARTITION_MS, () => false);
     for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, -1);
     disk.hiccupMs = 0;
   }

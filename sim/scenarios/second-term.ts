@@ -19,9 +19,9 @@ const TRIES = 5;
 const TRANSFER_MS = 1_000;
 
 export function* regainLeadership(context: ScenarioContext): Steps {
-  const { network, servers, leader, administer, advance: pass, fail } = context;
+  const { network, servers, leader, administer, advance, fail } = context;
   const serves = (): boolean => leader()?.server?.inside.raft.serving === true;
-  if (!(yield* pass(ELECTION_MS_MAX, serves))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, serves))) return;
   const oldLeader = leader() as ServerProcess;
   const raft = oldLeader.server?.inside.raft;
   if (raft === undefined || votersOf(raft.configuration).length < 3) return;
@@ -34,7 +34,8 @@ export function* regainLeadership(context: ScenarioContext): Steps {
     while (!isReleasing) await clock.pause(1);
     await handle.release();
   });
-  if (!(yield* pass(SLACK_MS, () => isHeld))) return fail(`no client gets lock ${LOCK} on a healthy cluster`);
+  if (!(yield* advance(SLACK_MS, () => isHeld)))
+    return fail(`no client gets lock ${LOCK} on a healthy cluster`);
 
   const cut = (change: 1 | -1): void => {
     for (const { node } of servers) if (node !== oldLeader.node) network.cut(oldLeader.node, node, change);
@@ -42,13 +43,13 @@ export function* regainLeadership(context: ScenarioContext): Steps {
   cut(1);
   const { lastIndex } = raft.log;
   isReleasing = true;
-  yield* pass(SLACK_MS, () => raft.log.lastIndex > lastIndex);
+  yield* advance(SLACK_MS, () => raft.log.lastIndex > lastIndex);
   holder.dead = true;
-  yield* pass(ELECTION_MS_MAX, () => leader() !== oldLeader && serves());
+  yield* advance(ELECTION_MS_MAX, () => leader() !== oldLeader && serves());
   cut(-1);
   for (let tries = 0; tries < TRIES && leader() !== oldLeader; tries++) {
     administer(({ members }) => members.transferLeader(oldLeader.node));
-    yield* pass(TRANSFER_MS, () => leader() === oldLeader && serves());
+    yield* advance(TRANSFER_MS, () => leader() === oldLeader && serves());
   }
   if (leader() !== oldLeader) return;
 
@@ -57,7 +58,7 @@ export function* regainLeadership(context: ScenarioContext): Steps {
     await client.lock(LOCK, { ttlMs: TTL_MS });
     isTaken = true;
   });
-  if (!(yield* pass(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
+  if (!(yield* advance(TTL_MS * (1 + 2 * CLOCK_DRIFT_MAX) + SLACK_MS, () => isTaken)))
     fail(`${oldLeader.node} is leader again and never revokes lock ${LOCK}, whose release was overwritten`);
   next.dead = true;
 }

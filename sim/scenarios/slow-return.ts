@@ -14,7 +14,7 @@ const INSTALLED_MS_MAX = 5_000;
 const WATCHED_MS = 400;
 
 export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
-  const { servers, leader, administer, advance: pass, fail, snapshotAfterEntries } = context;
+  const { servers, leader, administer, advance, fail, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
   const currentLeader = leader();
   const raft = currentLeader?.server?.inside.raft;
@@ -30,7 +30,7 @@ export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
     administer(async ({ kv }) => {
       while (!isFinished) await kv.put(`slow-${writer}`, 'x');
     });
-  yield* pass(DOWNTIME_MS, () => false);
+  yield* advance(DOWNTIME_MS, () => false);
   absent.disk.syncMs = SLOW_MS;
   absent.start();
   const missed = raft.commitIndex;
@@ -43,9 +43,9 @@ export function* rejoinWithSlowDisk(context: ScenarioContext): Steps {
   };
   // An earlier fault may still remove the server from the cluster, in which case it receives no entries.
   const isMember = (): boolean => raft.progress(absent.node) !== null;
-  if (!(yield* pass(INSTALLED_MS_MAX, () => isBack() || !isMember())))
+  if (!(yield* advance(INSTALLED_MS_MAX, () => isBack() || !isMember())))
     fail(`${absent.node} receives no entries after its restart`);
-  if ((yield* pass(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
+  if ((yield* advance(WATCHED_MS, () => state() === 'snapshot')) && hasFetched)
     fail(`${absent.node} needs a second snapshot right after the first, because of the write load`);
   isFinished = true;
   absent.disk.syncMs = usualMs;

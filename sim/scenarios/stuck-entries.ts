@@ -23,9 +23,9 @@ const STATE_BEFORE_MS = 1;
 const RECORDS_AFTER_MS = 20;
 
 export function* deliverDelayedEntries(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, advance: pass, snapshotAfterEntries } = context;
+  const { events, network, servers, leader, advance, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
   const oldLeader = leader() as ServerProcess;
   const raft = oldLeader.server?.inside.raft;
   const lagging = servers.find(
@@ -36,7 +36,7 @@ export function* deliverDelayedEntries(context: ScenarioContext): Steps {
   let isFinished = false;
 
   network.cut(lagging.node, oldLeader.node, 1);
-  yield* pass(UNREACHABLE_MS, () => false);
+  yield* advance(UNREACHABLE_MS, () => false);
   const others = servers.filter((candidate) => candidate !== oldLeader && candidate !== lagging);
   /** Cuts the other followers' responses, so that the leader cannot commit. */
   const cutResponses = (change: 1 | -1): void => {
@@ -58,22 +58,22 @@ export function* deliverDelayedEntries(context: ScenarioContext): Steps {
       }
     }),
   );
-  yield* pass(freeAt - events.now, () => raft.log.snapshotIndex > missing);
+  yield* advance(freeAt - events.now, () => raft.log.snapshotIndex > missing);
   // The snapshot must not include the last entries in flight.
   cutResponses(1);
-  yield* pass(2 * WRITE_EVERY_MS, () => false);
+  yield* advance(2 * WRITE_EVERY_MS, () => false);
   network.cut(lagging.node, oldLeader.node, -1);
   const remainingMs = (): number => freeAt - STATE_BEFORE_MS - events.now;
-  const isOffered = yield* pass(remainingMs(), () => raft.progress(lagging.node)?.state === 'snapshot');
+  const isOffered = yield* advance(remainingMs(), () => raft.progress(lagging.node)?.state === 'snapshot');
   cutResponses(-1);
   if (isOffered) {
     delayUntil(freeAt - STATE_BEFORE_MS);
-    yield* pass(remainingMs(), () => false);
+    yield* advance(remainingMs(), () => false);
     delayUntil(freeAt + RECORDS_AFTER_MS);
   }
-  yield* pass(freeAt + RECORDS_AFTER_MS - events.now, () => false);
+  yield* advance(freeAt + RECORDS_AFTER_MS - events.now, () => false);
   network.backlogs.delete(lagging.node);
   isFinished = true;
-  yield* pass(UNREACHABLE_MS, () => false);
+  yield* advance(UNREACHABLE_MS, () => false);
   for (const life of [creator, ...writers]) life.dead = true;
 }

@@ -23,7 +23,7 @@ export function* suspendClient({
   network,
   clientProcess,
   administer,
-  advance: pass,
+  advance,
   fail,
 }: ScenarioContext): Steps {
   const life = new Life('traveller');
@@ -40,7 +40,7 @@ export function* suspendClient({
   events.soon(life, () => {
     runClient().catch((error: unknown) => fail(`the suspended client failed: ${(error as Error).message}`));
   });
-  if (!(yield* pass(TIMEOUT_MS, () => lock !== null)))
+  if (!(yield* advance(TIMEOUT_MS, () => lock !== null)))
     return fail('the client does not get the lock before its suspension');
   events.sleep(life);
   let isReassigned = false;
@@ -49,13 +49,13 @@ export function* suspendClient({
     isReassigned = true;
     await next.release();
   });
-  if (!(yield* pass(TIMEOUT_MS, () => isReassigned)))
+  if (!(yield* advance(TIMEOUT_MS, () => isReassigned)))
     return fail('the lock of a suspended client is not granted to the next waiter');
   network.move(life);
   events.resume(life);
-  if (!(yield* pass(DETECTION_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
+  if (!(yield* advance(DETECTION_MS_MAX, () => (lock as LockHandle | null)?.signal.aborted === true)))
     return fail(`a client has not noticed its lost lock ${DETECTION_MS_MAX} ms after it resumed`);
-  if (!(yield* pass(TIMEOUT_MS, () => isServed)))
+  if (!(yield* advance(TIMEOUT_MS, () => isServed)))
     return fail('a client that resumes at a new address is not served');
   life.dead = true;
 }

@@ -18,9 +18,9 @@ const STALL_MS = 4_000;
 const UNREACHABLE_MS = 600;
 
 export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
-  const { events, network, servers, leader, administer, advance: pass, snapshotAfterEntries } = context;
+  const { events, network, servers, leader, administer, advance, snapshotAfterEntries } = context;
   if (snapshotAfterEntries > SNAPSHOT_AFTER_MAX) return;
-  if (!(yield* pass(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
+  if (!(yield* advance(ELECTION_MS_MAX, () => leader()?.server?.inside.raft.serving === true))) return;
   const oldLeader = leader() as ServerProcess;
   const raft = oldLeader.server?.inside.raft;
   const lagging = servers.find(
@@ -43,17 +43,17 @@ export function* stallWithUnappliedEntries(context: ScenarioContext): Steps {
     isCreated = true;
   });
   const isBehind = (): boolean => isCreated && lagging.server?.inside.raft.commitIndex === raft.commitIndex;
-  yield* pass(remainingMs(), isBehind);
+  yield* advance(remainingMs(), isBehind);
   const missing = raft.log.lastIndex;
   cut(1);
-  yield* pass(UNREACHABLE_MS, () => false);
+  yield* advance(UNREACHABLE_MS, () => false);
   administer(async (client) => {
     await client.logs.delete(LOG);
     while (!isFinished) await client.kv.put('x', 'y');
   });
-  yield* pass(remainingMs(), () => raft.log.snapshotIndex > missing);
+  yield* advance(remainingMs(), () => raft.log.snapshotIndex > missing);
   isFinished = true;
   cut(-1);
-  yield* pass(remainingMs(), () => false);
+  yield* advance(remainingMs(), () => false);
   lagging.disk.stalledUntil = 0;
 }

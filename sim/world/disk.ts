@@ -232,14 +232,14 @@ export class Disk {
   }
 
   /** Makes directory changes durable in order, as a journal does. */
-  syncNames(upTo = this.directoryChanges): void {
+  syncNames(upTo = this.namings): void {
     const synced = this.#unsyncedNames.splice(0, Math.max(0, upTo - this.#namesSynced));
     for (const change of synced) applyDirectoryChange(this.#durableNames, change);
     this.#namesSynced += synced.length;
   }
 
   /** The total number of directory changes so far. */
-  get directoryChanges(): number {
+  get namings(): number {
     return this.#namesSynced + this.#unsyncedNames.length;
   }
 
@@ -283,7 +283,7 @@ export class Disk {
   }
 
   /** Notifies a process that its operation has completed. */
-  notify(life: Life, done: () => void): void {
+  tell(life: Life, done: () => void): void {
     this.#events.soon(life, done);
   }
 }

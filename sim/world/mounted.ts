@@ -38,7 +38,7 @@ class Mounted implements FileSystem {
       // The fsync completes even if the process dies, but only a live process is notified.
       this.#disk.whenSynced(() => {
         work();
-        this.#disk.notify(this.#life, resolve);
+        this.#disk.tell(this.#life, resolve);
       });
     });
   }
@@ -108,7 +108,7 @@ class Mounted implements FileSystem {
   }
 
   syncDirectory(): Promise<void> {
-    const upTo = this.#disk.directoryChanges;
+    const upTo = this.#disk.namings;
     return this.#sync(() => this.#disk.syncNames(upTo));
   }
 

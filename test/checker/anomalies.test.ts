@@ -175,7 +175,7 @@ const anomalies: readonly Planted[] = [
       line(1002, files(false, 'b'), [21, 25], token(7)),
       line(1001, append('third', 5), [30, 32], offset(2)),
     ],
-    expectedMessage: /once token 7 is granted, token 5 is over/,
+    expectedMessage: /once token 7 is granted, token 5 is invalid/,
   },
   {
     name: 'a double holder: granted before the other has released',
@@ -225,7 +225,7 @@ const anomalies: readonly Planted[] = [
     name: 'a late append that is accepted',
     around: [...begun, ...seventh],
     anomaly: [seventh[0] as Line, line(1001, append('late', 5, 'file_2'), [29, 31], offset(1))],
-    expectedMessage: /once token 7 is granted, token 5 is over/,
+    expectedMessage: /once token 7 is granted, token 5 is invalid/,
   },
   {
     name: 'a late append of unknown outcome that a read shows',
@@ -235,7 +235,7 @@ const anomalies: readonly Planted[] = [
       line(1001, append('late', 5), [29, null]),
       line(1003, read('file_1'), [40, 42], records('first', 'second', 'third', 'late')),
     ],
-    expectedMessage: /token 5 is over/,
+    expectedMessage: /token 5 is invalid/,
   },
   {
     name: 'a refused append that appears in the log',
@@ -286,7 +286,7 @@ const anomalies: readonly Planted[] = [
     name: 'an append after the release',
     around: begun,
     anomaly: [line(1001, release(5), [21, 25]), line(1001, append('third', 5), [26, 28], offset(2))],
-    expectedMessage: /after its release, token 5 is over/,
+    expectedMessage: /after its release, token 5 is invalid/,
   },
   {
     name: 'a lock that is released more often than acquired',
