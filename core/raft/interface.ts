@@ -25,7 +25,7 @@ export interface Timing {
 
 export interface RaftStart {
   readonly self: ServerId;
-  /** The highest cluster version that this program supports. */
+  /** The highest cluster version that this release supports. */
   readonly versionMax: number;
   readonly hardState: HardState;
   readonly snapshotIndex: number;

@@ -12,7 +12,7 @@ import type { LogEntry, ServerId } from './types.ts';
 export interface DiskReport {
   /** True if more than the reserve is free. The leader may then admit commands that grow the data. */
   readonly roomy: boolean;
-  /** How long the present disk operation has been running, in milliseconds; 0 if none is. */
+  /** How long the current disk operation has been running, in milliseconds; 0 if none is. */
   readonly stalledMs: number;
   /** The 99th percentile of the last fsyncs, in milliseconds. */
   readonly syncP99Ms: number;
@@ -71,7 +71,7 @@ export type RaftBody =
       readonly round: number;
       readonly receivedIndex: number;
       readonly disk: DiskReport;
-      /** The highest cluster version that the follower's program supports. */
+      /** The highest cluster version that the follower's release supports. */
       readonly versionMax: number;
     }
   /** The leader asks the receiver to campaign now (TimeoutNow, dissertation §3.10). */

@@ -208,7 +208,7 @@ export class Raft {
     return this.#role === 'leader' ? this.#leadership.propose(type, data) : 'not-leader';
   }
 
-  /** Proposes a configuration that differs from the present one in one server (dissertation §4.1). */
+  /** Proposes a configuration that differs from the current one in one server (dissertation §4.1). */
   proposeConfiguration(next: Configuration): number | ProposeRefusal {
     return this.#role === 'leader' ? this.#leadership.proposeConfiguration(next) : 'not-leader';
   }
@@ -278,7 +278,7 @@ export class Raft {
   }
 
   /**
-   * A voter may stand for election. So may a server that the newest configuration has removed, until that configuration
+   * A voter is eligible for election. So may a server that the newest configuration has removed, until that configuration
    * is committed: it may be the only server with that entry, and then no other server can win (dissertation §4.2.2).
    */
   get #isEligible(): boolean {

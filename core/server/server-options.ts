@@ -38,7 +38,7 @@ export interface ServerOptions {
   readonly processNumbers?: () => readonly NamedNumber[];
   /** The fault injectors. Without them the server refuses fault injection. */
   readonly faultHands?: FaultHands | null;
-  /** The highest cluster version that this program supports; CLUSTER_VERSION by default. */
+  /** The highest cluster version that this release supports; CLUSTER_VERSION by default. */
   readonly versionMax?: number;
   /** A disk operation that takes longer than this counts as stalled; STALL_LIMIT_MS by default. */
   readonly stallLimitMs?: number;

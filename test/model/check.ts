@@ -1,7 +1,7 @@
 // Checks the model of locks by spin, whole or with one rule left out.
 //
 //   node test/model/check.ts          goes through every state, with all rules
-//   node test/model/check.ts RULE     prints the shortest way to a broken promise without that rule
+//   node test/model/check.ts RULE     prints the shortest trace to an invariant violation without that rule
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -21,9 +21,9 @@ export interface Rule {
 }
 
 export interface Verdict {
-  /** What the servers, the clients and the clocks did before a promise broke. Empty if no promise can break. */
+  /** What the servers, the clients and the clocks did before an invariant was violated. Empty if none can be. */
   readonly steps: readonly string[];
-  /** The promise that was broken, or null. */
+  /** The violated invariant, or null. */
   readonly broken: string | null;
   readonly states: number;
   /** Whether the search went through all states that can be reached. */
@@ -38,7 +38,7 @@ export function rules(): Rule[] {
   return [...lines].map(([, name = '', number, text = '']) => ({ name, number: Number(number), text }));
 }
 
-/** Breadth first, so that the first way that is found is a shortest one. */
+/** Breadth first, so that the first trace found is a shortest one. */
 export async function check(without: Rule | null): Promise<Verdict> {
   const folder = mkdtempSync(join(tmpdir(), 'bramble-model-'));
   const run = async (command: string, ...args: string[]): Promise<string> =>
@@ -46,7 +46,7 @@ export async function check(without: Rule | null): Promise<Verdict> {
   const setting = `-DWITHOUT=${without?.number ?? 0}`;
   try {
     await run('spin', '-a', setting, MODEL);
-    // Optimizing pays off only for the whole search. A search that ends at a broken promise is quicker than the
+    // Optimizing pays off only for the whole search. A search that ends at a violation is quicker than the
     // compiler.
     const effort = without === null ? '-O2' : '-O0';
     await run('gcc', effort, '-w', '-DSAFETY', '-DBFS', '-DNOREDUCE', '-DMEMLIM=4000', '-o', 'pan', 'pan.c');

@@ -1,10 +1,10 @@
-// The model keeps its promises in every state, and needs each of its rules for that.
+// The model keeps its invariants in every state, and needs each of its rules for that.
 
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { check, rules } from './check.ts';
 
-test.serial('with all rules no order of events breaks a promise', async (t) => {
+test.serial('with all rules no order of events violates an invariant', async (t) => {
   const { steps, broken, states, isWhole } = await check(null);
   t.is(broken, null, steps.join('\n'));
   t.true(isWhole);
@@ -35,7 +35,7 @@ test('every rule of the model has a test that leaves it out', (t) => {
 });
 
 for (const rule of rules()) {
-  test.serial(`without ${rule.name} a promise breaks (${rule.text})`, async (t) => {
+  test.serial(`without ${rule.name} an invariant is violated (${rule.text})`, async (t) => {
     const { steps, broken } = await check(rule);
     const [promise, step] = EXPECTED[rule.name] ?? ['', /^$/];
     const said = steps.join('\n');

@@ -73,7 +73,7 @@ test('Raft: while a member fetches a snapshot, the leader keeps the entries that
   t.is(stage.raft('a').log.snapshotIndex, first);
   stage.raft('a').snapshotFinished('c', null);
   stage.pump('a');
-  t.is(stage.raft('a').log.snapshotIndex, last, 'it has gone away');
+  t.is(stage.raft('a').log.snapshotIndex, last, 'the member is down');
 });
 
 test('Raft: a stale acknowledgement from a member that needs a snapshot does not start another snapshot', (t) => {

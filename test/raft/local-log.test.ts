@@ -48,7 +48,7 @@ test('LocalLog: a follower commits only entries that it knows to match the leade
   t.is(local.commitIndex, 2);
 });
 
-test('LocalLog: hands each entry out for writing once, including an entry that replaces another', (t) => {
+test('LocalLog: returns each entry for writing once, including an entry that replaces another', (t) => {
   const local = recovered([1], 1);
   local.receive(append({ index: 1, term: 1 }, [1, 1]));
   t.deepEqual(local.take('leader').entries, [entry(2, 1), entry(3, 1)]);
@@ -113,12 +113,12 @@ test('LocalLog: a saved snapshot makes its entries durable, even if the report o
   const local = recovered([1], 1);
   local.receive({ ...append({ index: 1, term: 1 }, [1, 1, 1]), commitIndex: 3 });
   local.take('follower');
-  // While that write is under way another leader replaces its last entry.
+  // While that write is in flight another leader replaces its last entry.
   local.forgetLeader();
   local.receive(append({ index: 3, term: 1 }, [2]));
   local.persisted({ term: 1, index: 4, entryTerm: 1 });
   local.take('follower');
-  t.is(local.durableIndex, 1, 'the news of the write alone does not say it');
+  t.is(local.durableIndex, 1, 'the completed write alone does not prove it');
   local.saved(3);
   t.is(local.durableIndex, 3);
   t.notThrows(() => local.compact(3));

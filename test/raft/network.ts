@@ -207,7 +207,7 @@ export class Network {
   until(condition: () => boolean, what: string): void {
     const deadline = this.now + 20_000;
     while (!condition()) {
-      assert(this.now < deadline, `never came true: ${what}`);
+      assert(this.now < deadline, `condition never held: ${what}`);
       this.step();
     }
   }

@@ -16,7 +16,7 @@ test('§5.1: a leader that sees a newer term adopts it and becomes a follower', 
   t.is(stage.actor('a').hardState.term, 9, 'on its disk too');
 });
 
-test('§5.1: a server ignores a message from an older term, and answers with its own term', (t) => {
+test('§5.1: a server ignores a message from an older term, and replies with its own term', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   const entries = [{ index: 3, term: 1, type: 'no-op', data: new Uint8Array() }] as const;
@@ -29,7 +29,7 @@ test('§5.1: a server ignores a message from an older term, and answers with its
   );
 });
 
-test('§5.2: a follower stays one while it hears a leader, and campaigns after T of silence', (t) => {
+test('§5.2: a follower remains a follower while it receives heartbeats, and campaigns after T of silence', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   for (let round = 0; round < 10; round++) {
@@ -89,7 +89,7 @@ test('§5.3: an entry is committed once a majority has it on disk, and applied b
   for (const name of ABC) t.deepEqual(stage.actor(name).applied, ['x', 'y'], name);
 });
 
-test('§5.3: the leader asks again for lost acknowledgements, even without a new entry', (t) => {
+test('§5.3: the leader probes for lost acknowledgements, even without a new entry', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.propose('a', 'x');
@@ -112,7 +112,7 @@ test('§5.3: the leader resends a fragmented append that was overtaken only if i
   stage.propose('a', 'y');
   stage.deliver('a>b append');
   t.is(stage.deliver('b>a append-gap'), 1);
-  t.is(stage.take('a>b append').length, 0, 'it is on its way');
+  t.is(stage.take('a>b append').length, 0, 'it is in flight');
   for (const message of large) stage.hand(message);
   t.is(stage.raft('b').log.lastIndex, stage.raft('a').log.lastIndex);
 
@@ -126,7 +126,7 @@ test('§5.3: the leader resends a fragmented append that was overtaken only if i
   t.is(stage.raft('b').log.lastIndex, stage.raft('a').log.lastIndex);
 });
 
-test("§5.3: a follower's conflicting entries give way to the leader's", (t) => {
+test("§5.3: a follower's conflicting entries are replaced by the leader's", (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.take();
@@ -195,7 +195,7 @@ test('§5.4.3: a new leader accepts another server’s commit index only if its 
   t.is(b.commitIndex, commitIndex);
 });
 
-test('diss. 3.10: a leader hands over once the successor has the whole log, and the successor wins although the leader is alive', (t) => {
+test('diss. 3.10: a leader transfers leadership once the successor has the whole log, and the successor wins although the leader is alive', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.propose('a', 'x');
@@ -207,13 +207,13 @@ test('diss. 3.10: a leader hands over once the successor has the whole log, and 
   t.deepEqual(stage.actor('b').applied, ['x']);
 });
 
-test('diss. 3.10: a server that resumes after a pause ignores a transfer that the leader has given up', (t) => {
+test('diss. 3.10: a server that resumes after a pause ignores a transfer that the leader has aborted', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.raft('a').transferTo('b', stage.now, { atOnce: true });
   stage.pump('a');
   const missed = stage.take('a>b');
-  // No server campaigns within T, so the leader gives up the transfer and keeps leading.
+  // No server campaigns within T, so the leader aborts the transfer and keeps leading.
   for (let round = 0; round < 5; round++) {
     stage.now += T / 3;
     stage.tick('a');
@@ -311,14 +311,14 @@ test('diss. 4.2.3: a removed server cannot depose the leader', (t) => {
   stage.pump('a');
   stage.settle('a,b');
   stage.take();
-  // c does not know that it was removed. Servers that hear a leader ignore its higher term.
+  // c does not know that it was removed. Servers with a live leader ignore its higher term.
   stage.say('c', 'b', 7, { type: 'vote', lastIndex: 2, lastTerm: 2, transfer: 0 });
   t.is(stage.raft('b').term, 2);
   stage.say('c', 'a', 7, { type: 'vote', lastIndex: 2, lastTerm: 2, transfer: 0 });
   t.is(stage.raft('a').role, 'leader');
 });
 
-test('diss. 6.2: a leader steps down when it hears no majority for T, but after a pause of its own it asks first', (t) => {
+test('diss. 6.2: a leader steps down after T without a quorum, but after its own pause it first sends a heartbeat', (t) => {
   const stage = new Stage(ABC);
   const silence = () => {
     for (let part = 0; part < 4; part++) {
@@ -337,7 +337,11 @@ test('diss. 6.2: a leader steps down when it hears no majority for T, but after 
   t.is(stage.raft('a').role, 'leader');
   stage.now += T / 3;
   stage.tick('a');
-  t.is(stage.raft('a').role, 'leader', 'its question has its time, however soon it looks again');
+  t.is(
+    stage.raft('a').role,
+    'leader',
+    'the heartbeat gets time for a reply, however soon the next tick comes',
+  );
   stage.settle();
   stage.now += T / 3;
   stage.tick('a');
@@ -347,7 +351,7 @@ test('diss. 6.2: a leader steps down when it hears no majority for T, but after 
   t.is(stage.raft('a').role, 'follower');
 });
 
-test('diss. 6.2: when T shrinks, the leader judges its last rounds by the old, longer T', (t) => {
+test('diss. 6.2: when T shrinks, the leader checks its last rounds against the old, longer T', (t) => {
   const stage = new Stage(ABC);
   const setT = (electionTimeoutMs: number) =>
     stage.raft('a').setTiming({ electionTimeoutMs, heartbeatMs: electionTimeoutMs / 3, voteWriteMs: 0 });
@@ -365,9 +369,9 @@ test('diss. 6.2: when T shrinks, the leader judges its last rounds by the old, l
   t.is(stage.raft('a').role, 'leader');
   stage.take();
   round();
-  t.is(stage.raft('a').role, 'leader', 'one lost round is forgiven as before');
+  t.is(stage.raft('a').role, 'leader', 'one lost round is still tolerated');
   for (const until = stage.now + 8 * T; stage.now < until; round()) stage.take();
-  t.not(stage.raft('a').role, 'leader', 'silence is not');
+  t.not(stage.raft('a').role, 'leader', 'a lost quorum is not');
 });
 
 test('diss. 6.2: a leader keeps leading when T shrinks a little several times, and then a lot', (t) => {
@@ -398,7 +402,7 @@ test('diss. 6.2: a follower uses the election timeout from its leader’s last h
   t.is(stage.raft('b').role, 'follower');
 });
 
-test('diss. 6.2: a leader that hears no other server steps down, even under constant reads', (t) => {
+test('diss. 6.2: a leader that gets no replies steps down, even under constant reads', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   // Each read starts a round of heartbeats, so the regular round never comes due.
@@ -426,12 +430,12 @@ test('diss. 6.4: a read waits for a round that began after it, and for a committ
   stage.pump('a');
   for (const message of older) stage.hand(message);
   t.is(stage.deliver('* heartbeat-reply'), 2);
-  t.deepEqual(stage.actor('a').confirmed, [], 'answers to a round from before the read say nothing');
+  t.deepEqual(stage.actor('a').confirmed, [], 'replies to a round from before the read confirm nothing');
   stage.settle();
   t.deepEqual(stage.actor('a').confirmed, [2]);
 });
 
-test('diss. 9.6: a pre-vote does not raise the term, and a server that hears a leader refuses it', (t) => {
+test('diss. 9.6: a pre-vote does not raise the term, and a server with a live leader refuses it', (t) => {
   const stage = new Stage(ABC);
   stage.elect('a');
   stage.say('c', 'b', 3, { type: 'pre-vote', lastIndex: 2, lastTerm: 2 });

@@ -47,7 +47,7 @@ function randomRun(seed: number): { committed: number; leaders: number } {
   return { committed: network.committed.size, leaders: network.leaders.size };
 }
 
-test('Raft: random crashes, cuts, losses and slow disks never change committed entries, and the cluster recovers', (t) => {
+test('Raft: random crashes, partitions, packet loss and slow disks never change committed entries, and the cluster recovers', (t) => {
   let committed = 0;
   let leaders = 0;
   for (let seed = 1; seed <= scale(1_000); seed++) {

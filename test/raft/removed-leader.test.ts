@@ -1,13 +1,13 @@
 import test from 'ava';
 import { Network } from './network.ts';
 
-test('Raft: a leader that is cut off before its own removal is committed can still be elected (dissertation §4.2.2)', (t) => {
+test('Raft: a leader that is partitioned before its own removal is committed can still be elected (dissertation §4.2.2)', (t) => {
   const network = new Network(1, ['a', 'b']);
   network.until(() => network.leader()?.raft?.serving === true, 'a leader');
   const leader = network.leader()?.id.node as string;
   const other = leader === 'a' ? 'b' : 'a';
   const raft = network.raft(leader);
-  // The cut keeps the other server from learning that it is now the only member.
+  // The partition keeps the other server from learning that it is now the only member.
   network.cut.add(`${leader}>${other}`);
   const members = raft.configuration.members.filter((member) => member.node === other);
   t.is(typeof raft.proposeConfiguration({ ...raft.configuration, members }), 'number');

@@ -1,4 +1,4 @@
-// What a leader resends when it gets no answer, when it does so, and how often.
+// What a leader resends when it gets no reply, when it does so, and how often.
 
 import test from 'ava';
 import { REPEAT_FLOOR_MS } from '#core/base/limits.ts';
@@ -17,7 +17,7 @@ function scene(): Stage {
   return stage;
 }
 
-/** Lets time pass until the leader has something to repeat. */
+/** Lets time pass until the leader has something to retransmit. */
 function wait(stage: Stage): number {
   const before = stage.now;
   stage.now = stage.raft('a').retransmitAt;
@@ -27,7 +27,7 @@ function wait(stage: Stage): number {
 
 test('Raft: the leader resends an entry that both followers missed once the acknowledgements are late, and commits it', (t) => {
   const stage = scene();
-  t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY, 'all is answered');
+  t.is(stage.raft('a').retransmitAt, Number.POSITIVE_INFINITY, 'everything is acknowledged');
   const index = stage.propose('a', 'y') as number;
   t.is(stage.take('a>* append').length, 2);
   t.is(wait(stage), REPEAT_FLOOR_MS);
@@ -46,7 +46,7 @@ test('Raft: the leader also resends when the acknowledgements were lost', (t) =>
   t.is(stage.raft('a').commitIndex, index);
 });
 
-test('Raft: the leader resends four times to a silent member, at growing intervals, and then stops', (t) => {
+test('Raft: the leader resends four times to an unresponsive member, at growing intervals, and then stops', (t) => {
   const stage = scene();
   stage.propose('a', 'y');
   stage.deliver('a,b');
@@ -90,7 +90,7 @@ for (const [sizeBytes, count, bytesMax] of [
   [1, 500, 500],
   [400_000, 30, 5 * 1_048_576],
 ] as const) {
-  test(`Raft: the leader sends only part of ${count} entries of ${sizeBytes} bytes at once, and the rest as the member answers`, (t) => {
+  test(`Raft: the leader sends only part of ${count} entries of ${sizeBytes} bytes at once, and the rest as the member acknowledges them`, (t) => {
     const stage = scene();
     for (let left = count; left > 0; left--) stage.propose('a', 'x'.repeat(sizeBytes));
     const appends = stage.mail.filter(({ to }) => to === 'b');
@@ -101,7 +101,7 @@ for (const [sizeBytes, count, bytesMax] of [
   });
 }
 
-test('Raft: the leader takes no snapshot for a silent member, and takes one as soon as it hears that member', (t) => {
+test('Raft: the leader takes no snapshot for an unresponsive member, and takes one as soon as that member replies', (t) => {
   const stage = new Stage(['a', 'b', 'c']);
   stage.elect('a', 'a,b');
   stage.take('a>c');
@@ -149,7 +149,7 @@ test('Raft: a restarted follower learns that all its entries are committed, even
 // The follower can trust only its committed entries to match the leader's. It either asks for the gap, or searches for
 // the point where the logs agree.
 for (const written of [10, 5]) {
-  test(`Raft: a follower whose disk was restored from an older copy catches up, with ${written} of its 10 entries committed`, (t) => {
+  test(`Raft: a follower whose disk was restored from an older image catches up, with ${written} of its 10 entries committed`, (t) => {
     const stage = scene();
     const { commitIndex } = stage.raft('a');
     const c = stage.actor('c');

@@ -1,5 +1,5 @@
 // Runs the golden scripts in test/raft/scripts. Each script plays a short scenario among a few servers, names the
-// mistake that it guards against, and holds what `show` must print. BRAMBLE_WRITE_SCRIPTS=1 writes the current output
+// bug that it guards against, and holds what `show` must print. BRAMBLE_WRITE_SCRIPTS=1 writes the current output
 // into the scripts: review the diff afterwards.
 //
 //   servers a b c?     a `?` marks a learner        slow a · persist a [N]    writes wait · become durable

@@ -91,7 +91,7 @@ export class Stage {
 
   actor(name: string): Actor {
     const actor = this.actors.get(name);
-    assert(actor !== undefined, `nobody is called ${name}`);
+    assert(actor !== undefined, `no server is named ${name}`);
     return actor;
   }
 
@@ -99,7 +99,7 @@ export class Stage {
     return this.actor(name).raft;
   }
 
-  /** Does what Raft asks for; without `slow` a write is durable at once. */
+  /** Processes Ready; without `slow` a write is durable at once. */
   pump(name: string): void {
     const actor = this.actor(name);
     for (let round = 0; round < 20; round++) {
@@ -109,7 +109,7 @@ export class Stage {
       const { entries, messages, committed, hardState } = ready;
       if (hardState === null && entries.length + messages.length + committed.length === 0) return;
     }
-    assert.fail(`${name} never comes to rest`);
+    assert.fail(`${name} never becomes idle`);
   }
 
   #take(actor: Actor, ready: Ready): void {
@@ -146,7 +146,7 @@ export class Stage {
     actor.raft = this.#raft(actor.id, actor);
   }
 
-  /** Delivers the matching messages that are in the mail now, and returns their number. Replies stay in the mail. */
+  /** Delivers the matching messages that are queued now, and returns their number. Replies stay queued. */
   deliver(pattern = '*'): number {
     const fitting = this.take(pattern);
     for (const message of fitting) this.hand(message);
@@ -158,7 +158,7 @@ export class Stage {
     this.pump(message.to);
   }
 
-  /** Takes the matching messages out of the mail. They are lost unless the test hands them over later. */
+  /** Takes the matching messages out of the queue. They are lost unless the test delivers them later. */
   take(pattern = '*'): RaftMessage[] {
     const fitting = this.mail.filter((message) => matches(pattern, message));
     this.mail = this.mail.filter((message) => !matches(pattern, message));
@@ -168,10 +168,10 @@ export class Stage {
   /** Delivers messages until no matching one is left. */
   settle(pattern = '*'): void {
     for (let round = 0; round < 100; round++) if (this.deliver(pattern) === 0) return;
-    assert.fail('the messages never come to an end');
+    assert.fail('the message queue never drains');
   }
 
-  /** Hands `to` a made-up message in the name of `from`. */
+  /** Delivers to `to` a fabricated message from `from`. */
   say(from: string, to: string, term: number, body: RaftBody): void {
     this.hand({ from: this.actor(from).id, to, term, body });
   }
@@ -181,7 +181,7 @@ export class Stage {
     this.pump(name);
   }
 
-  /** Lets more than T pass in silence, and lets `name` notice first. Its messages stay in the mail. */
+  /** Lets more than T pass in silence, and lets `name` notice first. Its messages stay queued. */
   timeout(name: string): void {
     this.now += 2 * T + 1;
     this.tick(name);

@@ -1,5 +1,5 @@
 // Floods a running server with hostile datagrams. At first the flood runs alone, and the server must write nothing.
-// Then good clients work during the flood, and all their operations must succeed.
+// Then well-behaved clients work during the flood, and all their operations must succeed.
 
 import type { ExecutionContext } from 'ava';
 import { Prng } from '#core/base/prng.ts';
@@ -47,7 +47,7 @@ function refused(before: Metrics, after: Metrics): Map<string, number> {
   return counts;
 }
 
-/** What good clients do while the flood lasts; returns how many operations succeeded. */
+/** What well-behaved clients do while the flood lasts; returns how many operations succeeded. */
 async function work(server: TestServer, isOver: () => boolean): Promise<number> {
   let done = 0;
   const steady = async (client: Client, name: string) => {
@@ -80,7 +80,7 @@ async function work(server: TestServer, isOver: () => boolean): Promise<number> 
   return done;
 }
 
-/** Floods with `datagrams`, half of them while good clients work. */
+/** Floods with `datagrams`, half of them while well-behaved clients work. */
 export async function flood(
   t: ExecutionContext,
   options: { readonly datagrams: number; readonly seed: number; readonly secure: boolean },
@@ -129,7 +129,7 @@ export async function flood(
     await working.catch(() => {});
   }
   const operations = await working;
-  t.true(operations > 20, `${operations} operations of good clients`);
+  t.true(operations > 20, `${operations} operations of well-behaved clients`);
   t.false(server.running.hasEnded);
 
   const after = await metrics(watcher);

@@ -1,4 +1,4 @@
-// A server that has sessions, held locks and an agent that looks at it, and nothing to do: it must not write a byte.
+// A server that has sessions, held locks and an agent that polls it, and nothing to do: it must not write a byte.
 
 import { isDeepStrictEqual } from 'node:util';
 import type { ExecutionContext } from 'ava';
@@ -26,12 +26,12 @@ async function counters(server: TestServer): Promise<{ lastIndex: number; writte
   }
 }
 
-/** Returns the result of `look` once it has stayed the same for a while, since files are written in the background. */
-async function settled<Seen>(look: () => Seen | Promise<Seen>): Promise<Seen> {
-  let before = await look();
+/** Returns the result of `sample` once it has stayed the same for a while, since files are written in the background. */
+async function settled<Seen>(sample: () => Seen | Promise<Seen>): Promise<Seen> {
+  let before = await sample();
   for (let quiet = 0; quiet < 3; quiet++) {
     await new Promise((resolve) => setTimeout(resolve, 300));
-    const now = await look();
+    const now = await sample();
     if (!isDeepStrictEqual(now, before)) quiet = -1;
     before = now;
   }
@@ -49,7 +49,7 @@ async function holdLocks(connected: () => Promise<Client>): Promise<LockHandle[]
   return handles;
 }
 
-/** Lets `renewals` renewals of every lock pass, and says how many seconds that took. */
+/** Lets `renewals` renewals of every lock pass, and returns how many seconds that took. */
 async function renewed(
   t: ExecutionContext,
   handles: readonly LockHandle[],
@@ -65,7 +65,7 @@ async function renewed(
   );
   t.true(
     handles.every((handle) => handle.held),
-    'every lock is held all the while',
+    'every lock is held throughout',
   );
   return Math.round((performance.now() - since) / 1_000);
 }
@@ -80,20 +80,20 @@ export async function idle(t: ExecutionContext, options: { readonly renewals: nu
     return client;
   };
   const handles = await holdLocks(connected);
-  const look = async () => ({ ...(await counters(server)), kernel: diskBytesWritten(server.pid) });
-  const before = await settled(look);
+  const sample = async () => ({ ...(await counters(server)), kernel: diskBytesWritten(server.pid) });
+  const before = await settled(sample);
   const seconds = await renewed(t, handles, options.renewals);
-  const after = await look();
+  const after = await sample();
   t.log(
     `${CLIENTS} sessions, ${handles.length} held locks, ${seconds} s: ${after.kernel - before.kernel} bytes written`,
   );
   t.deepEqual(after, before, 'nothing is written');
-  t.is((await agent.view()).locks.length, CLIENTS + 1, 'and the agent has looked');
+  t.is((await agent.view()).locks.length, CLIENTS + 1, 'and the agent has polled');
 
   const client = await connected();
   await client.kv.put('control', 'x');
   const control = diskBytesWritten(server.pid);
-  if (control === after.kernel) t.log('the file system is none that the kernel counts writes of');
+  if (control === after.kernel) t.log('the kernel does not count writes on this file system');
   t.true((await counters(server)).written > after.written, 'a change is written, and counted');
 }
 
@@ -114,12 +114,12 @@ export async function idleCluster(
     const bytes = written().map((now, at) => now - (before[at] as number));
     return { before, seconds, bytes, hadElection: (await term()) !== first };
   };
-  // On a busy machine the leader may stand still for so long that the others elect another one. An election writes.
+  // On a busy machine the leader may stall for so long that the others elect another one. An election writes.
   let seen = await watch();
   for (let tries = 1; seen.hadElection && tries < WATCHES_MAX; tries++) seen = await watch();
   const { before, seconds, bytes } = seen;
   t.log(`three servers, ${handles.length} held locks, ${seconds} s: ${bytes.join(', ')} bytes written`);
   t.deepEqual(bytes, [0, 0, 0], seen.hadElection ? `elections in all ${WATCHES_MAX} watches` : 'no election');
   await client.kv.put('control', 'x');
-  if (isDeepStrictEqual(written(), before)) t.log('the file system is none that the kernel counts writes of');
+  if (isDeepStrictEqual(written(), before)) t.log('the kernel does not count writes on this file system');
 }

@@ -10,7 +10,7 @@ const remote = {} as Remote;
 const request = { remote, message: new Uint8Array([MESSAGE_FAMILIES.clientRequest]) };
 const heartbeat = { remote, message: new Uint8Array([MESSAGE_FAMILIES.raft]) };
 
-test('Inbox: when it is full of client requests, it still accepts messages from other servers and hands them over first', (t) => {
+test('Inbox: when it is full of client requests, it still accepts messages from other servers and returns them first', (t) => {
   const inbox = new Inbox(new ManualClock());
   for (let count = 0; count < INBOX_MESSAGES_MAX; count++) t.true(inbox.add(request));
   t.false(inbox.add(request));
@@ -18,7 +18,7 @@ test('Inbox: when it is full of client requests, it still accepts messages from 
   t.deepEqual(inbox.takePeerMessages(), [heartbeat]);
 });
 
-test('Inbox: a slow server takes in few requests at a time, and loses none', (t) => {
+test('Inbox: a slow server processes few requests per turn, and loses none', (t) => {
   const clock = new StoppedClock();
   const inbox = new Inbox(clock);
   for (let count = 0; count < 100; count++) inbox.add(request);

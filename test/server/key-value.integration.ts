@@ -114,27 +114,27 @@ test('4.1–4.4 keys and values that are too long or have wrong characters: refu
   await stillServes(t, scene);
 });
 
-test('4.4–4.10 requests with parts that are missing, doubled or no text: refused as malformed and counted', async (t) => {
+test('4.4–4.10 requests with parts that are missing, duplicated or not UTF-8: refused as malformed and counted', async (t) => {
   const scene = await stage(t, await startServer(t));
   const { client, raw } = scene;
   const session = await raw.openSession();
   const numbers = { session, sequence: 1 };
   const whole = raw.encode(put('KEY', 'VALUE'), numbers).bytes;
   const text = Buffer.from(whole).toString('latin1');
-  const spoil = (from: string, to: string): Uint8Array => Buffer.from(text.replace(from, to), 'latin1');
+  const corrupt = (from: string, to: string): Uint8Array => Buffer.from(text.replace(from, to), 'latin1');
   const key = '\x03KEY';
   const value = '\x05VALUE';
   const spoiled: Record<string, Uint8Array> = {
-    'a value that is not UTF-8': spoil('VALUE', 'VAL\xff\xfe'),
-    'a key that is not UTF-8': spoil('KEY', 'K\xc3('),
-    'without a key': spoil(key, ''),
-    'without a value': spoil(value, ''),
-    'with several keys': spoil(key, key + key),
-    'with several values': spoil(value, value + value),
+    'a value that is not UTF-8': corrupt('VALUE', 'VAL\xff\xfe'),
+    'a key that is not UTF-8': corrupt('KEY', 'K\xc3('),
+    'without a key': corrupt(key, ''),
+    'without a value': corrupt(value, ''),
+    'with several keys': corrupt(key, key + key),
+    'with several values': corrupt(value, value + value),
     'only a key': Buffer.from(key, 'latin1'),
     'only a value': Buffer.from(value, 'latin1'),
     'only the head': whole.slice(0, 6),
-    'a length that lies': spoil(value, '\x7fVALUE'),
+    'a wrong length': corrupt(value, '\x7fVALUE'),
     'one byte': new Uint8Array([1]),
     'of no kind': new Uint8Array([1, 9, 1, 0, 0, 1, 200]),
   };
@@ -175,7 +175,7 @@ test('5 random keys: those that are not there are absent, and all keys come in o
   t.deepEqual(listed, [...keys].sort());
 });
 
-test('6 more packets than answers are waited for: the server serves other clients while one floods it', async (t) => {
+test('6 requests without waiting for responses: the server serves other clients while one floods it', async (t) => {
   const scene = await stage(t);
   const { raw } = scene;
   const session = await raw.openSession();
@@ -207,7 +207,7 @@ test('8 misordered requests: all of a window are executed, each once, in the ord
   t.like(above, { type: 'refused', code: 4, reason: 'above-window' });
 });
 
-test('9 mistimed requests: a late repeat gets the first answer, one below the window gets none, and an ended session gets code 7', async (t) => {
+test('9 mistimed requests: a late retry gets the cached result, one below the window gets none, and an ended session gets code 7', async (t) => {
   const { client, raw } = await stage(t, await startServer(t));
   const session = await raw.openSession();
   const first = await raw.ask(put('mistimed', 'first'), { session, sequence: 1 });
@@ -229,7 +229,7 @@ test('9 mistimed requests: a late repeat gets the first answer, one below the wi
   t.like(late, { type: 'refused', code: 7 });
 });
 
-test('10 a server of the list that is not there: the client goes on with the next', async (t) => {
+test('10 an unreachable server in the list: the client continues with the next', async (t) => {
   const { server } = await stage(t);
   const client = await connect({ servers: ['127.0.0.1:9', server.address], insecure: true });
   t.teardown(() => client.close());

@@ -1,5 +1,5 @@
 // kill -9 in a loop: while clients work, a server is killed at any moment, start-up included, and started again on the
-// same port and directory. Then the test compares what the clients were told with what the server holds.
+// same port and directory. Then the test compares the responses that the clients received with what the server holds.
 
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
@@ -213,8 +213,8 @@ export async function killLoop(
 
   for (let kill = 1; kill <= options.kills; kill++) {
     const { acknowledged, grants } = workload.ledger;
-    await eventually(() => workload.ledger.acknowledged > acknowledged + 20, 'the clients get on');
-    await eventually(() => workload.ledger.grants > grants + 5, 'the locks are passed on');
+    await eventually(() => workload.ledger.acknowledged > acknowledged + 20, 'the clients make progress');
+    await eventually(() => workload.ledger.grants > grants + 5, 'the locks change holders');
     await workload.ledger.append(steady, 'steady', { lock: held });
     await new Promise((resolve) => setTimeout(resolve, prng.between(0, 60)));
     await server.kill();

@@ -21,7 +21,7 @@ test('PauseAwareClock: advances with the clock, but not while the server is paus
   clock.advance(300);
   t.true(pauseAwareClock.now() - before <= 5_600, `${pauseAwareClock.now() - before} ms`);
   t.true(pauseAwareClock.since(heardAt) <= 600, `${pauseAwareClock.since(heardAt)} ms`);
-  t.is(pauseAwareClock.since(clock.now() - 100), 100, 'what came since counts as ever');
+  t.is(pauseAwareClock.since(clock.now() - 100), 100, 'time after the pause counts normally');
 });
 
 test('PauseAwareClock: never runs faster than the clock, however the process is paused', (t) => {
@@ -61,10 +61,10 @@ test('PauseAwareClock: records when the server resumed after a long pause, but i
   clock.stop(3_000);
   clock.advance(100);
   t.true(pauseAwareClock.now() - pauseAwareClock.resumedAt <= 100);
-  t.true(CLIENT_RETRY_MS_MAX > 2_200, 'a client that was not answered may be silent for so long');
+  t.true(CLIENT_RETRY_MS_MAX > 2_200, 'a client without a response may back off this long');
 });
 
-/** A leader n1 that has just heard n2. The test then lets another disk ask to join as n2. */
+/** A leader n1 with a recent reply from n2. The test then sends a join request as n2 with another disk. */
 function leader() {
   const clock = new StoppedClock();
   const pauseAwareClock = new PauseAwareClock(clock);
@@ -104,5 +104,5 @@ test('Policy: after a pause of its own, a leader does not treat members as dead 
   t.deepEqual({ proposed, transfers }, { proposed: [], transfers: [] });
   clock.advance(2_000);
   policy.lead();
-  t.is(proposed.length, 1, 'silence counts while it runs');
+  t.is(proposed.length, 1, 'timeouts advance while the server runs');
 });

@@ -1,4 +1,4 @@
-// What a server tells systemd. A script stands in for systemd-notify and records the messages. test/deploy tests them
+// The notifications that a server sends to systemd. A script replaces systemd-notify and records the messages. test/deploy tests them
 // with systemd itself.
 
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -25,14 +25,14 @@ function listener(t: ExecutionContext, watchdogMs: number) {
   };
 }
 
-test('server: tells systemd that it is ready, that it answers, and that it stops', async (t) => {
+test('server: notifies systemd that it is ready, responsive, and stopping', async (t) => {
   const { environment, messages } = listener(t, 300);
   const server = await startServer(t, { secure: true, environment });
-  await eventually(() => messages().includes('WATCHDOG=1'), 'the server says that it answers');
+  await eventually(() => messages().includes('WATCHDOG=1'), 'the server notifies the watchdog');
   t.is(messages()[0], 'READY=1');
   server.running.kill('SIGTERM');
   t.is((await server.running.ended).code, 0);
-  await eventually(() => messages().includes('STOPPING=1'), 'the server says that it stops');
+  await eventually(() => messages().includes('STOPPING=1'), 'the server reports that it is stopping');
   t.notRegex(server.running.stderr, /check of this process/);
 });
 
@@ -59,7 +59,7 @@ test('serviceManager: does not notify the watchdog while its check fails', async
   const works = (): number => messages().filter((message) => message === 'WATCHDOG=1').length;
   await eventually(
     () => works() > 0 && messages().includes('STOPPING=1'),
-    'it says that it works, and stops',
+    'it reports that it is ready, then that it is stopping',
   );
   t.is(works(), 1);
   t.regex(logged[0] ?? '', /check of this process by itself failed: no answer/);

@@ -15,7 +15,7 @@ const start = (listen: string, ...flags: readonly string[]): readonly string[] =
 ];
 const ANY_PORT = '127.0.0.1:0';
 
-test('server: exits 1 if another server has its directory or port, and the other server goes on', async (t) => {
+test('server: exits 1 if another server has its directory or port, and the other server keeps running', async (t) => {
   const sameFolder = await bramble(t, start(ANY_PORT, '--data', server().dataDir));
   t.is(sameFolder.code, 1, sameFolder.stderr);
   t.regex(sameFolder.stderr, /process \d+ has it open/);

@@ -1,4 +1,4 @@
-// Keys and values for tests of the client: the part of a server that lists them and tells their changes.
+// Keys and values for tests of the client: the part of a server that lists them and reports their changes.
 
 import type { KvChange } from '#core/state-machine/commands.ts';
 import type { KvEntry } from '#core/wire/client-messages.ts';

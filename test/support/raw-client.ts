@@ -46,7 +46,7 @@ export class RawClient {
     this.#endpoint.send(this.#server, bytes);
   }
 
-  /** The bytes of a request, for a test to spoil; `at` overrides numbers. */
+  /** The bytes of a request, for a test to corrupt; `at` overrides numbers. */
   encode(
     body: RequestBody,
     at: Partial<ClientRequest> = {},

@@ -60,7 +60,7 @@ export interface WholeServer {
   readonly server: Server;
   readonly storage: Storage;
   readonly logger: TestLogger;
-  /** What the server was told when its disk failed for good. */
+  /** The error that the server reported when its disk failed permanently. */
   readonly fatal: Promise<Error>;
   /** kill -9: it does nothing more, and leaves its disk as it is. */
   die(): void;
@@ -140,7 +140,7 @@ export async function startWholeServer(options: {
   return { server, storage, logger, fatal, die, stop };
 }
 
-/** A new cluster of one, as the program founds it. */
+/** A new cluster of one, as the server command bootstraps it. */
 async function found(storage: Storage): Promise<LogEntry> {
   const { storageId } = storage.recovered;
   const self = { node: 'n1', storageId, address: SERVER_ADDRESS, voter: true };

@@ -41,14 +41,14 @@ export function isGrowing(operation: Operation): boolean {
   }
 }
 
-export interface Load {
+export interface AdmissionState {
   readonly space: SpaceState;
   readonly unpersistedBytes: number;
   readonly stopping: boolean;
 }
 
 /** The reason why a command is refused, or null if it is admitted. */
-export function admit(growing: boolean, load: Load): Reason | null {
+export function admit(growing: boolean, load: AdmissionState): Reason | null {
   if (load.stopping) return 'shutting-down';
   if (growing && load.space !== 'ok') return 'disk-full';
   // Commands that do not grow the state may fill the queue twice as far, so that a release still finds room in it.

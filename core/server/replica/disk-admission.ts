@@ -21,11 +21,11 @@ import type { ReplicatedState } from './interface.ts';
 import type { Peers } from './peers.ts';
 
 /** More than all queues together can hold. With this much free space, in-flight entries are not counted. */
-const PLENTY_BYTES = 256 * 1_048_576;
+const AMPLE_SPACE_BYTES = 256 * 1_048_576;
 /** The overhead of an entry: its headers in the write-ahead log, or a record's index entry. */
 const OVERHEAD_BYTES = 48;
 /** How long a follower's space report and its last reply stay valid. */
-const FRESH_MS = 1_000;
+const REPORT_TTL_MS = 1_000;
 /** If an entry that a follower has refused stays uncommitted for this long, the majority needs that follower. */
 const NEEDED_AFTER_MS = 1_000;
 
@@ -41,12 +41,12 @@ export interface DiskAdmissionOptions {
 }
 
 /** An entry goes into the write-ahead log. A record also goes into its file, and a value twice into a snapshot. */
-const COPIES = 3;
+const WRITE_AMPLIFICATION = 3;
 
-export const costOf = (dataBytes: number): number => COPIES * (dataBytes + OVERHEAD_BYTES);
+export const costOf = (dataBytes: number): number => WRITE_AMPLIFICATION * (dataBytes + OVERHEAD_BYTES);
 
 /** The disk cost of the log entries after a given index, updated incrementally. */
-class Tail {
+class TailCost {
   readonly after: number;
   #countedTo: number;
   #bytes = 0;
@@ -72,8 +72,11 @@ function grows({ type, data }: LogEntry): boolean {
 
 export class DiskAdmission {
   readonly #options: DiskAdmissionOptions;
-  #ownTail = new Tail(0);
-  readonly #reports = new Map<string, { readonly bytes: number; readonly tail: Tail; readonly at: number }>();
+  #ownTail = new TailCost(0);
+  readonly #reports = new Map<
+    string,
+    { readonly bytes: number; readonly tail: TailCost; readonly at: number }
+  >();
   /** The uncommitted entry that this follower refuses, and since when. */
   #refused: { readonly index: number; readonly since: number } | null = null;
   #neededUntil = Number.NEGATIVE_INFINITY;
@@ -86,9 +89,9 @@ export class DiskAdmission {
   #ownBytes(): number {
     const { raft, storage, replica } = this.#options;
     const { bytes } = storage.room;
-    if (bytes >= PLENTY_BYTES) return bytes;
+    if (bytes >= AMPLE_SPACE_BYTES) return bytes;
     const settled = Math.max(raft.log.snapshotIndex, Math.min(replica.appliedIndex, raft.durableIndex));
-    if (this.#ownTail.after !== settled) this.#ownTail = new Tail(settled);
+    if (this.#ownTail.after !== settled) this.#ownTail = new TailCost(settled);
     return bytes - this.#ownTail.cost(raft);
   }
 
@@ -111,7 +114,7 @@ export class DiskAdmission {
       this.#options.storage.needRoom(cost);
       return false;
     }
-    const since = clock.now() - FRESH_MS;
+    const since = clock.now() - REPORT_TTL_MS;
     let [voters, withSpace, full] = [0, 0, 0];
     for (const { node, voter } of raft.configuration.members) {
       if (!voter) continue;
@@ -133,7 +136,7 @@ export class DiskAdmission {
   isShort(node: string): boolean {
     const { raft, clock } = this.#options;
     const report = this.#reports.get(node);
-    const isFresh = report !== undefined && clock.now() - report.at < FRESH_MS;
+    const isFresh = report !== undefined && clock.now() - report.at < REPORT_TTL_MS;
     return raft.progress(node)?.disk.roomy === false || (isFresh && report.bytes < costOf(MESSAGE_BYTES_MAX));
   }
 
@@ -149,7 +152,7 @@ export class DiskAdmission {
     const { leader, log } = raft;
     if (leader === null || leader === self.node) return;
     const bytes = Math.max(0, Math.floor(this.#ownBytes()));
-    if (bytes >= PLENTY_BYTES) return;
+    if (bytes >= AMPLE_SPACE_BYTES) return;
     peers.send(leader, encodePeerMessage({ type: 'room', from: self, index: log.lastIndex, bytes }));
   }
 
@@ -158,7 +161,7 @@ export class DiskAdmission {
     if (raft.progress(from.node) === null) return;
     this.#reports.set(from.node, {
       bytes,
-      tail: new Tail(Math.min(index, raft.log.lastIndex)),
+      tail: new TailCost(Math.min(index, raft.log.lastIndex)),
       at: clock.now(),
     });
   }
@@ -167,7 +170,7 @@ export class DiskAdmission {
   accepted(append: Append): Append {
     const { lastIndex } = this.#options.raft.log;
     let bytes = this.followerBytes;
-    if (bytes >= PLENTY_BYTES) return append;
+    if (bytes >= AMPLE_SPACE_BYTES) return append;
     const refused = append.entries.findIndex((entry) => {
       if (entry.index <= lastIndex) return false;
       bytes -= costOf(entry.data.length);
@@ -175,7 +178,7 @@ export class DiskAdmission {
       return append.previousIndex > lastIndex || !this.#isNeededFor(entry.index, append.commitIndex);
     });
     // Stashed appends enter the log right after this one, so they must fit into what it leaves.
-    this.#options.raft.limitStash(bytes / COPIES);
+    this.#options.raft.limitStash(bytes / WRITE_AMPLIFICATION);
     return refused < 0 ? append : { ...append, entries: append.entries.slice(0, refused) };
   }
 

@@ -15,7 +15,7 @@ import type { Snapshots } from './snapshots.ts';
 import type { Ticker } from './ticker.ts';
 import { timingFor } from './timing.ts';
 
-const EVERY_MS = 100;
+const INTERVAL_MS = 100;
 
 export interface HousekeepingOptions {
   readonly raft: Raft;
@@ -39,7 +39,7 @@ export class Housekeeping {
     this.#options = options;
   }
 
-  /** Runs now, and again every EVERY_MS until `stop` is called. */
+  /** Runs now, and again every INTERVAL_MS until `stop` is called. */
   run(): void {
     const { raft, storage, ticker, peers, policy, snapshots, membership, peerService, clock, replica } =
       this.#options;
@@ -56,7 +56,7 @@ export class Housekeeping {
     peerService.requestJoin();
     peerService.updateMovedAddresses();
     replica.processReady();
-    this.#timer = clock.after(EVERY_MS, () => this.run());
+    this.#timer = clock.after(INTERVAL_MS, () => this.run());
   }
 
   stop(): void {

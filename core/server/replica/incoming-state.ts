@@ -17,12 +17,14 @@ import type { Wait } from './state-download.ts';
 
 /** The memory has room for two states if their values together, and the old one's grants and waiters, are below this. */
 export const DOUBLED_BYTES_MAX = 256 * 1_048_576;
-const DOUBLED_HOLDERS_MAX = 100_000;
+const TWO_STATES_HOLDERS_MAX = 100_000;
 
 export type IncomingState = MachineImage | 'spooled';
 
 export function fitsBeside({ counts, kv }: Machine, stateBytes: number): boolean {
-  return kv.bytes + stateBytes <= DOUBLED_BYTES_MAX && counts.grants + counts.waiters <= DOUBLED_HOLDERS_MAX;
+  return (
+    kv.bytes + stateBytes <= DOUBLED_BYTES_MAX && counts.grants + counts.waiters <= TWO_STATES_HOLDERS_MAX
+  );
 }
 
 /** Copies the rest of the input into the spool. Returns null if the disk is full. */

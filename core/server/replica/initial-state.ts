@@ -130,7 +130,7 @@ export function recoveredRaft(options: {
   readonly founding: LogEntry | null;
   readonly clusterId: string;
   readonly clusterName: string;
-  /** The highest cluster version that this program supports. */
+  /** The highest cluster version that this release supports. */
   readonly versionMax: number;
   readonly entropy: Entropy;
   readonly now: number;

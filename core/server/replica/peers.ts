@@ -171,8 +171,8 @@ export class Peers {
       const isSelf = member.node === self.node;
       if (!isSelf && !this.#movedTo.has(member.node)) continue;
       const address = home(member.node);
-      const isThere = isSelf || this.#movedTo.get(member.node)?.address === address;
-      if (address !== null && isThere && address !== member.address) return { ...member, address };
+      const isAtNewAddress = isSelf || this.#movedTo.get(member.node)?.address === address;
+      if (address !== null && isAtNewAddress && address !== member.address) return { ...member, address };
     }
     return null;
   }

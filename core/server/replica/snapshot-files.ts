@@ -62,10 +62,10 @@ export function missingBytes(
 ): { least: number; most: number } {
   const missing = { least: 0, most: 0 };
   for (const log of manifest) {
-    const present = storage.fileState(log.id) ?? { count: 0, bytes: 0 };
-    const bytes = log.start === log.count ? 0 : bytesFrom(log, present);
+    const current = storage.fileState(log.id) ?? { count: 0, bytes: 0 };
+    const bytes = log.start === log.count ? 0 : bytesFrom(log, current);
     missing.most += bytes;
-    if (present.count >= log.start) missing.least += bytes;
+    if (current.count >= log.start) missing.least += bytes;
   }
   return missing;
 }

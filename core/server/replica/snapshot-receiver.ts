@@ -60,7 +60,7 @@ export interface SnapshotReceiverOptions<State> {
 
 type Message<T extends PeerMessage['type']> = Extract<PeerMessage, { type: T }>;
 
-interface Fetching<State> {
+interface SnapshotFetch<State> {
   readonly from: string;
   readonly index: number;
   readonly sizeBytes: number;
@@ -80,7 +80,7 @@ interface Fetching<State> {
 
 export class SnapshotReceiver<State> {
   readonly #options: SnapshotReceiverOptions<State>;
-  #fetching: Fetching<State> | null = null;
+  #fetching: SnapshotFetch<State> | null = null;
   /**
    * The last entry of the newest snapshot whose head has arrived. Its records may be in the files, even if it was
    * never installed.
@@ -115,12 +115,12 @@ export class SnapshotReceiver<State> {
   #onOffer(offer: Message<'snapshot-offer'>): void {
     const { self, clock, logger } = this.#options;
     const { index, sizeBytes, from } = offer;
-    const present = this.#fetching;
-    if (present?.installing === true || (present?.from === from.node && present.index === index)) return;
+    const current = this.#fetching;
+    if (current?.installing === true || (current?.from === from.node && current.index === index)) return;
     if (this.#isPast(index)) return this.#report({ from: from.node, index }, true);
     logger.log('info', 'fetching a snapshot', { from: from.node, index, bytes: sizeBytes });
-    present?.download.cancel();
-    const fetching: Fetching<State> = {
+    current?.download.cancel();
+    const fetching: SnapshotFetch<State> = {
       from: from.node,
       index,
       sizeBytes,
@@ -151,7 +151,7 @@ export class SnapshotReceiver<State> {
   /**
    * Tells the leader how the fetch ended. `installed` is also true if this server did not need the snapshot any more.
    */
-  #report({ from, index }: Pick<Fetching<State>, 'from' | 'index'>, installed: boolean): void {
+  #report({ from, index }: Pick<SnapshotFetch<State>, 'from' | 'index'>, installed: boolean): void {
     const { self, peers } = this.#options;
     peers.send(from, encodePeerMessage({ type: 'snapshot-result', from: self, index, installed }));
   }
@@ -171,7 +171,7 @@ export class SnapshotReceiver<State> {
    * the leader would start over. The keep-alive requests the part past the end of the state, so the leader sends
    * nothing.
    */
-  #sendKeepAlive(fetching: Fetching<State>): void {
+  #sendKeepAlive(fetching: SnapshotFetch<State>): void {
     const { self, clock } = this.#options;
     if (clock.now() - fetching.recordsRequestedAt <= RETRY_MS) return;
     fetching.recordsRequestedAt = clock.now();
@@ -179,7 +179,7 @@ export class SnapshotReceiver<State> {
     this.#send(fetching, { type: 'snapshot-fetch', from: self, index, offset: sizeBytes });
   }
 
-  #send(fetching: Fetching<State>, message: PeerMessage): void {
+  #send(fetching: SnapshotFetch<State>, message: PeerMessage): void {
     this.#options.peers.send(fetching.from, encodePeerMessage(message));
   }
 
@@ -195,21 +195,21 @@ export class SnapshotReceiver<State> {
     return state === null ? null : { ...head, state };
   }
 
-  #onState(fetching: Fetching<State>, payload: Fetched<State> | null): void {
+  #onState(fetching: SnapshotFetch<State>, payload: Fetched<State> | null): void {
     const isPast = this.#isPast(fetching.index);
     if (isPast || payload === null) return this.#end(fetching, isPast);
     fetching.payload = payload;
     this.#nextLog(fetching);
   }
 
-  #end(fetching: Fetching<State>, installed: boolean): void {
+  #end(fetching: SnapshotFetch<State>, installed: boolean): void {
     fetching.download.cancel();
     this.#fetching = null;
     this.#report(fetching, installed);
   }
 
   /** Skips complete logs, and requests the first missing records. */
-  #nextLog(fetching: Fetching<State>): void {
+  #nextLog(fetching: SnapshotFetch<State>): void {
     const { self, storage, clock, target } = this.#options;
     const { logs } = fetching.payload as Fetched<State>;
     // The disk must keep up with the network.
@@ -245,8 +245,8 @@ export class SnapshotReceiver<State> {
    * applied here or whose entries may still arrive. A later snapshot from n2 will contain them.
    */
   #isAhead({ id, start, count }: LogInfo): boolean {
-    const present = this.#options.storage.fileState(id);
-    return present !== null && (present.start > start || present.count > count);
+    const current = this.#options.storage.fileState(id);
+    return current !== null && (current.start > start || current.count > count);
   }
 
   /**
@@ -269,19 +269,19 @@ export class SnapshotReceiver<State> {
    */
   #firstMissing(wanted: LogInfo, refetch: boolean): { start: number; chain: number; any: boolean } | null {
     const { storage } = this.#options;
-    const present = storage.fileState(wanted.id);
-    const whole = { start: wanted.start, chain: 0, any: true };
-    if (refetch || present === null) {
-      if (wanted.count > 0 || refetch) return whole;
+    const current = storage.fileState(wanted.id);
+    const fromStart = { start: wanted.start, chain: 0, any: true };
+    if (refetch || current === null) {
+      if (wanted.count > 0 || refetch) return fromStart;
       storage.stage([{ type: 'begin', id: wanted.id, name: wanted.name, start: 0, bytes: 0, chain: 0 }]);
       return null;
     }
-    if (present.count === wanted.count && present.chain === wanted.chain) return null;
-    if (present.count >= wanted.count || present.count < wanted.start) return whole;
-    return { start: present.count, chain: present.chain, any: false };
+    if (current.count === wanted.count && current.chain === wanted.chain) return null;
+    if (current.count >= wanted.count || current.count < wanted.start) return fromStart;
+    return { start: current.count, chain: current.chain, any: false };
   }
 
-  #onRecords(fetching: Fetching<State>, part: Message<'records-part'>): void {
+  #onRecords(fetching: SnapshotFetch<State>, part: Message<'records-part'>): void {
     const { storage, logger, target } = this.#options;
     const wanted = fetching.payload?.logs[fetching.at];
     if (wanted === undefined || part.log !== wanted.id) return;
@@ -318,7 +318,7 @@ export class SnapshotReceiver<State> {
    * Called when all records have arrived. Entries received in this turn must reach the log before the follower decides
    * whether to install.
    */
-  #install(fetching: Fetching<State>): void {
+  #install(fetching: SnapshotFetch<State>): void {
     fetching.installing = true;
     const { clock, target } = this.#options;
     const { index, term } = fetching.payload as Fetched<State>;
@@ -330,7 +330,7 @@ export class SnapshotReceiver<State> {
     });
   }
 
-  #replace(fetching: Fetching<State>): void {
+  #replace(fetching: SnapshotFetch<State>): void {
     const { target, logger } = this.#options;
     const { index, receivedBytes } = fetching;
     void target.install(fetching.payload as Fetched<State>).then((installed) => {

@@ -146,7 +146,7 @@ export class Snapshots implements SnapshotSource, SnapshotTarget<IncomingState> 
     const { raft, clock } = this.#options;
     switch (message.type) {
       case 'snapshot-offer':
-        // Only the leader of the present term may offer a snapshot.
+        // Only the leader of the current term may offer a snapshot.
         if (message.term === raft.term && message.from.node === raft.leader) this.#receiver.receive(message);
         return;
       case 'snapshot-part':

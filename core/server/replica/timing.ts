@@ -14,17 +14,17 @@ import {
 } from '../../base/limits.ts';
 import type { Timing } from '../../raft/interface.ts';
 
-export interface Measured {
+export interface Measurements {
   /** To the nearest majority; 0 before the first measurement. */
   readonly roundTripMs: number;
   readonly loopLagMs: number;
   readonly syncP99Ms: number;
 }
 
-export function timingFor(measured: Measured): Timing {
-  const wanted = 10 * measured.roundTripMs + 2 * measured.loopLagMs;
+export function timingFor(measured: Measurements): Timing {
+  const unclampedMs = 10 * measured.roundTripMs + 2 * measured.loopLagMs;
   const electionTimeoutMs = Math.min(
-    Math.max(wanted, ELECTION_TIMEOUT_FLOOR_MS),
+    Math.max(unclampedMs, ELECTION_TIMEOUT_FLOOR_MS),
     ELECTION_TIMEOUT_CEILING_MS,
   );
   return {

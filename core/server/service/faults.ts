@@ -39,7 +39,7 @@ interface ActiveFault extends ShaperRule {
 }
 
 export class Faults {
-  readonly #hands: FaultHands | null;
+  readonly #injectors: FaultHands | null;
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #self: string;
@@ -48,13 +48,13 @@ export class Faults {
   #timer: Timer | null = null;
 
   constructor(options: {
-    readonly hands: FaultHands | null;
+    readonly injectors: FaultHands | null;
     readonly clock: Clock;
     readonly logger: Logger;
     readonly self: string;
     readonly configuration: () => Configuration;
   }) {
-    this.#hands = options.hands;
+    this.#injectors = options.injectors;
     this.#clock = options.clock;
     this.#logger = options.logger;
     this.#self = options.self;
@@ -63,7 +63,7 @@ export class Faults {
 
   /** Returns the active faults, or the reason for a refusal. */
   serve(request: FaultRequest): readonly StandingFault[] | Reason {
-    if (this.#hands === null) return request.type === 'fault-list' ? [] : 'faults-not-allowed';
+    if (this.#injectors === null) return request.type === 'fault-list' ? [] : 'faults-not-allowed';
     this.#expire();
     if (request.type === 'fault-add') {
       const refused = this.#add(request);
@@ -101,7 +101,7 @@ export class Faults {
       id,
       fault,
       remainingMs: endsAt - now,
-      hits: isDiskFault(fault.kind) ? (this.#hands?.disk.hits(fault.kind) ?? 0) : hits,
+      hits: isDiskFault(fault.kind) ? (this.#injectors?.disk.hits(fault.kind) ?? 0) : hits,
     }));
   }
 
@@ -119,9 +119,9 @@ export class Faults {
   #apply(): void {
     const active = [...this.#active.values()];
     const network = active.filter(({ fault }) => !isDiskFault(fault.kind));
-    this.#hands?.shaper.shape(network, (address) => this.#peerAt(address));
+    this.#injectors?.shaper.shape(network, (address) => this.#peerAt(address));
     const slow = active.filter(({ fault }) => fault.kind === 'slow-disk');
-    this.#hands?.disk.set({
+    this.#injectors?.disk.set({
       delayMs: Math.max(0, ...slow.map(({ fault }) => fault.delayMs)),
       full: active.some(({ fault }) => fault.kind === 'full-disk'),
     });

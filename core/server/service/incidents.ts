@@ -11,18 +11,18 @@ import type { ClientNames } from './client-names.ts';
 
 const INCIDENTS_MAX = 100;
 /** How many revoked fencing tokens are remembered with their holders. */
-const FORMER_MAX = 1_000;
+const FORMER_HOLDERS_MAX = 1_000;
 
 /** The former or current holder of the lock. Its name may arrive after the incident. */
-interface Party {
+interface IncidentClient {
   readonly token: number;
   readonly holder: Holder;
   readonly client: string | null;
 }
 
 interface Incident extends Pick<LockIncident, 'number' | 'type' | 'lock'> {
-  readonly late: Party;
-  readonly current: Party | null;
+  readonly late: IncidentClient;
+  readonly current: IncidentClient | null;
   readonly at: number;
 }
 
@@ -42,7 +42,7 @@ export class Incidents {
   readonly #options: IncidentsOptions;
   #incidents: Incident[] = [];
   #next = 1;
-  readonly #former = new Map<number, Party>();
+  readonly #formerHolders = new Map<number, IncidentClient>();
 
   constructor(options: IncidentsOptions) {
     this.#options = options;
@@ -67,7 +67,7 @@ export class Incidents {
       }));
   }
 
-  #describe({ token, holder, client }: Party): { readonly token: number; readonly client?: string } {
+  #describe({ token, holder, client }: IncidentClient): { readonly token: number; readonly client?: string } {
     const name = client ?? this.#options.names.of(holder);
     return name === null ? { token } : { token, client: name };
   }
@@ -76,7 +76,7 @@ export class Incidents {
   applied(command: Command, { ended, refusedLate }: Effects): void {
     for (const { session, owner, token, lock, cause } of ended) {
       if (cause === 'released') continue;
-      const late = this.#party({ session, owner, token });
+      const late = this.#clientInfo({ session, owner, token });
       this.#remember(late);
       if (cause === 'expired') this.#add('lease-expired', lock, late);
     }
@@ -86,23 +86,24 @@ export class Incidents {
     const { lock, token } = fence;
     // If the former holder is unknown, it is most likely the writer.
     const writer = { session: command.session, owner: 0, token };
-    this.#add('write-refused', lock, this.#former.get(token) ?? this.#party(writer));
+    this.#add('write-refused', lock, this.#formerHolders.get(token) ?? this.#clientInfo(writer));
   }
 
-  #party({ session, owner, token }: Pick<Grant, 'session' | 'owner' | 'token'>): Party {
+  #clientInfo({ session, owner, token }: Pick<Grant, 'session' | 'owner' | 'token'>): IncidentClient {
     const holder = { session, owner };
     return { token, holder, client: this.#options.names.of(holder) };
   }
 
-  #remember(party: Party): void {
-    if (this.#former.size >= FORMER_MAX) this.#former.delete(this.#former.keys().next().value as number);
-    this.#former.set(party.token, party);
+  #remember(clientInfo: IncidentClient): void {
+    if (this.#formerHolders.size >= FORMER_HOLDERS_MAX)
+      this.#formerHolders.delete(this.#formerHolders.keys().next().value as number);
+    this.#formerHolders.set(clientInfo.token, clientInfo);
   }
 
-  #add(type: LockIncident['type'], lock: string, late: Party): void {
+  #add(type: LockIncident['type'], lock: string, late: IncidentClient): void {
     const { replica, clock } = this.#options;
     const [grant] = replica.machine.grants(lock);
-    const current = grant === undefined ? null : this.#party(grant);
+    const current = grant === undefined ? null : this.#clientInfo(grant);
     const incident = { number: this.#next++, type, lock, late, current, at: clock.now() };
     this.#incidents = [...this.#incidents, incident].slice(-INCIDENTS_MAX);
   }

@@ -33,7 +33,7 @@ export class LeaseTable {
     return this.#isServing ? this.#machine().counts.grants : 0;
   }
 
-  /** Starts the leases of all present grants. */
+  /** Starts the leases of all current grants. */
   startAll(now: number): void {
     this.clear();
     this.#isServing = true;

@@ -56,7 +56,7 @@ export class Listings {
     this.#counters = counters;
   }
 
-  /** A page of keys: from the listing's view if there is one, and otherwise from the present state. */
+  /** A page of keys: from the listing's view if there is one, and otherwise from the current state. */
   keys(client: string, body: Body<'kv-list'>, kv: Machine['kv']): ResponseBody {
     const { type, prefix, after, limit } = body;
     const id = idOf(client, body);
@@ -74,7 +74,7 @@ export class Listings {
     return { type: 'kv-entries', ...page, revision: kv.revision };
   }
 
-  /** A page of logs or locks. `render` makes one from the present state. */
+  /** A page of logs or locks. `render` makes one from the current state. */
   page<B extends Body<'log-list' | 'lock-list'>>(
     client: string,
     body: B,

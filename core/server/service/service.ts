@@ -104,8 +104,8 @@ export class Service implements ReplicaListener {
     this.#guard = new RequestGuard({ sender, counters, logger, clock });
     this.#notServing = new NotServingResponder({ serving, replica, sender, clock, counters });
     this.#incidents = new Incidents({ replica, names, clock: pauseAwareClock });
-    const hands = server.faultHands ?? null;
-    this.#faults = new Faults({ hands, clock, logger, self, configuration: () => raft.configuration });
+    const injectors = server.faultHands ?? null;
+    this.#faults = new Faults({ injectors, clock, logger, self, configuration: () => raft.configuration });
     this.reads = new Reads({
       replica,
       guard: this.#guard,

@@ -13,7 +13,7 @@ import type { LeaseKeeper } from './lease-keeper.ts';
 import type { SessionMemory } from './session-memory.ts';
 
 /** Whether this server may serve clients now. If not, `leader` is the address to redirect to ('' if unknown). */
-export interface Leadership {
+export interface ServingState {
   readonly serving: boolean;
   readonly leader: string;
   readonly reason: Reason;
@@ -63,7 +63,7 @@ export class Serving {
     return this.#leaderChanges;
   }
 
-  get leadership(): Leadership {
+  get leadership(): ServingState {
     const { self, raft, peers, leaseKeeper, replica } = this.#options;
     // Raft may have lost leadership in this turn, before `syncWithRaft` has stopped the lease keeper.
     const leads = raft.role === 'leader' && !raft.transferring;

@@ -2,14 +2,14 @@ import test from 'ava';
 import { Alarm } from '#core/server/replica/alarm.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-test('Alarm: rings when it is due, and uses one timer however often the due time moves', (t) => {
+test('Alarm: fires when it is due, and uses one timer however often the due time moves', (t) => {
   const clock = new ManualClock(0);
-  const rings: number[] = [];
+  const firings: number[] = [];
   let dueAt = Number.POSITIVE_INFINITY;
   const alarm = new Alarm(clock, {
     dueAt: () => dueAt,
     fire: () => {
-      rings.push(clock.now());
+      firings.push(clock.now());
       dueAt = Number.POSITIVE_INFINITY;
     },
   });
@@ -18,9 +18,9 @@ test('Alarm: rings when it is due, and uses one timer however often the due time
   for (dueAt = 10; dueAt < 20; dueAt++) alarm.reschedule();
   t.is(clock.timers, 1);
   clock.advance(19);
-  t.deepEqual(rings, []);
+  t.deepEqual(firings, []);
   clock.advance(1);
-  t.deepEqual(rings, [20]);
+  t.deepEqual(firings, [20]);
   t.is(clock.timers, 0);
 
   dueAt = 100;
@@ -28,11 +28,11 @@ test('Alarm: rings when it is due, and uses one timer however often the due time
   dueAt = 30;
   alarm.reschedule();
   clock.advance(10);
-  t.deepEqual(rings, [20, 30], 'it may come nearer');
+  t.deepEqual(firings, [20, 30], 'the deadline may move earlier');
 
   dueAt = 40;
   alarm.reschedule();
   alarm.cancel();
   clock.advance(100);
-  t.deepEqual(rings, [20, 30]);
+  t.deepEqual(firings, [20, 30]);
 });

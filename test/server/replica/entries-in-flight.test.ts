@@ -1,4 +1,4 @@
-// What a leader answers while requests are in its log and not applied yet.
+// How a leader responds while requests are in its log and not applied yet.
 
 import test from 'ava';
 import { SESSION_TIMEOUT_MS } from '#core/base/limits.ts';
@@ -27,7 +27,7 @@ const RELEASE: Operation = { type: 'release', lock: 'a', owner: 1, token: 1 };
 function leader() {
   const log: Command[] = [{ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' }];
   const machine = new Machine();
-  const answers: string[] = [];
+  const responses: string[] = [];
   const state = { isBusy: false };
   const parts = { memory: new SessionMemory(), clock: new ManualClock() };
   const leaseKeeper = new LeaseKeeper({
@@ -58,7 +58,7 @@ function leader() {
     sender: {
       reply: (_to: Remote, message: Uint8Array) => {
         const response = decodeResponse(message);
-        if (response.ok) answers.push(response.value.body.type);
+        if (response.ok) responses.push(response.value.body.type);
       },
     },
     serving: { leadership: { serving: true, leader: '', reason: 'none' } },
@@ -73,33 +73,33 @@ function leader() {
   };
   apply();
   leaseKeeper.startServing();
-  /** Sends one message, and returns all answers that the leader has sent since the last call. */
-  const ask = (sequence: number, body: RequestBody, answeredBelow = 1): string[] => {
+  /** Sends one message, and returns all responses that the leader has sent since the last call. */
+  const send = (sequence: number, body: RequestBody, answeredBelow = 1): string[] => {
     const numbers = { request: 1, attempt: 1, session: 1, sequence, answeredBelow };
     service.receive(REMOTE, encodeRequest({ ...numbers, body }));
-    return answers.splice(0);
+    return responses.splice(0);
   };
   return {
     state,
     apply,
-    answers,
+    responses,
     clock: parts.clock,
     memory: parts.memory,
     perform: (sequence: number, operation: Operation, answeredBelow?: number) =>
-      ask(sequence, { type: 'operation', operation }, answeredBelow),
-    renew: () => ask(0, { type: 'renew', lock: 'a', owner: 1, token: 1 }),
+      send(sequence, { type: 'operation', operation }, answeredBelow),
+    renew: () => send(0, { type: 'renew', lock: 'a', owner: 1, token: 1 }),
   };
 }
 
-test('when the leader has refused to admit a request, the next attempt begins it', (t) => {
-  const { state, perform, apply, answers } = leader();
+test('when the leader has refused to admit a request, the retry proposes it', (t) => {
+  const { state, perform, apply, responses } = leader();
   state.isBusy = true;
   t.deepEqual(perform(1, ENTER), ['refused']);
   state.isBusy = false;
   t.deepEqual(perform(1, ENTER), []);
   t.deepEqual(perform(1, ENTER), ['ack']);
   apply();
-  t.deepEqual(answers, ['answer']);
+  t.deepEqual(responses, ['answer']);
 });
 
 test('the leader renews a lock that was entered twice and released once', (t) => {
@@ -137,7 +137,7 @@ test('the leader grants no renewal once the end of a silent session is in the lo
   t.deepEqual(renew(), ['refused']);
 });
 
-test('the leader forgets a grant’s attempt once the client has confirmed the answer', (t) => {
+test('the leader forgets a grant’s attempt once the client has acknowledged the response', (t) => {
   const { perform, apply, memory } = leader();
   perform(1, ENTER);
   apply();
@@ -146,7 +146,7 @@ test('the leader forgets a grant’s attempt once the client has confirmed the a
   t.is(memory.grantAttempt(1, 1), 0);
 });
 
-test('the leader forgets a late copy of a request if the client closed that number while the copy was in the log', (t) => {
+test('the leader forgets a delayed duplicate if the client closed its sequence number while the duplicate was in the log', (t) => {
   const { perform, apply, memory } = leader();
   const trim: Operation = { type: 'trim-log', log: 'a', before: 0 };
   perform(2, trim, 2);

@@ -7,7 +7,7 @@ import { Membership } from '#core/server/replica/membership.ts';
 import type { Policy } from '#core/server/replica/policy.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-/** n1 leads three voters. Those in `heard` have just answered. `wiped` asks to join with another disk. */
+/** n1 leads three voters. Those in `heard` have just replied. `wiped` requests to join with another disk. */
 function leaderHearing(
   heard: readonly string[],
   wiped: string | null = null,
@@ -32,7 +32,7 @@ function leaderHearing(
     configuration: { clusterId: '', clusterName: '', version: 1, members },
     versionMax: 2,
     commitIndex: 0,
-    // Every member has answered once, and has reported its program's version.
+    // Every member has replied once, and has reported its version.
     progress: (node: string) =>
       node === 'n1'
         ? null
@@ -82,14 +82,14 @@ test('Membership: the leader refuses to remove a voter if the remaining live vot
   );
 });
 
-test('Membership: a voter that asks to rejoin with an empty disk does not count as a live voter', (t) => {
+test('Membership: a voter that requests to rejoin with an empty disk does not count as a live voter', (t) => {
   const refusals: (string | null)[] = [];
   const { membership } = leaderHearing(['n2', 'n3'], 'n2');
   membership.request({ type: 'member-remove', node: 'n3' }, (refused) => refusals.push(refused));
   t.deepEqual(refusals, ['too-few-left']);
 });
 
-test('Membership: the leader does not raise the cluster version while a member is silent, as it may return with an older program', (t) => {
+test('Membership: the leader does not raise the cluster version while a member is unresponsive, as it may return with an older release', (t) => {
   const refusals: (string | null)[] = [];
   const silent = leaderHearing(['n2']);
   silent.membership.request({ type: 'raise-version' }, (refused) => refusals.push(refused));
@@ -114,7 +114,7 @@ test('Membership: after a pause, the leader does not raise the version on report
   t.is(proposed.length, 1);
 });
 
-test('Membership: the leader answers a change once it is committed, unless it was deposed before that', (t) => {
+test('Membership: the leader completes a change once it is committed, unless it was deposed before that', (t) => {
   const answers: (string | null)[] = [];
   const [stays, deposed] = [leaderHearing(['n2', 'n3']), leaderHearing(['n2', 'n3'])];
   for (const { membership } of [stays, deposed])

@@ -40,7 +40,7 @@ test('Outbox: sends messages that depend on a write in order once the write is d
   t.is(sent.length, 4, 'nothing is waited for');
 });
 
-test('Outbox: while the disk hangs, it keeps only the newest message of each kind for each server and write', (t) => {
+test('Outbox: while the disk is stalled, it keeps only the newest message of each kind for each server and write', (t) => {
   const { box, sent } = outbox();
   const answers = (to: number): RaftMessage => message({ type: 'append-gap', from: 1, to });
   const entry = { index: 1, term: 2, type: 'no-op', data: new Uint8Array() } as const;

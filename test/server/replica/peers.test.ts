@@ -29,20 +29,20 @@ function peersWith(
   });
 }
 
-test('Peers: when a member speaks from a new boot, the server greets it at once, and only once', (t) => {
+test('Peers: when a member sends with a new boot id, the server repeats the handshake at once, and only once', (t) => {
   const suspected: string[] = [];
   const peers = peersWith({ suspect: (to) => suspected.push(to) });
   peers.heard('n1', from('first'));
   peers.heard('n1', from('first'));
   t.deepEqual(suspected, [member.address]);
-  // The member's messages keep it from looking silent, but the answers would still go to its old boot.
+  // The member's messages keep it responsive, but the replies would still go to its old boot.
   peers.heard('n1', from('second'));
   peers.heard('n1', from('second'));
   t.deepEqual(suspected, [member.address, member.address]);
 });
 
-test('Peers: the server suspects even a member that it hears, as long as the endpoint sends to another boot', (t) => {
-  // An endpoint sends to the old boot if it got a late answer from that boot.
+test('Peers: the server suspects even a responsive member, as long as the endpoint sends to another boot', (t) => {
+  // An endpoint sends to the old boot if it got a delayed handshake reply from that boot.
   let spokenTo = 'first';
   let hellos = 0;
   const peers = peersWith({ suspect: (_to, speaks) => void (speaks === spokenTo || hellos++) });
@@ -55,7 +55,7 @@ test('Peers: the server suspects even a member that it hears, as long as the end
   t.is(hellos, 1);
 });
 
-test('Peers.sendRaft: does not resend entries while their fragments are still in transit', (t) => {
+test('Peers.sendRaft: does not resend entries while their fragments are still in flight', (t) => {
   const sent: OnOver[] = [];
   const peers = peersWith({ send: (_to, _message, onOver) => sent.push(onOver ?? (() => {})) > 0 });
   const append = (previousIndex: number, count: number, term = 1): RaftMessage => {
@@ -76,20 +76,20 @@ test('Peers.sendRaft: does not resend entries while their fragments are still in
   t.true(isSent(append(0, 3)));
   t.true(isSent(append(3, 3)));
   t.false(isSent(append(1, 4)), 'all of these');
-  t.false(isSent(append(6, 0)), 'a question for them');
-  t.true(isSent(append(0, 3, 2)), "another term's may be others");
+  t.false(isSent(append(6, 0)), 'a probe for them');
+  t.true(isSent(append(0, 3, 2)), 'another term may have different entries');
   t.true(isSent(append(4, 3)), 'the last of these is new');
   sent[1]?.(true);
-  t.false(isSent(append(3, 3)), 'it is there, and of no use before the first');
+  t.false(isSent(append(3, 3)), 'it has arrived, but waits for the first message');
   sent[0]?.(false);
-  t.true(isSent(append(0, 3)), 'it was given up');
+  t.true(isSent(append(0, 3)), 'the transport abandoned it');
 });
 
-test('Peers.copied: a member runs twice if it asks from another address and is then heard at its own', (t) => {
+test('Peers.copied: a disk is cloned if a member requests to join from another address and then sends from its own', (t) => {
   const clock = new ManualClock();
   const peers = peersWith({ boot: 'own', suspect: () => {} }, clock);
   const elsewhere = (boot: string): Remote => ({ boot, keyClass: 'peer', address: '10.0.0.9:7700' });
-  /** The member asks from `asking`, is later heard at its own address, and asks again. */
+  /** The member requests to join from `asking`, later sends from its own address, and requests again. */
   const isCopied = (
     asking: Remote,
     home: string | null,
@@ -105,20 +105,20 @@ test('Peers.copied: a member runs twice if it asks from another address and is t
   peers.heard('n1', from('first'));
   t.false(isCopied(elsewhere('second'), null), 'it has moved');
   t.false(isCopied(elsewhere('third'), 'third'), 'it has two addresses');
-  t.false(isCopied(from('fourth'), 'fourth'), 'it has started anew');
+  t.false(isCopied(from('fourth'), 'fourth'), 'it has restarted');
   t.false(isCopied(elsewhere('fifth'), 'fourth', { disk: 'another' }), 'it has a disk of its own');
   t.false(isCopied(elsewhere('sixth'), 'fourth', { afterMs: 500 }), 'a datagram was late');
   t.true(isCopied(elsewhere('copy'), 'fourth'));
 });
 
-test('Peers.copied: a server recognises a copy of itself', (t) => {
+test('Peers.copied: a server recognises a clone of its own disk', (t) => {
   const peers = peersWith({ boot: 'own' }, new ManualClock(), member);
   const elsewhere = { keyClass: 'peer', address: '10.0.0.9:7700' } as const;
   t.is(peers.copied(member, { ...elsewhere, boot: 'copy' }), member.address);
-  t.is(peers.copied(member, { ...elsewhere, boot: 'own' }), null, 'it hears itself');
+  t.is(peers.copied(member, { ...elsewhere, boot: 'own' }), null, 'it receives its own message');
 });
 
-test('Peers.moved: without a leader, the server answers a member at its new address, but answers only one of two copies of a disk', (t) => {
+test('Peers.moved: without a leader, the server replies to a member at its new address, but to only one of two clones of a disk', (t) => {
   const sentTo: string[] = [];
   const clock = new ManualClock();
   const send = (to: string): boolean => sentTo.push(to) > 0;
@@ -131,7 +131,7 @@ test('Peers.moved: without a leader, the server answers a member at its new addr
   t.is(peers.moved(member, elsewhere, false), member.address);
   t.is(peers.moved(member, elsewhere, false), null, 'no news');
   peers.send('n1', new Uint8Array(1));
-  t.deepEqual(sentTo, [member.address], 'while somebody leads nobody needs it');
+  t.deepEqual(sentTo, [member.address], 'the address stays while there is a leader');
   t.is(peers.moved(member, elsewhere, true), null);
   peers.send('n1', new Uint8Array(1));
   peers.heard('n1', from('second'));
@@ -174,7 +174,7 @@ test('Peers: a member has not moved just because an earlier version spelled its 
   );
 });
 
-test('Peers: late answers to old probes from a returning member do not inflate its round-trip time', (t) => {
+test('Peers: late replies to old probes from a returning member do not inflate its round-trip time', (t) => {
   const clock = new ManualClock();
   const link = { datagramsSent: 0 } as LinkCounters;
   const peers = peersWith({ suspect: () => {}, send: () => true, watch: () => link, way: () => null }, clock);
@@ -203,5 +203,5 @@ test('Peers: late answers to old probes from a returning member do not inflate i
   answer(...Array.from({ length: 12 }, (_, at) => probes - 11 + at));
   t.is(roundTrip(), 4);
   for (let count = 100; count > 0; count--) probe(20);
-  t.true((roundTrip() as number) > 19, 'a link that has become slow is told');
+  t.true((roundTrip() as number) > 19, 'a link that has become slow is reported');
 });

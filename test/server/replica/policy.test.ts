@@ -36,7 +36,7 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
       const disk = others[nodes.indexOf(node) - 1];
       if (disk === undefined) return null;
       const { matchIndex, silentMs = 0 } = disk;
-      // The leader was just elected, so no member has answered yet.
+      // The leader was just elected, so no member has replied yet.
       return { heardAt: clock.now() - silentMs, repliedRound: 0, matchIndex, disk };
     },
     proposeConfiguration: (next: Configuration) => proposed.push(votersOf(next).map(({ node }) => node)),
@@ -55,14 +55,14 @@ function leader(own: { readonly space: SpaceState; readonly stalledMs: number },
   return { policy, transfers, steppedDownAt, proposed, clock };
 }
 
-const WELL = { roomy: true, stalledMs: 0 };
+const HEALTHY = { roomy: true, stalledMs: 0 };
 
-test('Policy: a leader whose disk is full knows that a better disk exists, and hands over to the best member with room', (t) => {
+test('Policy: a leader whose disk is full knows that a better disk exists, and transfers leadership to the best member with room', (t) => {
   const { policy, transfers } = leader({ space: 'low', stalledMs: 0 }, [
-    { ...WELL, roomy: false, matchIndex: 9 },
-    { ...WELL, matchIndex: 7 },
-    { ...WELL, matchIndex: 8 },
-    { ...WELL, matchIndex: 9, silentMs: 600 },
+    { ...HEALTHY, roomy: false, matchIndex: 9 },
+    { ...HEALTHY, matchIndex: 7 },
+    { ...HEALTHY, matchIndex: 8 },
+    { ...HEALTHY, matchIndex: 9, silentMs: 600 },
   ]);
   t.true(policy.hasHealthierSuccessor());
   policy.lead();
@@ -70,26 +70,28 @@ test('Policy: a leader whose disk is full knows that a better disk exists, and h
 });
 
 test('Policy: data may grow only if the leader and a majority have room on their disks', (t) => {
-  const [well, full] = [true, false].map((roomy) => ({ ...WELL, roomy, matchIndex: 9 })) as [Disk, Disk];
+  const [well, full] = [true, false].map((roomy) => ({ ...HEALTHY, roomy, matchIndex: 9 })) as [Disk, Disk];
   t.true(leader({ space: 'ok', stalledMs: 0 }, [well, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'ok', stalledMs: 0 }, [full, full]).policy.majorityHasRoom());
   t.false(leader({ space: 'low', stalledMs: 0 }, [well, well]).policy.majorityHasRoom());
 });
 
 test('Policy: a leader with a bad disk keeps leading if no other member has a better one', (t) => {
-  const full = leader({ space: 'full', stalledMs: 0 }, [{ ...WELL, roomy: false, matchIndex: 9 }]);
+  const full = leader({ space: 'full', stalledMs: 0 }, [{ ...HEALTHY, roomy: false, matchIndex: 9 }]);
   t.false(full.policy.hasHealthierSuccessor());
-  const stalled = leader({ space: 'ok', stalledMs: 5_000 }, [{ ...WELL, stalledMs: 3_000, matchIndex: 9 }]);
+  const stalled = leader({ space: 'ok', stalledMs: 5_000 }, [
+    { ...HEALTHY, stalledMs: 3_000, matchIndex: 9 },
+  ]);
   for (const { policy, transfers } of [full, stalled]) {
     policy.lead();
     t.deepEqual(transfers, []);
   }
 });
 
-test('Policy: a leader whose records are damaged hands over, and waits before it tries again', (t) => {
+test('Policy: a leader whose records are corrupt transfers leadership, and waits before it tries again', (t) => {
   const { policy, transfers, clock } = leader({ space: 'ok', stalledMs: 0 }, [
-    { ...WELL, roomy: false, matchIndex: 9 },
-    { ...WELL, matchIndex: 8 },
+    { ...HEALTHY, roomy: false, matchIndex: 9 },
+    { ...HEALTHY, matchIndex: 8 },
   ]);
   for (const ms of [0, 4_999, 1]) {
     clock.advance(ms);
@@ -99,10 +101,10 @@ test('Policy: a leader whose records are damaged hands over, and waits before it
   t.deepEqual(transfers, ['n3', 'n3']);
 });
 
-test('Policy: a leader whose disk stalls hands over to one whose disk does not', (t) => {
+test('Policy: a leader whose disk stalls transfers leadership to a voter whose disk does not', (t) => {
   const { policy, transfers } = leader({ space: 'ok', stalledMs: 1_500 }, [
-    { ...WELL, stalledMs: 1_200, matchIndex: 9 },
-    { ...WELL, roomy: false, matchIndex: 3 },
+    { ...HEALTHY, stalledMs: 1_200, matchIndex: 9 },
+    { ...HEALTHY, roomy: false, matchIndex: 3 },
   ]);
   policy.lead();
   t.deepEqual(transfers, ['n3']);
@@ -110,7 +112,7 @@ test('Policy: a leader whose disk stalls hands over to one whose disk does not',
 
 test('Policy: a leader whose disk stalls steps down if no server takes over', (t) => {
   const { policy, steppedDownAt, clock } = leader({ space: 'ok', stalledMs: 1_500 }, [
-    { ...WELL, matchIndex: 3 },
+    { ...HEALTHY, matchIndex: 3 },
   ]);
   policy.lead();
   clock.advance(400);
@@ -121,8 +123,10 @@ test('Policy: a leader whose disk stalls steps down if no server takes over', (t
   t.deepEqual(steppedDownAt, [500]);
 });
 
-test('Policy: a leader whose disk is full hands over as soon as an earlier transfer has failed', (t) => {
-  const { policy, transfers, clock } = leader({ space: 'low', stalledMs: 0 }, [{ ...WELL, matchIndex: 9 }]);
+test('Policy: a leader whose disk is full transfers leadership as soon as an earlier transfer has failed', (t) => {
+  const { policy, transfers, clock } = leader({ space: 'low', stalledMs: 0 }, [
+    { ...HEALTHY, matchIndex: 9 },
+  ]);
   transfers.push('by hand');
   policy.lead();
   t.deepEqual(transfers, ['by hand']);
@@ -132,10 +136,10 @@ test('Policy: a leader whose disk is full hands over as soon as an earlier trans
   t.deepEqual(transfers, ['n2']);
 });
 
-test('Policy: a new disk may replace a member that is gone, but not the leader or a member that has had no time to answer', (t) => {
+test('Policy: a new disk may replace a member that is gone, but not the leader or a member that has had no time to reply', (t) => {
   const { policy, proposed, clock } = leader({ space: 'ok', stalledMs: 0 }, [
-    { ...WELL, matchIndex: 9 },
-    { ...WELL, matchIndex: 9, silentMs: 1_000 },
+    { ...HEALTHY, matchIndex: 9 },
+    { ...HEALTHY, matchIndex: 9, silentMs: 1_000 },
   ]);
   for (const node of ['n1', 'n2', 'n3'])
     policy.recordJoinRequest({ node, storageId: 'new', address: '', heardAt: clock.now() });

@@ -71,7 +71,7 @@ test('SnapshotReceiver: skips the snapshot if the follower has applied entries b
   clock.settle();
   t.deepEqual(installed, []);
   t.false(receiver.installing);
-  t.deepEqual(results, [true], 'the leader goes on from there');
+  t.deepEqual(results, [true], 'the leader continues from there');
 });
 
 test('SnapshotReceiver: skips the snapshot if entries of the same turn have brought the log up to its index', (t) => {
@@ -84,11 +84,11 @@ test('SnapshotReceiver: skips the snapshot if entries of the same turn have brou
     'on a full disk it would fail, after logs have gone that those entries still need',
   );
   t.false(receiver.installing);
-  t.deepEqual(results, [true], 'the leader goes on from there');
+  t.deepEqual(results, [true], 'the leader continues from there');
 });
 
 /**
- * Sends a snapshot to a follower with a slow card, and returns the results that the leader sees. The follower needs
+ * Sends a snapshot to a follower with a slow disk, and returns the results that the leader sees. The follower needs
  * `savingMs` to finish a snapshot of its own, and then `installMs` to install the leader's.
  */
 async function slowly({ installMs, savingMs }: { readonly installMs: number; readonly savingMs: number }) {
@@ -152,7 +152,7 @@ async function slowly({ installMs, savingMs }: { readonly installMs: number; rea
   return finished;
 }
 
-test('SnapshotReceiver: the leader waits for a follower whose card takes half a minute to install the snapshot', async (t) => {
+test('SnapshotReceiver: the leader waits for a follower whose disk takes half a minute to install the snapshot', async (t) => {
   t.deepEqual(await slowly({ installMs: 30_000, savingMs: 0 }), [10]);
 });
 

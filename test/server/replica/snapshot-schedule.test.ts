@@ -5,7 +5,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 
 const MB = 1_000_000;
 
-/** A roomy disk with a snapshot of this many bytes of values. */
+/** A disk with free space and with a snapshot of this many bytes of values. */
 function scheduleFor(valueBytes: number) {
   const clock = new ManualClock();
   const extent = { index: 1, items: 10, valueBytes };

@@ -48,14 +48,14 @@ async function offered(storage: object = {}) {
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-test('SnapshotSender: does not resend a part that is in transit, however often the follower asks for it', async (t) => {
+test('SnapshotSender: does not resend a part that is in flight, however often the follower requests it', async (t) => {
   const { sender, sent } = await offered();
   const fetch = { type: 'snapshot-fetch', from: FROM, index: 10, offset: 0 } as const;
   for (let times = 0; times < 3; times++) sender.receive(fetch);
   t.is(sent.length, 1);
   sent[0]?.over(false);
   sender.receive(fetch);
-  t.is(sent.length, 2, 'it was given up');
+  t.is(sent.length, 2, 'the transport abandoned it');
 });
 
 test('SnapshotSender: a follower that refuses a snapshot gets the next one after a pause', async (t) => {
@@ -70,7 +70,7 @@ test('SnapshotSender: a follower that refuses a snapshot gets the next one after
   t.deepEqual(finished, [null]);
 });
 
-test('SnapshotSender: does not resend records that are in transit, however often the follower asks for them', async (t) => {
+test('SnapshotSender: does not resend records that are in flight, however often the follower requests them', async (t) => {
   const { sender, sent } = await offered({
     recordsBefore: async () => ({ bytes: 0, chain: 0 }),
     readRecords: async () => [new Uint8Array(9)],
@@ -95,10 +95,10 @@ test('SnapshotSender: does not resend records that are in transit, however often
   sent[0]?.over(true);
   sender.receive(fetch);
   await settled();
-  t.is(sent.length, 2, 'what came may have been refused');
+  t.is(sent.length, 2, 'the follower may have refused the part');
 });
 
-test('SnapshotSender: reads the next records while the previous ones are in transit', async (t) => {
+test('SnapshotSender: reads the next records while the previous ones are in flight', async (t) => {
   const read: number[] = [];
   const { sender, sent } = await offered({
     recordsBefore: async () => ({ bytes: 0, chain: 7 }),

@@ -179,7 +179,7 @@ async function fetchFrom(
       if (!receiver.installing && prng.chance(pace))
         follower.applyTo(Math.min(STEPS, follower.applied + prng.between(1, 30)));
     }
-    assert(isFinished || at < leaders.length - 1, 'the last one gets it there');
+    assert(isFinished || at < leaders.length - 1, 'the last leader completes the transfer');
     sender.clear();
     await settled();
     assert.equal(holders, 0, 'nobody needs the old records any more');

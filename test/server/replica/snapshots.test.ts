@@ -25,7 +25,7 @@ const ROOMY = {
 };
 
 /**
- * Delivers the last part of a leader's snapshot to a server in this role. Returns what the server answers, what it
+ * Delivers the last part of a leader's snapshot to a server in this role. Returns what the server replies, what it
  * keeps, and whether it may lead meanwhile. With `saves`, the server is writing a snapshot of its own.
  */
 async function install(

@@ -1,4 +1,4 @@
-// What a server notes about its part in Raft: every step of an election and samples of the rest, up to a limit.
+// A server's Raft trace: every step of an election and samples of the rest, up to a limit.
 
 import test from 'ava';
 import type { Role } from '#core/raft/interface.ts';
@@ -32,7 +32,7 @@ const from = (node: string, body: RaftBody): RaftMessage => ({
 });
 const reply = (durableIndex: number): RaftBody => ({ type: 'append-reply', durableIndex });
 
-test('Notebook: notes each vote and each change of state, and nothing if the state stays', (t) => {
+test('Notebook: records each vote and each change of state, and nothing if the state stays', (t) => {
   const { raft, book, all } = trace();
   book.look(1);
   for (const now of [2, 3]) book.note('received', from('n3', { type: 'vote-reply', granted: true }), now);
@@ -47,7 +47,7 @@ test('Notebook: notes each vote and each change of state, and nothing if the sta
   ]);
 });
 
-test('Notebook: in a flood of messages it notes one per peer and interval, and the first after a change of state', (t) => {
+test('Notebook: in a flood of messages it records one per peer and interval, and the first after a change of state', (t) => {
   const { raft, book, all } = trace();
   for (let now = 0; now < 2 * SAMPLE_GAP_MS; now += 0.25)
     for (const peer of ['n2', 'n3']) book.note('received', from(peer, reply(now * 4)), now);
@@ -58,7 +58,7 @@ test('Notebook: in a flood of messages it notes one per peer and interval, and t
   t.deepEqual(noted, ['n2 0', 'n3 0', 'n2 160', 'n3 160', 'n2 999']);
 });
 
-test('Notebook: stays within its limit, tells a late reader that it skipped notes, and keeps a note of the state', (t) => {
+test('Notebook: stays within its limit, reports skipped events to a slow reader, and keeps a state event', (t) => {
   const { book, all } = trace();
   for (let now = 0; now < 3 * NOTES_MAX; now++) book.note('received', from(`n${now}`, reply(1)), now);
   t.is(all().length, NOTES_MAX);

@@ -1,4 +1,4 @@
-// Cluster changes that are numbered in a session. The leader carries each out once, however often its request arrives.
+// Cluster changes with a sequence number. The leader executes each once, however often its request arrives.
 
 import test from 'ava';
 import type { Reason } from '#core/base/codes.ts';
@@ -16,7 +16,7 @@ const REMOTE: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.
 /** A leader that applies its log at once. `machine` is the state that an earlier leader left. */
 function lead(machine = new Machine()) {
   const begun: { readonly change: ClusterChange; readonly done: (refused: Reason | null) => void }[] = [];
-  const answers: string[] = [];
+  const responses: string[] = [];
   const apply = (command: Command) => {
     const index = machine.index + 1;
     service.applied(index, command, machine.apply({ index, term: 1, command }));
@@ -48,7 +48,7 @@ function lead(machine = new Machine()) {
         const response = decodeResponse(message);
         if (!response.ok) return;
         const { body } = response.value;
-        answers.push(body.type === 'answer' ? `${body.answer.code} ${body.answer.reason}` : body.type);
+        responses.push(body.type === 'answer' ? `${body.answer.code} ${body.answer.reason}` : body.type);
       },
     },
     serving: { leadership: { serving: true, leader: '', reason: 'none' } },
@@ -62,37 +62,37 @@ function lead(machine = new Machine()) {
     const numbers = { request, attempt: 1, session: 1, sequence, answeredBelow: 1 };
     service.receive(REMOTE, encodeRequest({ ...numbers, body: { type: 'operation', operation, slot: 0 } }));
   };
-  return { machine, begun, answers, remove };
+  return { machine, begun, responses, remove };
 }
 
-test('Administration: the leader carries a change out once, and gives every repetition the same answer', (t) => {
-  const { begun, answers, remove } = lead();
+test('Administration: the leader executes a change once, and gives every retry the same response', (t) => {
+  const { begun, responses, remove } = lead();
   remove(1);
   remove(1);
   t.is(begun.length, 1);
-  t.deepEqual(answers, ['ack'], 'it is under way');
+  t.deepEqual(responses, ['ack'], 'it is in progress');
   begun[0]?.done(null);
   remove(1);
-  t.deepEqual(answers.slice(1), ['0 none', '0 none']);
+  t.deepEqual(responses.slice(1), ['0 none', '0 none']);
   t.is(begun.length, 1);
 });
 
-test('Administration: the leader ignores a late or replayed copy of a request whose answer the client has received', (t) => {
-  const { begun, answers, remove } = lead();
+test('Administration: the leader ignores a delayed or replayed duplicate of a request whose response the client has received', (t) => {
+  const { begun, responses, remove } = lead();
   remove(1);
   begun[0]?.done('too-few-left');
   remove(2);
-  const before = answers.length;
+  const before = responses.length;
   remove(1);
   t.is(begun.length, 2);
-  t.is(answers.length, before);
+  t.is(responses.length, before);
 });
 
-test('Administration: the next leader does not begin a change again, and answers that it may still be under way', (t) => {
+test('Administration: the next leader does not restart a change, and reports that it may still be in progress', (t) => {
   const first = lead();
   first.remove(1);
   const next = lead(first.machine);
   next.remove(1);
   t.deepEqual(next.begun, []);
-  t.deepEqual(next.answers, ['3 change-under-way']);
+  t.deepEqual(next.responses, ['3 change-under-way']);
 });

@@ -22,17 +22,17 @@ test('Backups: a resent request gets the same snapshot again, and a new request 
     replica: { confirm: (done) => done(1) },
   });
   const indexes: number[] = [];
-  const ask = (request: string): void =>
+  const send = (request: string): void =>
     backups.serve(request, { type: 'backup', index: 0, offset: 0 }, (result) => {
       indexes.push(typeof result !== 'string' && result.type === 'backup-part' ? result.index : 0);
     });
   const over = () => new Promise((resolve) => setImmediate(resolve));
-  for (let sent = 0; sent < 5; sent++) ask('a 1');
+  for (let sent = 0; sent < 5; sent++) send('a 1');
   finish();
   await over();
-  ask('a 1');
+  send('a 1');
   t.deepEqual(indexes, [1, 1]);
-  ask('b 1');
+  send('b 1');
   finish();
   await over();
   t.is(indexes.at(-1), 2);
@@ -57,18 +57,18 @@ test('Backups: all requests that arrive while the server takes a snapshot share 
     },
     replica: { confirm: (done) => done(1) },
   });
-  const ask = (request: string): Promise<number> =>
+  const send = (request: string): Promise<number> =>
     new Promise((resolve) => {
       backups.serve(request, { type: 'backup', index: 0, offset: 0 }, (result) =>
         resolve(typeof result !== 'string' && result.type === 'backup-part' ? result.index : 0),
       );
     });
-  t.deepEqual(await Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(ask)), [1, 2, 2, 2, 2, 2]);
-  t.deepEqual([await ask('g'), await ask('a'), await ask('f')], [3, 1, 2]);
+  t.deepEqual(await Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(send)), [1, 2, 2, 2, 2, 2]);
+  t.deepEqual([await send('g'), await send('a'), await send('f')], [3, 1, 2]);
   t.is(most, 1);
 });
 
-test('Backups: the server holds the records until no client has asked for half a minute', async (t) => {
+test('Backups: the server holds the records until the backup has been idle for 30 s', async (t) => {
   const clock = new ManualClock();
   let holders = 0;
   const storage = {
@@ -88,17 +88,17 @@ test('Backups: the server holds the records until no client has asked for half a
     replica: { confirm: (done) => done(1) },
     snapshots: { take: async () => ({ index: 5, term: 1, ...parts }) },
   });
-  const ask = (body: Parameters<Backups['serve']>[1]): Promise<string> =>
+  const send = (body: Parameters<Backups['serve']>[1]): Promise<string> =>
     new Promise((resolve) =>
       backups.serve('a', body, (result) => resolve(typeof result === 'string' ? result : result.type)),
     );
   const records = { type: 'backup-records', index: 5, log: 7, from: 0 } as const;
-  t.is(await ask(records), 'history-trimmed');
-  t.is(await ask({ type: 'backup', index: 0, offset: 0 }), 'backup-part');
+  t.is(await send(records), 'history-trimmed');
+  t.is(await send({ type: 'backup', index: 0, offset: 0 }), 'backup-part');
   clock.advance(20_000);
-  t.is(await ask(records), 'records');
+  t.is(await send(records), 'records');
   clock.advance(20_000);
-  t.deepEqual([holders, await ask(records)], [1, 'records']);
+  t.deepEqual([holders, await send(records)], [1, 'records']);
   clock.advance(60_000);
-  t.deepEqual([holders, await ask(records)], [0, 'history-trimmed']);
+  t.deepEqual([holders, await send(records)], [0, 'history-trimmed']);
 });

@@ -18,15 +18,15 @@ import { UNGUARDED } from './unguarded.ts';
  * A server that thinks that it leads, and whose log is empty. `confirm` gives the majority's verdict on that: null
  * means that another server leads.
  */
-function thinksThatItLeads(): {
-  ask: (body: RequestBody) => void;
+function unconfirmedLeader(): {
+  send: (body: RequestBody) => void;
   confirm: (index: number | null) => void;
   stopServing: () => void;
-  answers: string[];
+  responses: string[];
   proposed: Command[];
 } {
   const proposed: Command[] = [];
-  const answers: string[] = [];
+  const responses: string[] = [];
   const confirmations: ((index: number | null) => void)[] = [];
   let reason: Reason = 'none';
   const options = {
@@ -42,7 +42,7 @@ function thinksThatItLeads(): {
     sender: {
       reply: (_to: Remote, message: Uint8Array) => {
         const response = decodeResponse(message);
-        answers.push(
+        responses.push(
           response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?',
         );
       },
@@ -57,10 +57,10 @@ function thinksThatItLeads(): {
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
   let request = 0;
   return {
-    answers,
+    responses,
     proposed,
     stopServing: () => service.stopServing(),
-    ask: (body) => {
+    send: (body) => {
       request += 1;
       const sequence = body.type === 'operation' ? 1 : 0;
       service.receive(
@@ -75,36 +75,36 @@ function thinksThatItLeads(): {
   };
 }
 
-const ASKED: readonly RequestBody[] = [
+const REQUESTS: readonly RequestBody[] = [
   { type: 'keep-alive' },
   { type: 'renew', lock: 'files', owner: 1, token: 3 },
   { type: 'operation', operation: { type: 'kv-delete', key: 'a' } },
 ];
 
-for (const body of ASKED) {
-  test(`ClientService: ${body.type}: a server answers session-unknown only after a majority has confirmed that it leads`, (t) => {
-    const former = thinksThatItLeads();
-    former.ask(body);
-    t.deepEqual(former.answers, [], 'it may have been paused while the session was opened');
+for (const body of REQUESTS) {
+  test(`ClientService: ${body.type}: a server returns session-unknown only after a majority has confirmed that it leads`, (t) => {
+    const former = unconfirmedLeader();
+    former.send(body);
+    t.deepEqual(former.responses, [], 'it may have been paused while the session was opened');
     former.confirm(null);
-    t.deepEqual(former.answers, ['no-leader']);
+    t.deepEqual(former.responses, ['no-leader']);
 
-    const leader = thinksThatItLeads();
-    leader.ask(body);
+    const leader = unconfirmedLeader();
+    leader.send(body);
     leader.confirm(0);
-    t.deepEqual(leader.answers, ['session-unknown']);
+    t.deepEqual(leader.responses, ['session-unknown']);
   });
 }
 
 test('ClientService: a leader that lost its leadership during an open-session proposes it again when the client retries', (t) => {
   const open: RequestBody = { type: 'open-session', nonce: 'a'.repeat(32), profile: 'default' };
-  const { ask, stopServing, proposed } = thinksThatItLeads();
-  ask(open);
-  ask(open);
+  const { send, stopServing, proposed } = unconfirmedLeader();
+  send(open);
+  send(open);
   t.is(proposed.length, 1, 'it is in the log');
   // The next leader may have put another entry in its place.
   stopServing();
-  ask(open);
+  send(open);
   t.is(proposed.length, 2);
 });
 
@@ -133,7 +133,7 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
     replica: { machine: machine, term: 1, version: 2 },
     proposer: { propose: () => ({ refused: 'not-leader' }) },
   });
-  const answers: string[] = [];
+  const responses: string[] = [];
   const service = stubbedClientService({
     guard: UNGUARDED,
     memory,
@@ -144,7 +144,7 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
     sender: {
       reply: (_to: Remote, message: Uint8Array) => {
         const response = decodeResponse(message);
-        if (response.ok) answers.push(response.value.body.type);
+        if (response.ok) responses.push(response.value.body.type);
       },
     },
     serving: { leadership: { serving: true, leader: '', reason: 'none' } },
@@ -160,13 +160,13 @@ test('ClientService: a token alone cannot renew a lock; the session and the owne
   renew(1, 1);
   renew(2, 1);
   renew(1, 2);
-  t.deepEqual(answers, ['renewed', 'refused', 'refused']);
+  t.deepEqual(responses, ['renewed', 'refused', 'refused']);
 });
 
 test('ClientService: a large append that becomes valid during the confirmation is proposed with all its bytes', (t) => {
   const machine = new Machine();
   const proposed: Command[] = [];
-  const answers: string[] = [];
+  const responses: string[] = [];
   const confirmations: ((index: number | null) => void)[] = [];
   const apply = (command: Command): void => {
     machine.apply({ index: machine.index + 1, term: 1, command });
@@ -188,7 +188,7 @@ test('ClientService: a large append that becomes valid during the confirmation i
     sender: {
       reply: (_to: Remote, message: Uint8Array) => {
         const response = decodeResponse(message);
-        if (response.ok && response.value.body.type === 'refused') answers.push(response.value.body.reason);
+        if (response.ok && response.value.body.type === 'refused') responses.push(response.value.body.reason);
       },
     },
     serving: { leadership: { serving: true, leader: '', reason: 'none' } },
@@ -200,11 +200,11 @@ test('ClientService: a large append that becomes valid during the confirmation i
     { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' },
     encodeRequest({ ...numbers, body: { type: 'operation', operation } }).slice(),
   );
-  t.deepEqual(answers, [], 'its number is too high, and a majority has to confirm that');
+  t.deepEqual(responses, [], 'its number is too high, and a majority has to confirm that');
   const earlier = { type: 'kv-delete', key: 'a' } as const;
   apply({ type: 'request', session: 1, sequence: 2, answeredBelow: 2, silent: [], operation: earlier });
   for (const done of confirmations) done(0);
-  t.deepEqual(answers, []);
+  t.deepEqual(responses, []);
   t.like(proposed, [{ operation }]);
 });
 
@@ -235,15 +235,15 @@ test('ClientService: an observer that names a session neither keeps it alive nor
   };
   const service = stubbedClientService(options);
   const list = { type: 'lock-list', after: '', limit: 1 } as const;
-  const ask = (keyClass: 'client' | 'observer') =>
+  const send = (keyClass: 'client' | 'observer') =>
     service.receive(
       { boot: '2'.repeat(32), keyClass, address: '10.1.0.1:1' },
       encodeRequest({ request: 1, attempt: 1, session: 1, sequence: 0, answeredBelow: 0, body: list }),
     );
   clock.advance(1_000);
-  ask('observer');
+  send('observer');
   t.deepEqual([memory.heardAt(1), writes], [0, 0]);
-  ask('client');
+  send('client');
   t.deepEqual([memory.heardAt(1), writes], [clock.now(), 1]);
 });
 
@@ -288,17 +288,17 @@ test('ClientService: the leader limits grants and waiters across all sessions, a
   });
   const remote: Remote = { boot: '1'.repeat(32), keyClass: 'client', address: '10.1.0.1:1' };
   let sequence = 1;
-  const ask = (operation: Operation): void => {
+  const send = (operation: Operation): void => {
     const numbers = { request: ++sequence, attempt: 1, session: 1, sequence, answeredBelow: 1 };
     service.receive(remote, encodeRequest({ ...numbers, body: { type: 'operation', operation } }));
   };
-  ask({ ...acquire, ttlMs: 2_000, resendMs: 500 });
+  send({ ...acquire, ttlMs: 2_000, resendMs: 500 });
   counts.waiters = 1;
-  ask({ ...acquire, ttlMs: 2_000, resendMs: 500 });
-  ask({ type: 'release', lock: 'a', owner: 1, token: 1 });
+  send({ ...acquire, ttlMs: 2_000, resendMs: 500 });
+  send({ type: 'release', lock: 'a', owner: 1, token: 1 });
   t.deepEqual([proposed, refused], [['acquire', 'release'], ['too-many-grants']]);
-  ask(held);
-  t.is(proposed.length, 3, 'a holder may enter its lock again');
+  send(held);
+  t.is(proposed.length, 3, 'a holder may reenter its lock');
 });
 
 test('ClientService: an append under the wrong lock gets code 2, while the state keeps code 4 as earlier releases do', (t) => {
@@ -349,6 +349,6 @@ test('ClientService: an append under the wrong lock gets code 2, while the state
     const request = { request: 1, attempt, session: 1, sequence: 1, answeredBelow: 1, body };
     service.receive(remote, encodeRequest(request));
   }
-  t.deepEqual(codes, [2, 2], 'at once, and when it is asked again');
+  t.deepEqual(codes, [2, 2], 'at once, and on a retry');
   t.is(machine.session(1)?.requests[0]?.answer?.code, 4);
 });

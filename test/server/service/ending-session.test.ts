@@ -61,14 +61,14 @@ test('when a lock passes to a session whose end is in the log, the leader confir
   t.is(grant?.session, 2);
   leaseKeeper.applied(effects);
   t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), Number.POSITIVE_INFINITY, 'no renewal is granted');
-  t.is(memory.answered({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must ask for one');
+  t.is(memory.answered({ session: 2, sequence: 1 }, 5)?.grantAttempt, 0, 'so the client must renew');
 });
 
 test('the leader refuses a request of a session whose end is in the log, and the request blocks no renewal', (t) => {
   const { machine, memory, leaseKeeper, proposed } = contended();
   leaseKeeper.startServing();
   memory.markEnding(2);
-  const answers: string[] = [];
+  const responses: string[] = [];
   const service = stubbedClientService({
     memory,
     leaseKeeper,
@@ -79,7 +79,7 @@ test('the leader refuses a request of a session whose end is in the log, and the
     sender: {
       reply: (_to: Remote, message: Uint8Array) => {
         const response = decodeResponse(message);
-        answers.push(
+        responses.push(
           response.ok && response.value.body.type === 'refused' ? response.value.body.reason : '?',
         );
       },
@@ -92,7 +92,7 @@ test('the leader refuses a request of a session whose end is in the log, and the
     REMOTE,
     encodeRequest({ request: 2, attempt: 1, session: 2, sequence: 2, answeredBelow: 1, body }),
   );
-  t.deepEqual(answers, ['session-ending']);
+  t.deepEqual(responses, ['session-ending']);
   t.deepEqual(proposed, []);
   const [grant] = machine.grants('a');
   t.is(leaseKeeper.pendingEnds(grant?.token ?? 0), 0, 'its holder still renews');

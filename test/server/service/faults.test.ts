@@ -21,14 +21,14 @@ const delay: ServerFault = {
 
 function bench(allowed = true, clock = new ManualClock()) {
   const state = { rules: [] as readonly { fault: ServerFault }[], disk: null as DiskCondition | null };
-  const hands = {
+  const injectors = {
     shaper: { shape: (rules: readonly { fault: ServerFault }[]) => void (state.rules = rules) },
     disk: { set: (condition: DiskCondition) => void (state.disk = condition), hits: () => 3 },
   } as unknown as FaultHands;
-  const said: string[] = [];
-  const logger = { log: (_level: string, message: string) => void said.push(message) };
+  const logged: string[] = [];
+  const logger = { log: (_level: string, message: string) => void logged.push(message) };
   const faults = new Faults({
-    hands: allowed ? hands : null,
+    injectors: allowed ? injectors : null,
     clock,
     logger,
     self: 'n1',
@@ -41,7 +41,7 @@ function bench(allowed = true, clock = new ManualClock()) {
   });
   const add = (id: string, fault: Partial<ServerFault> = {}, ttlMs = 1_000) =>
     faults.serve({ type: 'fault-add', id, ttlMs, fault: { ...delay, ...fault } });
-  return { clock, state, faults, add, said };
+  return { clock, state, faults, add, logged };
 }
 
 test('Faults: a server that was not started with faults allowed refuses them, and lists none', (t) => {
@@ -64,12 +64,12 @@ test('Faults: each fault ends at its own time, and leaves no timer behind', (t) 
   t.deepEqual([faults.list().length, state.disk?.delayMs, clock.timers], [0, 0, 0]);
 });
 
-test('Faults: adding the same fault again prolongs it, and does not apply it twice', (t) => {
-  const { add, clock, state, said } = bench();
+test('Faults: adding the same fault again extends it, and does not apply it twice', (t) => {
+  const { add, clock, state, logged } = bench();
   add('a');
   clock.advance(600);
   add('a');
-  t.deepEqual(said, ['fault injected']);
+  t.deepEqual(logged, ['fault injected']);
   clock.advance(600);
   t.is(state.rules.length, 1);
   clock.advance(400);

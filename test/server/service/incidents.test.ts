@@ -1,4 +1,4 @@
-// The leader reports by name which clients were late with a lock.
+// The leader reports by name which clients used a lock after its lease expired.
 
 import test from 'ava';
 import { CLIENT_NAMES_MAX } from '#core/base/limits.ts';
@@ -26,24 +26,24 @@ function leader() {
     names.applied(effects);
     return effects;
   };
-  const ask = (session: number, operation: Operation) => {
+  const send = (session: number, operation: Operation) => {
     const sequence = (sequences.get(session) ?? 0) + 1;
     sequences.set(session, sequence);
     return apply({ type: 'request', session, sequence, answeredBelow: 1, operation, silent: [] });
   };
   const acquire = (session: number, owner = 1) =>
-    ask(session, {
+    send(session, {
       ...({ type: 'acquire', lock: 'files', owner, mode: 'exclusive', wait: true } as const),
       ttlMs: 2_000,
       resendMs: 500,
     });
   const append = (session: number, token: number) =>
-    ask(session, { type: 'append', log: 'file', data: Uint8Array.of(1), fence: { lock: 'files', token } });
+    send(session, { type: 'append', log: 'file', data: Uint8Array.of(1), fence: { lock: 'files', token } });
   const expire = (token: number) =>
     apply({ type: 'expire', term: 1, grants: [{ lock: 'files', token }], silent: [] });
   for (const digit of '123') apply({ type: 'open-session', nonce: digit.repeat(32), profile: 'default' });
-  ask(3, { type: 'create-log', log: 'file', guard: 'files' });
-  return { clock, names, incidents, ask, acquire, append, expire };
+  send(3, { type: 'create-log', log: 'file', guard: 'files' });
+  return { clock, names, incidents, send, acquire, append, expire };
 }
 
 test('Incidents: an expired lease and the late write after it each name both clients and both tokens', (t) => {
@@ -78,7 +78,7 @@ test('Incidents: an expired lease and the late write after it each name both cli
 });
 
 test('Incidents: an incident names the token’s owner and not the writer, accepts a late name, and shows no holder for a free lock', (t) => {
-  const { names, incidents, ask, acquire, append, expire } = leader();
+  const { names, incidents, send, acquire, append, expire } = leader();
   const [{ token }] = acquire(1, 7).granted as readonly [Grant];
   expire(token);
   append(3, token);
@@ -86,12 +86,12 @@ test('Incidents: an incident names the token’s owner and not the writer, accep
   const [, refused] = incidents.since(0);
   t.like(refused, { type: 'write-refused', token, client: 'late to say so', current: null });
   // A write that is refused for another reason is no incident.
-  ask(3, { type: 'append', log: 'none', data: Uint8Array.of(1), fence: { lock: 'files', token } });
+  send(3, { type: 'append', log: 'none', data: Uint8Array.of(1), fence: { lock: 'files', token } });
   t.is(incidents.since(0).length, 2);
 });
 
 test('ClientNames: forgets owners that have left, keeps a waiter that got the lock, and stays within its limit', (t) => {
-  const { names, ask, acquire } = leader();
+  const { names, send, acquire } = leader();
   names.introduce(1, [{ owner: 1, name: 'first' }]);
   names.introduce(2, [
     { owner: 0, name: 'gateway' },
@@ -101,12 +101,12 @@ test('ClientNames: forgets owners that have left, keeps a waiter that got the lo
   const [{ token }] = acquire(1).granted as readonly [Grant];
   acquire(2, 1);
   acquire(2, 2);
-  ask(2, { type: 'cancel', lock: 'files', owner: 2 });
-  t.is(names.of({ session: 2, owner: 2 }), 'gateway', 'who waits no longer');
-  ask(1, { type: 'release', lock: 'files', owner: 1, token });
+  send(2, { type: 'cancel', lock: 'files', owner: 2 });
+  t.is(names.of({ session: 2, owner: 2 }), 'gateway', 'a former waiter has no name of its own');
+  send(1, { type: 'release', lock: 'files', owner: 1, token });
   t.is(names.of({ session: 1, owner: 1 }), null);
   t.is(names.of({ session: 2, owner: 1 }), 'second', 'it left the queue with the lock');
-  ask(2, { type: 'close-session' });
+  send(2, { type: 'close-session' });
   t.is(names.of({ session: 2, owner: 1 }), null);
 
   const many = Array.from({ length: CLIENT_NAMES_MAX }, (_, owner) => ({ owner, name: 'x' }));

@@ -1,4 +1,4 @@
-// How the leader passes a lock on when its holder or a waiter has gone silent.
+// How the leader reassigns a lock when its holder or a waiter is unresponsive.
 
 import test from 'ava';
 import { CLIENT_RETRY_MS_MAX, PauseAwareClock } from '#core/server/pause-aware-clock.ts';
@@ -10,7 +10,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { StoppedClock } from '../../support/stopped-clock.ts';
 
 const TTL_MS = 2_000;
-const ASKER = { lock: 'a', session: 2, owner: 1, mode: 'exclusive' } as const;
+const REQUESTER = { lock: 'a', session: 2, owner: 1, mode: 'exclusive' } as const;
 
 /** Session 1 has just acquired the lock, and no session waits for it. */
 function held() {
@@ -43,29 +43,29 @@ function held() {
 test('LeaseKeeper: the leader ends an expired lease for a client that does not wait, too', (t) => {
   const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS - 1);
-  t.false(leaseKeeper.mayBecomeFree(ASKER), 'it is held');
+  t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'it is held');
   clock.advance(1);
   t.deepEqual(proposed, [], 'nobody wants it');
-  t.true(leaseKeeper.mayBecomeFree(ASKER));
+  t.true(leaseKeeper.mayBecomeFree(REQUESTER));
   clock.advance(5);
   t.deepEqual(proposed, [{ type: 'expire', term: 1, grants: [{ lock: 'a', token }], silent: [] }]);
-  t.false(leaseKeeper.mayBecomeFree(ASKER), 'what is asked for now comes behind its end');
+  t.false(leaseKeeper.mayBecomeFree(REQUESTER), 'a new acquire is ordered after the expiry entry');
 });
 
 test('LeaseKeeper: a renewal that has already arrived wins over a client that does not wait', (t) => {
   const { clock, leaseKeeper, proposed, token } = held();
   clock.advance(TTL_MS);
-  t.true(leaseKeeper.mayBecomeFree(ASKER));
+  t.true(leaseKeeper.mayBecomeFree(REQUESTER));
   leaseKeeper.leases.renew(token, clock.now());
   clock.advance(TTL_MS - 1);
   t.deepEqual(proposed, []);
-  t.false(leaseKeeper.mayBecomeFree(ASKER));
+  t.false(leaseKeeper.mayBecomeFree(REQUESTER));
 });
 
 test('LeaseKeeper: a holder that re-enters its lock does not end any lease', (t) => {
   const { clock, leaseKeeper } = held();
   clock.advance(TTL_MS);
-  t.false(leaseKeeper.mayBecomeFree({ ...ASKER, session: 1 }));
+  t.false(leaseKeeper.mayBecomeFree({ ...REQUESTER, session: 1 }));
 });
 
 test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its earlier term', (t) => {
@@ -79,7 +79,7 @@ test('LeaseKeeper: a re-elected leader forgets that a lease was ending in its ea
 });
 
 /**
- * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `looked` counts how often the
+ * Sessions 1 to `holders` share the lock, and as many others wait for exclusive access. `checks` counts how often the
  * keeper checks a waiter's silence.
  */
 function crowd(holders: number, version = 2, clock = new ManualClock()) {
@@ -88,7 +88,7 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   const memory = new SessionMemory();
   const proposed: Command[] = [];
   let index = 0;
-  let looked = 0;
+  let checks = 0;
   const leaseKeeper = new LeaseKeeper({
     memory,
     pauseAwareClock,
@@ -103,7 +103,7 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   });
   const { isSilent } = leaseKeeper;
   leaseKeeper.isSilent = (...waiter) => {
-    looked += 1;
+    checks += 1;
     return isSilent.apply(leaseKeeper, waiter);
   };
   leaseKeeper.startServing();
@@ -130,36 +130,36 @@ function crowd(holders: number, version = 2, clock = new ManualClock()) {
   };
   for (let session = 1; session <= 2 * holders; session++)
     acquire(session, 'a', session <= holders ? 'shared' : 'exclusive', 2 * TTL_MS);
-  return { clock, pauseAwareClock, leaseKeeper, machine, proposed, apply, acquire, looked: () => looked };
+  return { clock, pauseAwareClock, leaseKeeper, machine, proposed, apply, acquire, checks: () => checks };
 }
 
-test('LeaseKeeper: when hundreds fall silent at once, the leader names each waiter once and checks it only a few times', (t) => {
-  const { clock, proposed, looked } = crowd(300);
+test('LeaseKeeper: when hundreds become unresponsive at once, the leader lists each waiter once and checks it only a few times', (t) => {
+  const { clock, proposed, checks } = crowd(300);
   clock.advance(2 * TTL_MS + 500);
-  const before = looked();
+  const before = checks();
   clock.advance(100);
-  t.true(looked() - before <= 2 * 300, `${looked() - before} looks at 300 waiters`);
+  t.true(checks() - before <= 2 * 300, `${checks() - before} looks at 300 waiters`);
   clock.advance(30_000);
   const silent = proposed.flatMap((command) => (command.type === 'end-session' ? command.silent : []));
   t.deepEqual([proposed.length, silent.length], [600, 300]);
   t.is(new Set(silent.map(({ session }) => session)).size, 300);
 });
 
-test('LeaseKeeper: a new grant does not make the leader look at all contended locks', (t) => {
+test('LeaseKeeper: a new grant does not make the leader scan all contended locks', (t) => {
   const { clock, machine, acquire } = crowd(1);
   clock.advance(200);
-  const looked: string[] = [];
+  const checks: string[] = [];
   const grants = machine.grants.bind(machine);
   machine.grants = (lock) => {
-    looked.push(lock);
+    checks.push(lock);
     return grants(lock);
   };
   acquire(3, 'b', 'exclusive');
   clock.advance(10);
-  t.deepEqual(looked, []);
+  t.deepEqual(checks, []);
   acquire(4, 'b', 'exclusive');
   clock.advance(10);
-  t.deepEqual([...new Set(looked)], ['b']);
+  t.deepEqual([...new Set(checks)], ['b']);
 });
 
 test('LeaseKeeper: an expired short lease ends soon, even if the lock was also shared under a long lease', (t) => {
@@ -186,25 +186,25 @@ function writerGone(version = 2) {
 
 const GONE = { lock: 'b', session: 2, owner: 1 };
 
-test('LeaseKeeper: a reader joins the present readers once the writer before it is silent', (t) => {
+test('LeaseKeeper: a reader joins the current readers once the writer ahead of it is unresponsive', (t) => {
   const { clock, proposed, acquire } = writerGone();
   acquire(3, 'b', 'shared', TTL_MS, 5_000);
   clock.advance(CLIENT_RETRY_MS_MAX);
-  t.deepEqual(proposed, [], 'the writer may live');
+  t.deepEqual(proposed, [], 'the writer may be alive');
   clock.advance(20);
   t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
   clock.advance(1_000);
-  t.is(proposed.length, 1, 'said once, until it is applied');
+  t.is(proposed.length, 1, 'proposed only once until it is applied');
 });
 
-test('LeaseKeeper: after a pause, the leader gives waiters time to be heard again before it treats them as silent', (t) => {
+test('LeaseKeeper: after a pause, the leader gives waiters time to retry before it treats them as unresponsive', (t) => {
   const clock = new StoppedClock();
   const { leaseKeeper, pauseAwareClock, machine, acquire } = crowd(0, 2, clock);
   for (const session of [1, 2, 3]) acquire(session, 'b', 'exclusive');
   clock.advance(2 * CLIENT_RETRY_MS_MAX);
   const [first] = machine.waiters('b');
   const isSilent = (): boolean => leaseKeeper.isSilent(first as Waiter, pauseAwareClock.now());
-  t.true(isSilent(), 'it was not heard');
+  t.true(isSilent(), 'it has not retried');
   clock.stop(60_000);
   clock.advance(CLIENT_RETRY_MS_MAX - 10);
   t.false(isSilent());
@@ -215,31 +215,31 @@ test('LeaseKeeper: after a pause, the leader gives waiters time to be heard agai
 test('LeaseKeeper: behind a silent writer, a reader that comes later or does not wait joins at once', (t) => {
   const later = writerGone();
   later.clock.advance(3_000);
-  t.deepEqual(later.proposed, [], 'nobody is to join');
+  t.deepEqual(later.proposed, [], 'no reader can join');
   later.acquire(3, 'b', 'shared', TTL_MS, 5_000);
   later.clock.advance(20);
   t.deepEqual(later.proposed, [{ type: 'pass-over', silent: [GONE] }]);
   const { clock, leaseKeeper, proposed } = writerGone();
   const reader = { lock: 'b', session: 3, owner: 1, mode: 'shared' } as const;
-  t.false(leaseKeeper.mayBecomeFree(reader), 'the writer may live');
+  t.false(leaseKeeper.mayBecomeFree(reader), 'the writer may be alive');
   clock.advance(3_000);
   t.true(leaseKeeper.mayBecomeFree(reader));
   clock.advance(20);
   t.deepEqual(proposed, [{ type: 'pass-over', silent: [GONE] }]);
-  t.false(leaseKeeper.mayBecomeFree({ ...reader, session: 1 }), 'who shares it already enters once more');
+  t.false(leaseKeeper.mayBecomeFree({ ...reader, session: 1 }), 'a current holder reenters');
 });
 
-test('LeaseKeeper: an acquire that does not wait ends only leases that are over', (t) => {
+test('LeaseKeeper: an acquire that does not wait ends only expired leases', (t) => {
   const { clock, leaseKeeper, proposed, acquire } = crowd(0);
   acquire(1, 'b', 'shared');
   clock.advance(TTL_MS);
   t.true(leaseKeeper.mayBecomeFree({ lock: 'b', session: 2, owner: 1, mode: 'exclusive' }));
   clock.advance(20);
   t.like(proposed, [{ type: 'expire', grants: [{ lock: 'b', token: 1 }] }]);
-  t.is(proposed.length, 1, 'nobody is to be passed over');
+  t.is(proposed.length, 1, 'no waiter needs skipping');
 });
 
-test('LeaseKeeper: the leader passes over no waiter if the cluster version has no pass-over entry', (t) => {
+test('LeaseKeeper: the leader skips no waiter if the cluster version has no pass-over entry', (t) => {
   const { clock, leaseKeeper, proposed, acquire } = writerGone(1);
   clock.advance(3_000);
   t.false(leaseKeeper.mayBecomeFree({ lock: 'b', session: 3, owner: 1, mode: 'shared' }));

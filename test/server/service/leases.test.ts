@@ -24,7 +24,7 @@ test('LeaseTable: an inherited lease runs its full TTL from the start of the ter
   t.is(leases.get(1), null);
 });
 
-test('LeaseTable: a session lasts at least until the last of its leases is over', (t) => {
+test('LeaseTable: a session lasts at least until its last lease expires', (t) => {
   const { leases, grants } = inherited();
   grants.push({ ...GRANT, token: 2, ttlMs: 60_000 });
   leases.start(grants[1] as Grant, 2_000);

@@ -47,7 +47,7 @@ test('Listings: all pages of keys, also retransmitted ones, show the revision of
   t.deepEqual(got, expected);
 });
 
-test('Listings: a late copy of an earlier request gets the present state and does not disturb the listing', (t) => {
+test('Listings: a delayed duplicate of an earlier request gets the current state and does not disturb the listing', (t) => {
   const { put, page } = bed(6);
   page('a');
   page('a', 'k1001');
@@ -64,7 +64,7 @@ test('Listings: an abandoned listing is dropped', (t) => {
   t.is(page('a', 'k1001').revision, 7);
 });
 
-test('Listings: one client cannot take the room of the others', (t) => {
+test('Listings: one client cannot use up the capacity of the others', (t) => {
   const { put, page } = bed(6);
   for (let listing = 1; listing <= LISTINGS_MAX; listing++) page('greedy', '', listing);
   page('other');

@@ -1,4 +1,4 @@
-// What each class of key may ask a server for.
+// Which requests each key class may send.
 
 import test from 'ava';
 import { mayRequest } from '#core/server/service/permissions.ts';
@@ -16,7 +16,7 @@ test('mayRequest: a gateway may write for its clients, but may not change the cl
   }
 });
 
-test('mayRequest: an observer may ask for the status, but may not read or write values', (t) => {
+test('mayRequest: an observer may read the status, but may not read or write values', (t) => {
   t.true(mayRequest('observer', { type: 'status' }));
   t.false(mayRequest('observer', { type: 'kv-get', key: 'a', stale: true }));
   t.false(mayRequest('observer', put));

@@ -35,10 +35,10 @@ function watched() {
   const apply = (command: Parameters<Machine['apply']>[0]['command']): void =>
     reads.applied(machine.apply({ index: ++index, term: 1, command }));
   apply({ type: 'open-session', nonce: '1'.repeat(32), profile: 'default' });
-  const answers: ResponseBody[] = [];
+  const responses: ResponseBody[] = [];
   const caller = { remote: { boot: '1', keyClass: 'client', address: '' }, request: 1, attempt: 1 } as const;
   const body = { type: 'kv-changes', since: 0, prefix: 'mine/', waitMs: 10_000 } as const;
-  reads.serve(caller, body, (response) => answers.push(response));
+  reads.serve(caller, body, (response) => responses.push(response));
   let sequence = 0;
   const put = (key: string): void => {
     const operation = { type: 'kv-put', key, value: 'x' } as const;
@@ -48,27 +48,27 @@ function watched() {
       silent: [],
     });
   };
-  return { clock, reads, answers, put };
+  return { clock, reads, responses, put };
 }
 
-test('Reads: the server answers a watch when its time is over, however often other keys change', (t) => {
-  const { clock, reads, answers, put } = watched();
+test('Reads: the server completes a watch at its timeout, however often other keys change', (t) => {
+  const { clock, reads, responses, put } = watched();
   for (let second = 1; second < 10; second++) {
     clock.advance(1_000);
     put('other');
   }
-  t.deepEqual(answers, []);
+  t.deepEqual(responses, []);
   clock.advance(1_000);
-  t.is(answers.length, 1);
+  t.is(responses.length, 1);
   t.is(reads.parkedCount, 0);
 });
 
 test('Reads: a watch on quiet keys still works after other keys have pushed its revision out of the history', (t) => {
-  const { answers, put } = watched();
+  const { responses, put } = watched();
   for (let count = 1; count <= KV_CHANGES_KEPT + 1; count++) put('other');
-  t.deepEqual(answers, []);
+  t.deepEqual(responses, []);
   put('mine/a');
-  t.like(answers[0], { type: 'kv-changes', changes: [{ key: 'mine/a' }], revision: KV_CHANGES_KEPT + 2 });
+  t.like(responses[0], { type: 'kv-changes', changes: [{ key: 'mine/a' }], revision: KV_CHANGES_KEPT + 2 });
 });
 
 test('Reads: each page of a lock list fits into a message, however many holders and waiters there are', (t) => {
@@ -165,7 +165,7 @@ function slowFiles() {
     storage: { readRecords: () => new Promise((resolve) => reading.push(() => resolve([]))) },
     replica: { machine: { log: () => log } },
   } as unknown as ReadsOptions);
-  const answers: ResponseBody[] = [];
+  const responses: ResponseBody[] = [];
   const read = (request: number, isBusy: boolean): void => {
     const caller = {
       remote: { boot: '1', keyClass: 'client', address: '', isBusy },
@@ -173,27 +173,27 @@ function slowFiles() {
       attempt: 1,
     } as const;
     const body = { type: 'read-log', log: 'log', from: 0, limit: 1, waitMs: 0, stale: true } as const;
-    reads.serve(caller, body, (answer) => answers.push(answer));
+    reads.serve(caller, body, (answer) => responses.push(answer));
   };
-  return { reading, answers, read };
+  return { reading, responses, read };
 }
 
 test('Reads: the server refuses to read for a client whose send queue is already busy', (t) => {
-  const { reading, answers, read } = slowFiles();
+  const { reading, responses, read } = slowFiles();
   read(1, true);
   t.is(reading.length, 0);
-  t.like(answers[0], { type: 'refused', code: 5, reason: 'queue-full' });
+  t.like(responses[0], { type: 'refused', code: 5, reason: 'queue-full' });
 });
 
-test('Reads: the server reads only as many large records at once as it can send, and the other reads wait their turn', async (t) => {
-  const { reading, answers, read } = slowFiles();
+test('Reads: the server reads only as many large records at once as it can send, and queues the other reads', async (t) => {
+  const { reading, responses, read } = slowFiles();
   for (let request = 1; request <= 20; request++) read(request, false);
   const most = SEND_QUEUE_BYTES_PER_REMOTE / 2 / RECORD_BYTES_MAX;
   t.is(reading.length, most);
-  while (answers.length < 20) {
+  while (responses.length < 20) {
     t.true(reading.length <= most);
     for (const end of reading.splice(0)) end();
     await new Promise((resolve) => setImmediate(resolve));
   }
-  t.true(answers.every(({ type }) => type === 'records'));
+  t.true(responses.every(({ type }) => type === 'records'));
 });

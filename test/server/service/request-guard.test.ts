@@ -19,7 +19,7 @@ const CASES: Record<string, [(machine: Machine) => object, string, (client: Clie
 };
 
 for (const [name, [partOf, method, call]] of Object.entries(CASES)) {
-  test(`an exception in ${name} fails that request once, is counted and logged, and costs no server`, async (t) => {
+  test(`an exception in ${name} fails that request once, is counted and logged, and crashes no server`, async (t) => {
     const result = await inCluster(async ({ cluster, a, logged }) => {
       await a.logs.create('open');
       await a.kv.put('a', 'b');

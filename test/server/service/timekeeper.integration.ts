@@ -51,7 +51,7 @@ test('a key with a TTL is deleted on an idle cluster, never early, and then noth
   t.deepEqual(result, { before: 'b', after: null, entries: 0 });
 });
 
-test('a TTL runs out although every leader dies before it is over', async (t) => {
+test('a TTL expires even if every leader crashes before then', async (t) => {
   const values = await inCluster(async ({ cluster, a, pause }) => {
     await a.kv.put('a', 'b', { ttlMs: 30_000 });
     const values = [];

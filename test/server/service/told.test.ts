@@ -3,7 +3,7 @@ import { REASONS } from '#core/base/codes.ts';
 import { toClientResult } from '#core/server/service/told.ts';
 import { done, refusal } from '../../state-machine/kit.ts';
 
-test('toClientResult: a client without a table of open requests gets a reason that earlier programs know', (t) => {
+test('toClientResult: a client without a request table gets a reason that older releases know', (t) => {
   const { reason, code } = toClientResult(refusal(4, 'values-full'), undefined);
   t.is(code, 4);
   t.true(REASONS.indexOf(reason) <= REASONS.indexOf('version-too-low'), reason);
